@@ -110,11 +110,11 @@ class Machine:
             process = subprocess.Popen(line, stderr=log, start_new_session=True)  # noqa: S603 - ours
             running.callback(stop, process)
             for unit in sorted(self.root.glob("etc/systemd/system/*")):
-                told = dict(re.findall(r"^(\w+)=(.+)$", unit.read_text(), re.MULTILINE))
-                lines = Path(told["EnvironmentFile"]).read_text().splitlines()
+                options = dict(re.findall(r"^(\w+)=(.+)$", unit.read_text(), re.MULTILINE))
+                lines = Path(options["EnvironmentFile"]).read_text().splitlines()
                 environment = self.environment | dict(line.split("=", 1) for line in lines)
-                python, *words = shlex.split(told["ExecStart"])
-                site = Site(Path(python), Path(told["WorkingDirectory"]), environment)
+                python, *words = shlex.split(options["ExecStart"])
+                site = Site(Path(python), Path(options["WorkingDirectory"]), environment)
                 running.enter_context(site.running(*words))
             yield
             assert process.poll() is None, (self.root / "nginx.log").read_text()
@@ -141,6 +141,8 @@ def test_reader_of_the_page_gets_three_nodes_that_agree(
     site.append("settings.py", ALONE)
     for block in STEPS:
         site.follow(block)
+    exporting, importing = blocks(PAGE, VALUES, "console")
+    site.follow(exporting)
 
     stand_ins, machines = tmp_path / "bin", tmp_path / "machines"
     make_stand_ins(stand_ins, machines=machines, wheel=built.wheel, python=site.python)
@@ -175,10 +177,11 @@ def test_reader_of_the_page_gets_three_nodes_that_agree(
         eventually(lambda: b.manage("raft_config", "get", "MAX_ITEMS").stdout == "40\n", "not 40")
         b.follow(AGREE, 1)
 
-        if not ON_POSTGRES:  # there, the site that has the values is on SQLite no more
-            exporting, importing = blocks(PAGE, VALUES, "console")
-            site.follow(exporting)
-            shutil.copy(site.folder / "settings.json", a.root / "home")
-            follow(importing, a.root / "home", a.environment)
-            assert a.manage("raft_config", "get", "MAX_ITEMS").stdout == "30\n"
+        shutil.copy(site.folder / "settings.json", a.root / "home")
+        follow(importing, a.root / "home", a.environment)
+        assert a.manage("raft_config", "get", "MAX_ITEMS").stdout == "30\n"
+
+        shutil.rmtree(site.folder / "wheels")
+        follow(blocks(PAGE, COPY, "console")[0], site.folder, here)
         repeat_until_right(lambda: b.follow(UPGRADE))
+        assert not (b.root / "srv" / "shop" / "private").exists()
