@@ -27,23 +27,31 @@ def commands() -> str:
     lines = []
     for name, does, options in rows:
         usage = " ".join([name, *(_usage(each) for each in options if not each.option_strings)])
-        own = [each for each in options if each.help and each.dest not in common]
+        own = [each for each in options if each.help and each.help not in common]
         explained = "<br>".join(f"`{_usage(each)}`: {each.help}" for each in own)
         lines.append(f"| `{usage}` | {does} | {explained} |")
     return "\n".join(["| command | what it does | arguments |", "|---|---|---|", *lines])
 
 
 def common_options() -> str:
-    """The options that many commands have."""
-    lines = [f"| `{_usage(each)}` | {each.help} |" for each in _common(list(_rows())).values()]
-    return "\n".join(["| option | meaning |", "|---|---|", *lines])
+    """The options that many commands have, and these commands."""
+    rows = list(_rows())
+    lines = []
+    for meaning, option in _common(rows).items():
+        having = [name for name, _, own in rows if any(each.help == meaning for each in own)]
+        lacking = [name for name, _, _ in rows if name not in having]
+        shorter = min(having, lacking, key=len)
+        names = ", ".join(f"`{name.removeprefix('raft_config ')}`" for name in shorter)
+        where = names if shorter is having else f"all except {names}"
+        lines.append(f"| `{_usage(option)}` | {meaning} | {where} |")
+    return "\n".join(["| option | meaning | commands |", "|---|---|---|", *sorted(lines)])
 
 
 def _common(rows: list[Row]) -> dict[str, argparse.Action]:
+    """By their help, because one name may have two meanings, as `--user` has."""
     options = [each for _, _, own in rows for each in own if each.option_strings]
-    first = {each.dest: each for each in reversed(options)}
-    count = Counter(each.dest for each in options)
-    return {name: option for name, option in sorted(first.items()) if count[name] >= COMMON}
+    count = Counter(each.help for each in options)
+    return {each.help: each for each in options if each.help and count[each.help] >= COMMON}
 
 
 def _rows() -> Iterator[Row]:

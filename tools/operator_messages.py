@@ -26,6 +26,32 @@ FRAMED = "InvariantViolatedError"
 SAYS_MORE = re.compile(r"(\b[a-z]{2,}\b.*){3}", re.DOTALL)
 """A message of its own, and not the frame of another one."""
 
+INDIRECT = (
+    ("refusal", "Not stored: %s.", "core/effects.py", "Refusal"),
+    ("refusal", "%s", "management/cli/operator_command.py", "confirm_by_typing|answer_to"),
+    ("refusal", "%s", "node/etcd/status.py", "OWN_TOOLS"),
+    ("refusal", "%s", "storage/fixtures.py", "make_room"),
+    ("PeerRejectedError", "%s", "node/etcd/client.py", "_failure"),
+    ("PeerRejectedError", "%s", "transport/client.py", "_failure"),
+    (
+        "PeerRejectedError",
+        "… %s",
+        "transport/client.py",
+        "_HINTS|_NO_WEB_SERVER|_REDIRECT|_NOT_A_NODE",
+    ),
+    (
+        "InvariantViolatedError",
+        "`raft_verify`: %s",
+        "cluster/verify.py",
+        "REJOIN|_wrong_.*|_differences",
+    ),
+)
+"""Messages that are not written where their error is raised.
+
+Each row has the kind of error to list them under, the text around them, their module, and a pattern
+for the names that contain them there.
+"""
+
 
 def findings() -> str:
     """An entry for each finding that is no good news: its text, its code, and what to do."""
@@ -56,7 +82,7 @@ def findings() -> str:
 
 def errors(*kinds: str) -> str:
     """A list of the messages of these errors; "refusal" stands for what a plan refuses."""
-    found = {text for kind, text in _errors() if kind in kinds}
+    found = {text for kind, text in (*_errors(), *_indirect()) if kind in kinds}
     return "\n".join(f"- {text}" for text in sorted(found))
 
 
@@ -89,10 +115,37 @@ def _errors() -> Iterator[tuple[str, str]]:
                 text = text_of(node.args[0])
                 if kind in known and kind != FRAMED and SAYS_MORE.search(text):
                     yield known[kind], text
+                elif (path.name, kind) == ("auth.py", "_refuse"):
+                    yield "AuthenticationError", f"A message … {text_of(node.args[1])}"
             elif path.parent.name == "cluster" and _refuses(node):
                 yield from (("refusal", text) for text in _marked(node))
             elif isinstance(node, ast.FunctionDef):
                 yield from _put_into_a_variable(node, ast.walk(node), known)
+
+
+def _indirect() -> Iterator[tuple[str, str]]:
+    for kind, frame, module, names in INDIRECT:
+        places = [each for each in _tree(PACKAGE / module).body if re.fullmatch(names, _name(each))]
+        if not places:
+            raise LookupError(f"{module} no longer has {names}: correct INDIRECT in {__file__}.")
+        yield from ((kind, frame % text) for each in places for text in _sentences(each))
+
+
+def _name(node: ast.AST) -> str:
+    """The name that a statement defines; "" if there is none."""
+    if isinstance(node, ast.Assign | ast.AnnAssign):
+        return ast.unparse(node.targets[0] if isinstance(node, ast.Assign) else node.target)
+    return node.name if isinstance(node, ast.FunctionDef | ast.ClassDef) else ""
+
+
+def _sentences(node: ast.AST) -> Iterator[str]:
+    """The messages within it, without docstrings and prompts."""
+    if isinstance(node, ast.Constant | ast.JoinedStr):
+        if SAYS_MORE.search(text := text_of(node)) and not text.endswith(":"):
+            yield text
+    elif not (isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)):
+        for each in ast.iter_child_nodes(node):
+            yield from _sentences(each)
 
 
 def _put_into_a_variable(
@@ -106,8 +159,7 @@ def _put_into_a_variable(
     }
     for node in assignments:
         if isinstance(node, ast.Assign | ast.AnnAssign):
-            name = ast.unparse(node.targets[0] if isinstance(node, ast.Assign) else node.target)
-            kind = made.get(name, "")
+            kind = made.get(_name(node), "")
             if kind in known:
                 yield from ((known[kind], text) for text in _marked(node))
 

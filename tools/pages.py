@@ -55,15 +55,15 @@ def _fields(path: Path, name: str) -> Iterator[tuple[str, str, str]]:
 
 def _default(value: ast.expr | None) -> str:
     text = ast.unparse(value) if value else ""
-    if "factory" in text or "default=(" in text or text == "''":
-        return ""
+    if re.search(r"factory|(^|default=)(\(\)|'')", text):
+        return "empty"
     if "election_timeout" in text:
         return "`ELECTION_TIMEOUT_SECONDS`"
     if match := re.search(r"default=([^,)]+)", text):
         text = match[1]
     if match := re.fullmatch(r"(\d+) \* 1024( \* 1024)?", text):
         return f"{match[1]} {'MiB' if match[2] else 'KiB'}"
-    return f"`{text}`" if text != "''" else ""
+    return f"`{text}`".replace("'", '"')
 
 
 # -- the system checks
@@ -93,7 +93,7 @@ def _checks() -> Iterator[tuple[str, str, str, str]]:
     source = (PACKAGE / "checks" / "__init__.py").read_text("utf-8")
     area = ""
     for line in (ast.get_docstring(ast.parse(source)) or "").splitlines():
-        area = line[:20].strip() or area
+        area = line[:20].strip().replace("live", "connection") or area
         for kind, number, what in re.findall(rf"{CHECK} (.+?)(?=\s+[EWI/]+\d{{3}}|$)", line):
             yield area, kind, number, what
 

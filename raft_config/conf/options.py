@@ -1,6 +1,6 @@
-"""What RAFT_CONFIG may say: its keys, their meanings and their defaults.
+"""The keys of RAFT_CONFIG and their defaults.
 
-What may *not* live here: how a value is written (`parsers`), and where it is found (`loader`).
+`make fix` copies the text below each key to docs/reference.md.
 """
 
 from __future__ import annotations
@@ -67,7 +67,7 @@ class RaftConfig:
     """One node's configuration. Durations in seconds; base URLs without a slash at the end."""
 
     node_id: str = "node"
-    """The name of this node, such as `"a"`. Each node has another one, and keeps it."""
+    """The name of this node, such as `"a"`. It must be unique, and must not change."""
     cluster_id: str = "raft-config"
     """The same on every node. Clusters that share a secret must have different ones."""
     peers: Mapping[str, str] = field(default_factory=lambda: NOTHING)
@@ -75,37 +75,40 @@ class RaftConfig:
     "https://a.example.com/raft", ...}`; or the dotted path to a function that returns them.
     Empty for a single node."""
     join: str = ""
-    """The base URL of any member. A node with an empty database asks it to be added to the
-    cluster."""
+    """The base URL of any member, such as `"https://a.example.com/raft"`. A node with an empty
+    database joins the cluster through it. Needs `url`."""
     learner: bool = False
-    """Join without ever getting a vote, such as for a read-only site far away."""
+    """Join without ever getting a vote, such as for a site far away. Needs `join`."""
     url: str = ""
     """Where the other nodes reach this one, such as `"https://d.example.com/raft"`; by
     default what `peers` says."""
     secrets: tuple[str, ...] = field(default=(), repr=False)
     """The nodes sign their messages with the first one, and accept all of them. The same
-    list on every node, each with at least 32 characters."""
+    list on every node, each with at least 32 characters: `[os.environ["RAFT_SECRET"]]`."""
     database: str = "default"
-    """The alias in DATABASES of the database that holds this node."""
+    """The alias in DATABASES of the database that holds this node. For a separate one, use
+    `"raft_config"`, and put `"raft_config.storage.RaftRouter"` first in DATABASE_ROUTERS."""
     settings: Mapping[str, object] = field(default_factory=lambda: NOTHING, repr=False)
     """The declared settings: `{"MAX_ITEMS": Setting(20)}`."""
     fields: Mapping[str | type, FieldSpec] = field(default_factory=lambda: NOTHING, repr=False)
     """Names of types or Python types, and their form fields, as in
-    CONSTANCE_ADDITIONAL_FIELDS."""
+    CONSTANCE_ADDITIONAL_FIELDS: `{"percent": ["django.forms.IntegerField", {"max_value": 100}]}`.
+    """
     fieldsets: tuple[tuple[str, tuple[str, ...]], ...] = field(default=(), repr=False)
     """Groups and the names of their settings, as in CONSTANCE_CONFIG_FIELDSETS: `{"Shop":
     ["MAX_ITEMS"]}`."""
     encryption_keys: tuple[str, ...] = field(default=(), repr=False)
     """The first one encrypts secret settings, and all of them decrypt. The same list on
-    every node."""
+    every node, each with at least 32 characters: `[os.environ["RAFT_KEY"]]`."""
     clean: Callable[..., object] | str | None = field(default=None, repr=False)
-    """A function that checks whether the values fit together, or the dotted path to it."""
+    """A function that checks whether the values fit together, or the dotted path to it:
+    `"shop.rules.fits_on_a_page"`."""
     context: Callable[..., Any] | str | None = field(default=None, repr=False)
     """A function that gets a request and returns a dict of what conditions can ask about its
     visitor, such as `{"country": "CH"}`; or the dotted path to it."""
     session: Callable[[], object] | str | None = field(default=None, repr=False)
     """A function that returns the `requests.Session` for calls to peers and to etcd, or the
-    dotted path to it: for client certificates or a proxy."""
+    dotted path to it: `"mysite.peers.session"`. For client certificates or a proxy."""
     state_machines: Mapping[str, str | None] = field(default_factory=lambda: NOTHING)
     """Classes that carry out commands of your own on every node: `{"stock":
     "shop.replication.Stock"}`. None in place of a class that was removed."""
@@ -120,15 +123,17 @@ class RaftConfig:
     """A message is refused if its time differs by more than this from the clock of the
     receiver."""
     version_file: str = ""
-    """The file through which the processes of this node notice a change. By default it is
-    beside the SQLite file, or for PostgreSQL in the temporary directory."""
+    """The file through which the processes of this node notice a change, as an absolute path:
+    `"/var/lib/shop/raft-version"`. By default it is beside the SQLite file, or for PostgreSQL in
+    the temporary directory."""
     watch_max_waiters: int = 32
     """How many clients of the API can wait for changes in one process. Further ones get a
     503. Keep it below the threads of the web server."""
     engine: str = "raft"
     """Who keeps the log: `"raft"`, the nodes themselves, or `"etcd"`."""
     etcd: EtcdOptions = field(default_factory=EtcdOptions)
-    """Where to find etcd, see below. Needed with that engine, and to move to it."""
+    """Where to find etcd: `{"ENDPOINTS": ["https://10.0.0.1:2379"]}`. Needed with that engine, and
+    to move to it."""
 
     @property
     def queue(self) -> str:
