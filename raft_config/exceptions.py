@@ -89,7 +89,7 @@ class RolledBackError(InvariantViolatedError):
     """The node's database is an older copy of itself: it may have forgotten votes and entries."""
 
     def __init__(self, node_id: str, found: int, known: int) -> None:
-        RaftConfigError.__init__(  # the remedy is known, so this is no bug to report
+        RaftConfigError.__init__(  # the remedy is known, so this is not a bug to report
             self,
             noop(
                 "The database of node %(node)s is an older copy of itself: it contains %(found)d "
@@ -171,7 +171,7 @@ class InvalidImportError(CommandError):
     """A file to import is malformed, or a value in it is not valid. Nothing was imported."""
 
     def __init__(self, problems: Mapping[str, str] | str) -> None:
-        """`problems` are by the names of settings, with "" for the file; or that one alone."""
+        """`problems` maps names to messages. The key "", or a plain text, is about the file."""
         self.problems = {"": problems} if isinstance(problems, str) else dict(problems)
         listed = "; ".join(
             f"{name}: {problem}" if name else problem for name, problem in self.problems.items()

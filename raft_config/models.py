@@ -49,15 +49,15 @@ class Node(models.Model):
     durable_saves = models.PositiveBigIntegerField(default=0)
     """How many saves other nodes rely on. A row with fewer than before is an older copy."""
     peer_saves = models.TextField(default="{}", db_default="{}")
-    """The same of the other members, as JSON; see `core.fencing`."""
+    """The same count for the other members, as JSON; see `core.fencing`."""
     memories = models.TextField(default="{}", db_default="{}")
-    """Which shared memories its processes use, as JSON; see `storage.memories`."""
+    """Which shared memory files its processes use, as JSON; see `storage.memories`."""
     values_hash = models.PositiveBigIntegerField(default=0)
     """A hash of all applied values. Nodes with the same last_applied must have the same one."""
     checked_index = models.PositiveBigIntegerField(default=0)
-    """The last index for which every node keeps this hash ..."""
+    """The latest index at which all nodes keep their hash, to compare it."""
     checked_hash = models.PositiveBigIntegerField(default=0)
-    """... and the hash at that index."""
+    """The hash at `checked_index`."""
 
     class Meta:
         """The admin uses the plural as the title of the cluster page."""
@@ -212,7 +212,7 @@ class Noted(models.Model):
     comment = models.CharField(max_length=MAX_COMMENT_CHARACTERS, blank=True)
 
     class Meta:
-        """Columns for others."""
+        """Only a base class."""
 
         abstract = True
 
@@ -227,7 +227,7 @@ class Change(Noted):
     new_text = models.TextField(null=True)  # noqa: DJ001 - likewise
 
     class Meta:
-        """Newest first. Each index costs every write a page; by user or time, all rows are read."""
+        """Newest first. No index on user or time, because each one slows every write."""
 
         verbose_name = _("change")
         verbose_name_plural = _("history")
@@ -328,7 +328,7 @@ class Sample(models.Model):
     """The time of the slowest write."""
 
     class Meta:
-        """By slot, which is not by time."""
+        """Oldest first. Slots are reused, so their order says nothing."""
 
         ordering = ("at",)
 

@@ -10,8 +10,8 @@ do; an unknown key is refused, because a misspelt one would silently mean its de
     peers        PEERS, compared with the members of the cluster
     translation  errors in the reader's language
 
-What may *not* live here: anything that asks the database, the network or another app; that is for
-`checks`. And SETTINGS stay raw: `schema.declared()` makes them `Setting` objects.
+Validation that needs the database, the network or another app is in `checks`. SETTINGS are passed
+on as they are: `schema.declared()` turns them into `Setting` objects.
 """
 
 from .loader import get_config, problems

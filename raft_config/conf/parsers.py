@@ -1,6 +1,6 @@
 """One function for each kind of value. It returns the value, or raises WrongValueError.
 
-What may *not* live here: Django's settings, and which key a value belongs to (`loader`).
+`loader` decides which function reads which key.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ MAX_SHOWN: Final = 80
 MAX_LISTED: Final = 50
 """The most names that a message lists."""
 
-# The same as transport.http_signatures.ID_PATTERN, on a higher floor; a test compares them.
+# The same as transport.http_signatures.ID_PATTERN, in a higher layer; a test compares them.
 ID: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 # The host as Django's own get_host() takes it (no underscore, or the peer answers 400), and a path
 # that is the same before and after normalising, because it is signed (transport.http_signatures).
@@ -87,7 +87,7 @@ def base_url(value: object) -> str:
         and (match[2] is None or 0 < int(match[2][1:]) < 2**16)
     ):
         return value.rstrip("/")
-    # A user name and password in it are not repeated: messages end in logs.
+    # A user name and password in it are not repeated: messages end up in logs.
     shown = "" if isinstance(value, str) and "@" in value else f", not {cut(value)}"
     raise WrongValueError(
         "must be an address like 'http://10.0.0.2:8000/raft' (http or https, a host without "

@@ -10,7 +10,7 @@ from ..state_machine import digest_of
 from .options import RaftConfig
 
 
-class Difference(NamedTuple):
+class PeersMismatch(NamedTuple):
     """One way in which PEERS and the members differ, and what to do."""
 
     problem: str
@@ -18,7 +18,7 @@ class Difference(NamedTuple):
 
 
 def generation_of(peers: Iterable[str]) -> str:
-    """Return the first generation of the cluster that these nodes found: the same on each."""
+    """Return the generation that a new cluster of these nodes starts with, the same on each."""
     return digest_of(" ".join(sorted(peers)).encode())[:32]
 
 
@@ -28,12 +28,12 @@ def new_peers(config: RaftConfig, configuration: Configuration) -> list[str]:
     return [each for each in config.peers if each not in known]
 
 
-def differences(config: RaftConfig, configuration: Configuration) -> Iterator[Difference]:
+def differences(config: RaftConfig, configuration: Configuration) -> Iterator[PeersMismatch]:
     """Compare PEERS with the members; nothing differs where either is empty."""
     if not (config.peers and configuration.members):
         return
     if new := ", ".join(new_peers(config, configuration)):
-        yield Difference(
+        yield PeersMismatch(
             f"PEERS names {new}, which the cluster of this node does not have as a member yet.",
             "Start such a node with the same PEERS and an empty database, and it joins by itself. "
             "A node that has settings of its own does not: decide whose settings to keep, and run "
@@ -42,13 +42,13 @@ def differences(config: RaftConfig, configuration: Configuration) -> Iterator[Di
     for member in configuration.members:
         url = config.peers.get(member.node_id)
         if url is None:
-            yield Difference(
+            yield PeersMismatch(
                 f"PEERS does not name {member.node_id}, which is a member of the cluster.",
                 f"If it is gone for good: manage.py raft_members remove {member.node_id}. "
                 "If not, add it to PEERS.",
             )
         elif member.address and url != member.address:
-            yield Difference(
+            yield PeersMismatch(
                 f"PEERS says that node {member.node_id} is at {url}, and the cluster has agreed on "
                 f"{member.address}.",
                 "The cluster takes over the new URL as soon as the node runs there with this "

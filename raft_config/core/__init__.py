@@ -4,7 +4,7 @@
 
 What Raft does. Several nodes each keep a copy of one log, a numbered list of commands. If all logs
 hold the same commands in the same order, all nodes arrive at the same values. Raft keeps the logs
-the same while nodes crash and messages are lost, late, doubled or out of order:
+the same while nodes crash and messages are lost, delayed, duplicated or reordered:
 
 - Time is divided into *terms*, numbered 1, 2, 3 ... In each term the nodes elect at most one
   *leader*. Each node has one vote per term, and a leader needs the votes of a majority.
@@ -17,13 +17,13 @@ All of this rests on one condition: a node never forgets its term, its vote or i
 even when it crashes. So a step returns what must be stored, and its messages may be sent only after
 that (`effects`). A database that has forgotten something is kept out (`fencing`).
 
-Why a function. Everything that a node is stands in `NodeState`, so each of its processes can take
+Why a function. All that a node knows is in `NodeState`, so each of its processes can take
 the next step, and a simulator can try millions of steps in any order that a network can produce.
 
 Where to read. The values first: `configuration`, `log`, `messages`, `state`; then what goes in and
 what comes out: `events`, `effects`. Each subject of the paper has a module: `roles`, `election`,
 `replication`, `commit`, `snapshot`, `membership`, `transfer`, `read_index`. They are called by
-`step`, in `raft`, and work on one `step_context`. `pipeline` (once `corridor`) takes an event
+`step`, in `raft`, and work on one `step_context`. `pipeline` (alias `corridor`) takes an event
 through a storage, `coalescing` says which messages can wait, and `timers` what a heartbeat changes,
 which need not be stored. Only the standard library is imported.
 

@@ -54,8 +54,8 @@ def majority_match_index(state: NodeState, leader: Leader) -> int:
 def agrees_at(context: StepContext, index: int, term: int) -> bool:
     """Whether our log equals the leader's through `index`, where its entry has this `term`.
 
-    Every later leader has what is committed here (Leader Completeness, §5.4.3). If this one has
-    not, it belongs to another cluster, and InvariantViolatedError is raised.
+    Every later leader has what is committed here (Leader Completeness, §5.4.3). One that lacks it
+    belongs to another cluster, and InvariantViolatedError is raised.
     """
     found = context.term_at(index)
     if index > context.state.commit_index:

@@ -121,7 +121,7 @@ def handle_request_vote_response(
 ) -> None:
     """Count the votes of this term; with a majority, become leader.
 
-    A late vote, of an earlier term, does not get here: `raft.step` drops it.
+    A late vote, from an earlier term, does not get here: `raft._receive_response` drops it.
     """
     role = context.state.role
     if not isinstance(role, Candidate) or not message.vote_granted:
@@ -162,7 +162,7 @@ def hears_leader(context: StepContext) -> bool:
 
 
 def _has_forgotten(context: StepContext, message: RequestPreVote | RequestVote) -> bool:
-    """Whether the candidate may have forgotten a vote: it has not the database that we know.
+    """Whether the candidate may have forgotten a vote: its database is not the one we know.
 
     The exception is a node that was removed and added again. The entry that added it is in its log,
     so its log is more complete than that of a voter that has not received this entry yet.

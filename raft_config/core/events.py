@@ -36,7 +36,7 @@ class Applied:
     index: int
     size_bytes: int = 0
     may_compact: bool = True
-    """False while the state machine gives no snapshot: then the log is kept."""
+    """False while the state machine cannot make a snapshot: then the log is kept."""
 
 
 @dataclass(frozen=True, slots=True)

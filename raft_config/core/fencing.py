@@ -1,7 +1,7 @@
 """Keep out databases that may have forgotten votes or entries.
 
 Raft is only safe if a node remembers what it has promised. After its database was wiped or replaced
-a node has the same id, but not the same memory. Two things tell:
+a node has the same id, but not the same memory. There are two ways to notice that.
 
 Each database has an *incarnation*, a random id that is written into the configuration when the node
 first answers. A database with another incarnation is not counted, and does not count the others,
@@ -12,7 +12,7 @@ lagged when it was promoted. So each database also counts its *durable saves*, t
 may rest on. Each message names the count of every member, as far as its sender knows. A node that
 reads a count above its own has an older copy. It stops before it can vote or acknowledge anything.
 The count in a message is at most what was saved when it was sent. So a message that is late,
-doubled or out of order never stops a healthy node.
+duplicated or out of order never stops a healthy node.
 """
 
 from __future__ import annotations

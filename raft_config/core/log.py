@@ -1,7 +1,7 @@
 """The log as the core sees it: entries, and a read-only view of the stored ones.
 
 The core never loads the whole log. Its state holds the last index and term, and it asks the view
-only for what these do not tell; a database answers each question with one indexed query. Writing is
+only for anything else; a database answers each question with one indexed query. Writing is
 an effect (`effects.Append`, `effects.Compact`).
 """
 
@@ -34,7 +34,7 @@ class Entry:
 
 @dataclass(frozen=True, slots=True)
 class SnapshotMeta:
-    """What identifies a snapshot: where it stands in the log, and the digest of its bytes."""
+    """What identifies a snapshot: its position in the log, and the digest of its bytes."""
 
     last_included_index: int
     last_included_term: int

@@ -1,6 +1,6 @@
 """The RPCs of Raft as frozen values, named as in figures 2 and 13 of the paper.
 
-Responses may be late, doubled or out of order, so each repeats what the receiver needs to match it
+Responses may be late, duplicated or reordered, so each repeats what the receiver needs to match it
 with its request. `term` is always the sender's current term. An `Envelope` names the sender and the
 recipient. `transport.wire` turns messages into bytes.
 """

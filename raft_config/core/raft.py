@@ -2,7 +2,7 @@
 
     event --> its handler --> as leader: serve the peers --> new state and effects
 
-The same state, event, time and jitter always give the same result. The only exception is
+The same state, event, time and jitter always give the same result. A step raises only
 InvariantViolatedError. Nothing of the step may be stored then: a node that stops is better than one
 that breaks a safety rule.
 """
@@ -184,14 +184,14 @@ def _note_identity(context: StepContext, envelope: Envelope) -> None:
 def _append_entries_response(
     context: StepContext, sender: str, message: messages.AppendEntriesResponse
 ) -> None:
-    if _counts(context, sender):
+    if _is_our_follower(context, sender):
         replication.handle_append_entries_response(context, sender, message)
 
 
 def _install_snapshot_response(
     context: StepContext, sender: str, message: messages.InstallSnapshotResponse
 ) -> None:
-    if _counts(context, sender):
+    if _is_our_follower(context, sender):
         snapshot.handle_install_snapshot_response(context, sender, message)
 
 
@@ -207,7 +207,7 @@ def _request_term_response(
     """Do nothing: `read_index.ReadRound` handles it."""
 
 
-def _counts(context: StepContext, sender: str) -> bool:
+def _is_our_follower(context: StepContext, sender: str) -> bool:
     role = context.state.role
     return isinstance(role, Leader) and sender in role.progress
 

@@ -40,7 +40,7 @@ class ReadRound:
         self.is_deposed = False
         """Another node is in a later term, so this round can never be confirmed."""
         self.known_saves = 0
-        """The most durable saves of ours that a peer knows of: see `require_memory`."""
+        """The highest count of our durable saves that a peer knows: see `require_memory`."""
         self._confirmed_by = {state.node_id}
         self._asked = set[str]()
 
@@ -72,7 +72,7 @@ class ReadRound:
         return -progress.contact_at if progress else 0.0, node_id
 
     def handle_response(self, envelope: Envelope) -> None:
-        """Count the response to a request. It may be late, doubled or from an unknown database."""
+        """Count a response. It may be late, repeated or from an unknown database."""
         if refusal_of(self.state, envelope) or not is_known_database(self.state, envelope):
             return
         known = envelope.saves.get(self.state.incarnation, 0)

@@ -20,7 +20,7 @@ from .state import IncomingSnapshot, Leader, Progress, SnapshotTransfer
 from .step_context import StepContext
 
 MAX_TIMES_DUE = 10
-"""A new snapshot waits for a peer that is receiving the present one, up to this many times over."""
+"""Compaction waits while a peer receives a snapshot, until the log is this many times its limit."""
 
 # -- compaction
 
@@ -67,7 +67,7 @@ def _sends_snapshot(context: StepContext) -> bool:
     )
 
 
-# -- the leader's end
+# -- the leader's side
 
 
 def send_chunk(context: StepContext, peer: str, progress: Progress) -> None:
@@ -106,7 +106,7 @@ def handle_install_snapshot_response(
     context.set_progress(sender, progress)
 
 
-# -- the follower's end
+# -- the follower's side
 
 
 def handle_install_snapshot(context: StepContext, sender: str, message: InstallSnapshot) -> None:

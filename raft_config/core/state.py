@@ -18,7 +18,7 @@ PROTOCOL_VERSION = 2
 """The protocol version that this release speaks. Since 2, messages have `Envelope.saves`."""
 
 NOT_HEARD = 0
-"""Stands in place of a protocol version until the peer has answered in this term."""
+"""Used in place of a protocol version until the peer has answered in this term."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -126,7 +126,7 @@ class NodeState:
     configuration: Configuration = field(default_factory=Configuration)
     """The latest one in the log. It is used as soon as it is stored (thesis §4.1)."""
     previous_configuration: Configuration = field(default_factory=Configuration)
-    """The one before, always committed. It returns if the latest one is truncated."""
+    """The one before, always committed. It is used again if the latest one is truncated."""
     snapshot_index: int = 0
     """last_included_index of the latest snapshot."""
     unsnapshotted_bytes: int = 0
@@ -139,10 +139,10 @@ class NodeState:
     durable_saves: int = 0
     """How many steps of this database had to be saved durably. It never falls: see `fencing`."""
     peer_saves: Mapping[str, int] = field(default_factory=dict)
-    """The same of the other members, as far as this node knows, by incarnation."""
+    """The same count for the other members, as far as this node knows, by incarnation."""
 
     def with_changes(self, **changes: Any) -> NodeState:
-        """Do what `dataclasses.replace` does, which takes ten times as long for so many fields."""
+        """Like `dataclasses.replace`, but ten times as fast for this many fields."""
         changed = object.__new__(NodeState)
         changed.__dict__.update(self.__dict__, **changes)
         if len(changed.__dict__) > len(self.__dict__):

@@ -1,4 +1,4 @@
-"""One step while it is made: the state so far and the effects so far.
+"""A step in progress: the state so far and the effects so far.
 
 Seen from outside, a step is a pure function. Inside, the rules work on one `StepContext`, so that
 each sees what the earlier ones did: an entry appended in this step can be sent in it. It only keeps
@@ -80,7 +80,7 @@ class StepContext:
         self.set_role(replace(role, progress={**role.progress, node_id: progress}))
 
     def count_durable_save(self) -> None:
-        """Count this step, also in the messages that rest on it."""
+        """Count this step, and put the new count into its outgoing messages."""
         self.update(durable_saves=self.state.durable_saves + 1)
         saves = saves_known_to(self.state)
         for place, effect in enumerate(self.effects):

@@ -26,7 +26,7 @@ def timers_of(role: Role) -> tuple[float, ...]:
 
 
 def with_timers(state: NodeState, timers: Sequence[float]) -> NodeState:
-    """The state with other timers, which were those of the same role with the same peers."""
+    """Replace the timers. They must come from the same role, with the same peers."""
     role = state.role
     if isinstance(role, Leader):
         progress = {

@@ -35,7 +35,7 @@ KEPT_RESULTS = 1024
 """How many results of applied commands are kept for their callers."""
 
 KEPT_RELAXED_STATES = 64
-"""To how many of the latest relaxed saves a crash can go back."""
+"""How many of the latest relaxed saves are kept as states that a crash may leave."""
 
 
 class StateMachine(Protocol):

@@ -10,7 +10,7 @@ That gives three rules:
   the text for the release that can.
 - **A text has one meaning.** The admin, the API, the command line, files, environment variables and
   code share one parser and one writer per type. The visitor's language and time zone play no part.
-- **A secret never leaves.** It is encrypted in the log, masked wherever values are shown, and left
+- **A secret stays hidden.** It is encrypted in the log, masked wherever values are shown, and left
   out of error messages.
 
 Read in this order:
@@ -25,6 +25,7 @@ Read in this order:
     declarations   all settings by name, and what is wrong with them
     resolution     which value is in force: environment, stored, or default
     display        values for people
+    files          pictures and files as values
     callables, encryption, masking, strict_json, constance, stubs
 """
 

@@ -1,4 +1,4 @@
-"""Callables of the project, given themselves or as dotted paths: imported when first needed."""
+"""The project's callables, given directly or as dotted paths that are imported on first use."""
 
 from __future__ import annotations
 

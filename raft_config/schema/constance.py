@@ -17,7 +17,7 @@ from .callables import load
 
 
 def named_field(name: str | type, spec: FieldSpec) -> Callable[[], forms.Field]:
-    """What makes the form field of that name in FIELDS. Raises ConfigurationError."""
+    """A factory for the form field of that name in FIELDS. Raises ConfigurationError."""
     place = f"{name_of('FIELDS')}[{name!r}]"
     field_class, given = load(spec[0], place), dict(spec[1])
     widget_class = load(given.pop("widget", None), place)

@@ -42,7 +42,7 @@ def declared() -> Mapping[str, Setting]:
 
 
 def present_names() -> Mapping[str, str]:
-    """The present name of a setting by each of its former ones."""
+    """Map each former name to the setting's current name."""
     return _declarations(get_config(), registry.classes)[1]
 
 

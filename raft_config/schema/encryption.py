@@ -56,7 +56,7 @@ def token_of(text: str) -> str | None:
 
 
 def needs_reencryption(text: str) -> bool:
-    """Whether a stored text is encrypted, but with another key than the first.
+    """Whether a stored text is encrypted, but not with the first key.
 
     Raises SchemaError if no key of the ring decrypts it.
     """
@@ -96,6 +96,6 @@ def _fernets(keys: tuple[str, ...]) -> tuple[Fernet, ...]:
     from cryptography.hazmat.primitives.hashes import SHA256  # noqa: PLC0415
     from cryptography.hazmat.primitives.kdf.hkdf import HKDF  # noqa: PLC0415
 
-    # The entries are random, so that no slow derivation is called for.
+    # The entries are random, so no slow derivation is needed.
     derived = (HKDF(SHA256(), 32, None, _CONTEXT).derive(key.encode()) for key in keys)
     return tuple(Fernet(base64.urlsafe_b64encode(key)) for key in derived)

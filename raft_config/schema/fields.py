@@ -1,4 +1,4 @@
-"""The form fields that edit and clean values: Django's, or a project's own, with the same reading.
+"""The form fields that edit and clean values. All of them parse text in the same way.
 
 Django reads a text by the visitor's language and time zone. A setting has one value for everybody,
 so `setting_field` makes any field read by the one parser of its type (`text`), and by the time zone
@@ -42,7 +42,7 @@ Field = TypeVar("Field", bound=forms.Field)
 NOTHING: Final = "\N{EN DASH}"
 """Stands for None."""
 
-# By how Django reads the text: the parser that does it instead, and what to say when it cannot.
+# For each of Django's parsers: the one that replaces it, and its error message.
 _PARSERS: Final[Mapping[Any, tuple[Callable[[str], Any], Promise | None]]] = {
     forms.BooleanField.to_python: (parse_boolean, _("Enter true or false.")),
     forms.NullBooleanField.to_python: (parse_boolean, _("Enter true or false.")),
@@ -91,7 +91,7 @@ def setting_field(field: Field, *, last: Iterable[Callable[[Any], None]] = ()) -
 
 
 def _has_own_formats(field: forms.Field) -> bool:
-    """Whether the project said which texts it takes: then it takes exactly those."""
+    """Whether the project set `input_formats`: then the field accepts exactly those."""
     return "input_formats" in vars(field)
 
 
@@ -146,7 +146,7 @@ class SettingField(forms.Field):
         return write(shown) if is_one_text and isinstance(shown, float | Decimal) else shown
 
     def has_changed(self, initial: Any, data: Any) -> bool:
-        """What comes back as it was shown was not touched, even if cleaning would alter it."""
+        """A value submitted as it was shown is unchanged, even if cleaning would alter it."""
         if isinstance(data, str) and not isinstance(self, forms.MultiValueField):
             shown = self.widget.format_value(self.prepare_value(initial))
             if isinstance(shown, str) and parse_lines(data) == parse_lines(shown):
@@ -172,7 +172,7 @@ def _time_of_site() -> AbstractContextManager[object]:
 
 
 class DateTimeField(forms.DateTimeField):
-    """An instant that is no setting, such as that of a scheduled change. Always an aware one.
+    """An aware datetime that is not a setting, such as the time of a scheduled change.
 
     It is in the current time zone, which the page names.
     """
@@ -200,7 +200,7 @@ class HostURLValidator(URLValidator):
 
 
 class URLField(forms.URLField):
-    """Adds `https://` to `example.com`, but not to a single word, which is no address."""
+    """Adds `https://` to `example.com`, but not to a single word, which is not an address."""
 
     default_validators = [HostURLValidator()]  # noqa: RUF012 -- as Django types it
 
@@ -226,7 +226,7 @@ class ColourField(forms.CharField):
 
 
 class JSONField(forms.JSONField):
-    """An empty list is a value; JSON that is too deep, or says a name twice, is an error."""
+    """An empty list is a value; JSON that is too deep, or has a duplicate key, is an error."""
 
     default_error_messages: ClassVar = {
         "invalid": _('Enter JSON, like ["a", "b"], {"a": 1} or "text".')
@@ -258,8 +258,8 @@ class ChoiceField(forms.ChoiceField):
         raise ValidationError(message, "invalid_choice", {"value": value})
 
     def has_changed(self, initial: Any, data: Any) -> bool:
-        """Also of a value that is no choice any more: it was not touched if it comes back."""
-        return _sent(initial) != _sent(data)
+        """Compare as text, so that a value that is no longer a choice can stay unchanged."""
+        return _submitted_text(initial) != _submitted_text(data)
 
 
 class MultipleChoiceField(forms.MultipleChoiceField):
@@ -269,7 +269,7 @@ class MultipleChoiceField(forms.MultipleChoiceField):
 
     def to_python(self, value: Any) -> Any:
         if not isinstance(value, list | tuple):
-            super().to_python(value)  # refuses all but nothing
+            super().to_python(value)  # raises unless the value is empty
             return []
         chosen = {str(each) for each in value}
         for each in chosen - {str(key) for key in choice_keys(self.choices)}:
@@ -282,7 +282,7 @@ class MultipleChoiceField(forms.MultipleChoiceField):
 
 
 class WriteOnlyTextarea(forms.Textarea):
-    """Takes lines, and never shows any."""
+    """A textarea that never shows its value."""
 
     def format_value(self, value: Any) -> str:  # noqa: ARG002 -- that is the point
         return ""
@@ -291,7 +291,7 @@ class WriteOnlyTextarea(forms.Textarea):
 class SecretField(forms.Field):
     """Takes a secret and never shows it. Left blank, it is unchanged, and `clean` gives None.
 
-    `parse` makes the value of what was typed.
+    `parse` turns the typed text into the value.
     """
 
     def __init__(self, parse: Callable[[str], Any], *, multiline: bool, **options: Any) -> None:
@@ -318,8 +318,8 @@ class SecretField(forms.Field):
         return None if self.disabled or value in self.empty_values else self._parse(value)
 
 
-def _sent(value: Any) -> str:
-    """What an option of the value sends."""
+def _submitted_text(value: Any) -> str:
+    """The text that a browser submits for this choice."""
     return "" if value is None else str(value)
 
 
@@ -328,8 +328,8 @@ def offer(field: forms.ChoiceField, values: Iterable[Any]) -> None:
 
     If no option is selected, a browser sends the first one, although nobody chose it.
     """
-    known = {_sent(key) for key in choice_keys(field.choices)}
-    others = dict.fromkeys(text for text in map(_sent, values) if text not in known)
+    known = {_submitted_text(key) for key in choice_keys(field.choices)}
+    others = dict.fromkeys(text for text in map(_submitted_text, values) if text not in known)
     if others:
         added = [(text, text or NOTHING) for text in others]
         field.widget.choices = [*added, *field.widget.choices]

@@ -1,4 +1,4 @@
-"""Any form field as the type of a setting: type=forms.GenericIPAddressField, or what makes one.
+"""Any form field as the type of a setting: type=forms.GenericIPAddressField, or a factory.
 
 The field edits and cleans. The default decides how values are stored, because every stored text
 names its type. A field whose values cannot be stored (a file, a row of the database) is refused.
@@ -21,7 +21,7 @@ from .strict_json import SchemaError
 
 Factory = Callable[[], forms.Field]
 
-# A subclass is before its base.
+# A subclass comes before its base.
 _KINDS_OF_FIELDS: Final[tuple[tuple[type[forms.Field], str], ...]] = (
     (forms.FloatField, "float"),
     (forms.DecimalField, "decimal"),
@@ -51,7 +51,7 @@ def is_factory(given: object) -> TypeGuard[Factory]:
 
 def kind_of_factory(factory: Factory, default: object) -> str:
     """The key in KINDS under which the values of the field are stored."""
-    field = _made(factory)
+    field = _make_field(factory)
     for unstorable, problem in _NOT_STORABLE.items():
         if isinstance(field, unstorable):
             raise SchemaError(f"has the values of {type(field).__name__}: {problem}")
@@ -74,7 +74,7 @@ def kind_with_field(factory: Factory, name: str) -> Kind:
     kind = KINDS[name]
 
     def build(*, nullable: bool, **options: Any) -> forms.Field:
-        field: Any = _made(factory)
+        field: Any = _make_field(factory)
         required = options.pop("required") and not isinstance(field, forms.BooleanField)
         field.required = field.widget.is_required = field.required and required
         if nullable and hasattr(field, "empty_value"):
@@ -109,7 +109,7 @@ def compressed(field: forms.MultiValueField, value: object) -> Any:
     return field.clean(parts)
 
 
-def _made(factory: Factory) -> forms.Field:
+def _make_field(factory: Factory) -> forms.Field:
     try:
         field = factory()
     except (AttributeError, TypeError, ValueError) as error:

@@ -43,15 +43,20 @@ class Kind:
     """The type that the text states: renaming it would lose stored values."""
     reads: Mapping[str, Callable[[Any], Any]]
     dump: Callable[[Any], Any] = lambda value: value
+    """Converts what the form field has cleaned to JSON. `reads` must accept the result."""
     accepts: tuple[type, ...] = ()
     """The Python types that `clean` accepts besides text, which the form field parses."""
     refuses: tuple[type, ...] = (bool,)
     """Subclasses of `accepts` that are refused: True is an int in Python."""
     field: Callable[..., forms.Field]
+    """Builds the form field, which must clean both text and the types in `accepts`."""
     may_be_blank: bool = False
+    """Whether an empty text is a valid value."""
 
 
-def _spelt(load: Callable[[str], Any], dump: Callable[[Any], Any]) -> Callable[[Any], Any]:
+def _canonical_reader(
+    load: Callable[[str], Any], dump: Callable[[Any], Any]
+) -> Callable[[Any], Any]:
     """A reader that accepts only the spelling that `dump` writes, although `load` knows others."""
 
     def strict(raw: Any) -> Any:
@@ -63,7 +68,7 @@ def _spelt(load: Callable[[str], Any], dump: Callable[[Any], Any]) -> Callable[[
     return strict
 
 
-def _valid(validator: Callable[[Any], None]) -> Callable[[Any], Any]:
+def _validating_reader(validator: Callable[[Any], None]) -> Callable[[Any], Any]:
     def strict(raw: Any) -> Any:
         if require_text(raw):
             validator(raw)
@@ -72,7 +77,7 @@ def _valid(validator: Callable[[Any], None]) -> Callable[[Any], Any]:
     return strict
 
 
-def _shaped(shape: type) -> Callable[[Any], Any]:
+def _container_reader(shape: type) -> Callable[[Any], Any]:
     def strict(raw: Any) -> Any:
         if not isinstance(raw, shape):
             is_list = shape is list
@@ -181,7 +186,7 @@ BUILTIN: Final[Mapping[str, Kind]] = {
     "decimal": Kind(
         stored="decimal",
         reads={
-            "decimal": _spelt(_load_decimal, str),
+            "decimal": _canonical_reader(_load_decimal, str),
             "int": lambda raw: Decimal(require_integer(raw)),
         },
         dump=str,
@@ -196,28 +201,30 @@ BUILTIN: Final[Mapping[str, Kind]] = {
         may_be_blank=True,
     ),
     "email": Kind(
-        stored="text", reads={"text": _valid(validate_email)}, field=_plain(forms.EmailField)
+        stored="text",
+        reads={"text": _validating_reader(validate_email)},
+        field=_plain(forms.EmailField),
     ),
     "url": Kind(
         stored="text",
-        reads={"text": _valid(HostURLValidator())},
+        reads={"text": _validating_reader(HostURLValidator())},
         field=_plain(URLField, assume_scheme="https"),
     ),
     "colour": Kind(
         stored="text",
-        reads={"text": _valid(validate_colour)},
+        reads={"text": _validating_reader(validate_colour)},
         field=_colour_field,
     ),
     "uuid": Kind(
         stored="uuid",
-        reads={"uuid": _spelt(UUID, str)},
+        reads={"uuid": _canonical_reader(UUID, str)},
         dump=str,
         accepts=(UUID,),
         field=_plain(forms.UUIDField),
     ),
     "date": Kind(
         stored="date",
-        reads={"date": _spelt(dt.date.fromisoformat, dt.date.isoformat)},
+        reads={"date": _canonical_reader(dt.date.fromisoformat, dt.date.isoformat)},
         dump=lambda value: value.isoformat(),
         accepts=(dt.date,),
         refuses=(dt.datetime,),
@@ -225,14 +232,14 @@ BUILTIN: Final[Mapping[str, Kind]] = {
     ),
     "time": Kind(
         stored="time",
-        reads={"time": _spelt(_load_time, dt.time.isoformat)},
+        reads={"time": _canonical_reader(_load_time, dt.time.isoformat)},
         dump=lambda value: value.isoformat(),
         accepts=(dt.time,),
         field=_plain(forms.TimeField, widget=forms.TimeInput({"type": "time", "step": "1"})),
     ),
     "datetime": Kind(
         stored="datetime",
-        reads={"datetime": _spelt(_load_datetime, _dump_datetime)},
+        reads={"datetime": _canonical_reader(_load_datetime, _dump_datetime)},
         dump=_dump_datetime,
         accepts=(dt.datetime,),
         field=_plain(
@@ -248,14 +255,14 @@ BUILTIN: Final[Mapping[str, Kind]] = {
         field=_plain(forms.DurationField),
     ),
     "json": Kind(stored="json", reads={"json": lambda raw: raw}, field=_json_field),
-    "list": Kind(stored="json", reads={"json": _shaped(list)}, field=_json_field),
+    "list": Kind(stored="json", reads={"json": _container_reader(list)}, field=_json_field),
     "choices": Kind(
         stored="json",
-        reads={"json": _shaped(list)},
+        reads={"json": _container_reader(list)},
         accepts=(list, tuple),
         field=_plain(MultipleChoiceField),
     ),
-    "dict": Kind(stored="json", reads={"json": _shaped(dict)}, field=_json_field),
+    "dict": Kind(stored="json", reads={"json": _container_reader(dict)}, field=_json_field),
     "file": _FILE,
     "image": replace(_FILE, field=_plain(ImageField)),
 }

@@ -22,8 +22,8 @@ KINDS: Final[Mapping[str, Kind]] = MappingProxyType(_kinds)
 def register_kind(name: str, kind: Kind, python_type: type | None = None) -> None:
     """Let settings be declared with type=name, and with type=python_type or such a default.
 
-    Call it where every process passes before it reads settings: in the module that declares them.
-    Every node needs it. Raises SchemaError for what is there already.
+    Call it in the module that declares the settings, so that it runs in every process of every
+    node. Raises SchemaError if the name or the Python type is already registered.
     """
     name = name.lower()
     if _kinds.get(name, kind) != kind or name == "choice":

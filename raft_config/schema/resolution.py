@@ -51,7 +51,7 @@ def setting_of(stored_name: str) -> Setting | None:
 
 
 def resolve(given: Mapping[str, Found]) -> dict[str, Found]:
-    """Of all that is given by present or former names, what belongs to each declared setting."""
+    """Return the entries under the current names of their settings; drop undeclared ones."""
     found = {name: stored_name_of(name, given) for name in declared()}
     return {name: given[stored] for name, stored in found.items() if stored is not None}
 
@@ -94,7 +94,7 @@ def clean_together(changed: Mapping[str, Any], in_force: Callable[[], Mapping[st
     `changed` are the new values, with the default for a reset; `in_force` gives the present values
     of all settings, and is called only if there is a check. RAFT_CONFIG["CLEAN"] is always asked,
     the `clean` of a class when one of its settings changes. A value that only some visitors get is
-    checked among those that everybody has.
+    checked against the values for everybody.
     """
     checks = list(_checks(changed))
     if not checks:

@@ -1,7 +1,7 @@
 """JSON that every node reads as the same value, or SchemaError.
 
-JSON libraries differ on NaN, on integers beyond 64 bits, on a name that comes twice, on deep
-nesting and on half characters. What one of them might refuse or read differently is refused here,
+JSON libraries differ on NaN, on integers beyond 64 bits, on duplicate keys, on deep
+nesting and on lone surrogates. What one of them might refuse or read differently is refused here,
 on every node.
 """
 
@@ -90,7 +90,7 @@ def require_text(value: object) -> str:
 
 
 def require_integer(value: object) -> int:
-    """The value, if it is a whole number of 64 bits, and no bool."""
+    """The value, if it is a whole number of 64 bits, and not a bool."""
     if not isinstance(value, int) or isinstance(value, bool):
         raise SchemaError(noop("must be a whole number"))
     if abs(value) > MAX_INTEGER:
@@ -156,7 +156,7 @@ def _no_duplicates(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     return found
 
 
-# Kept, because json.loads and json.dumps make a new one for each text, which takes as long as the
-# text. Characters are not escaped, so that the limit on a value is the same for every script.
+# Reused, because json.loads and json.dumps would build a new one for each call, which doubles the
+# time. Characters are not escaped, so that the limit on a value is the same for every script.
 _DECODER: Final = json.JSONDecoder(object_pairs_hook=_no_duplicates)
 _ENCODER: Final = json.JSONEncoder(sort_keys=True, separators=(",", ":"), ensure_ascii=False)

@@ -3,7 +3,7 @@
 Every text is read here: from the admin, the API, the command line, files, environment variables,
 defaults in code and `config.NAME = "..."`. So it has the same meaning everywhere, and in every
 language. A text with two meanings is refused, and the message gives both ways to write
-it: `1.000` is a thousand in Germany and one in England. Days are written with the year first,
+it: `1.000` is a thousand in Germany and one in England. Dates are written with the year first,
 because `03/04/2026` is in March or in April. The parser of a type reads what `write` has written.
 
 A parser raises ValueError for text of another type; the form field has the message for it.
@@ -191,7 +191,7 @@ def write(value: Any) -> str:
     return str(value)
 
 
-# -- instants: stored in UTC, and read as the project has them
+# -- instants: stored in UTC, and read as aware or naive according to USE_TZ
 
 
 def of_site(moment: dt.datetime) -> dt.datetime:

@@ -1,7 +1,7 @@
 """What a committed command does to the settings, as pure functions.
 
 Raft gives every node the same commands in the same order. The nodes only have the same values
-afterwards if each command has the same effect on all of them, whichever release each one runs. So
+afterwards if each command has the same effect on all of them, even across releases. So
 `apply` uses nothing but the state and the command:
 
 - It does not validate. That was done before the command entered the log (`schema`), and a release

@@ -76,7 +76,7 @@ class CombineParts:
     """Make the scheduled changes `parts` now, as one change, if `expected` still holds.
 
     So a change may be larger than one entry: its parts are stored first, scheduled for a time that
-    never comes. The parts are gone afterwards, also if there was a conflict.
+    never comes. The parts are gone afterwards, even if there was a conflict.
     """
 
     request_id: str
@@ -111,7 +111,7 @@ def has_conditions(text: object) -> bool:
     return isinstance(text, str) and text.startswith('{"if":')
 
 
-# Kept, because json.dumps makes a new one for each text. Characters are not escaped: an entry has
+# Reused, as json.dumps would build one for each call. Characters are not escaped: an entry has
 # room for as much Japanese as English, counted in bytes.
 _ENCODER: Final = json.JSONEncoder(sort_keys=True, separators=(",", ":"), ensure_ascii=False)
 

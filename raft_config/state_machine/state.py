@@ -25,10 +25,10 @@ NOT_PENDING = "schedule"
 SEAL = "raft_config:engine"
 """While this name is set, all other commands are refused: the settings move to another engine.
 
-It is also the conflict that answers those commands. No setting can have this name, with a colon."""
+It is also the conflict that answers those commands. The colon keeps it apart from settings."""
 
 MACHINES = "raft_config:machines"
-"""Under this name stand the names of the project's state machines that have applied a command."""
+"""The value of this name lists the project's state machines that have applied a command."""
 
 Key = TypeVar("Key")
 Content = TypeVar("Content")

@@ -1,6 +1,6 @@
 """What a command does to the state, with one function per kind of command.
 
-The functions return `Changes` and modify nothing, so that each storage can write them in its way.
+The functions return `Changes` and modify nothing, so that each storage can write them itself.
 """
 
 from __future__ import annotations
