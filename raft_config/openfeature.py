@@ -13,40 +13,49 @@ conditions ask for, and its targeting key decides who belongs to a share of the 
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Callable
+from functools import partial
 from typing import Any, Final, cast
 
+from django.db import Error as DatabaseFailure
+from django.db import connections
 from openfeature.evaluation_context import EvaluationContext
 from openfeature.event import ProviderEventDetails
 from openfeature.exception import FlagNotFoundError, ProviderNotReadyError, TypeMismatchError
 from openfeature.flag_evaluation import FlagResolutionDetails, Reason
 from openfeature.provider import AbstractProvider, Metadata
 
-from .conf import did_you_mean
+from .conf import ETCD, did_you_mean, get_config
 from .live import config
-from .live.cache import current, latest
-from .live.visitors import Visitor, present, salt_of
+from .live.cache import current, latest, state
+from .live.visitors import Visitor, lower_names, present
 from .live.watcher import watcher
 from .schema import Conditional, Setting, declared, own
-from .schema.conditions import SHARE, parse_condition
-from .signals import config_changed, leader_changed
+from .schema.conditions import parse_condition
+from .signals import config_changed
 
 FOR_EVERYBODY: Final = "everybody"
 """The variant if no condition holds."""
+
+STATUS_SECONDS = 2.0
+"""How often the provider looks whether its node knows a leader."""
 
 
 class _FlagVisitor(Visitor):
     """The visitor of an evaluation context, and of the request that it is asked in."""
 
     def __init__(self, context: EvaluationContext, around: Visitor | None) -> None:
-        super().__init__(None, **cast("Any", context.attributes))
+        super().__init__()
+        self._known = lower_names(context.attributes)
         self._targeting_key = context.targeting_key or ""
         self._around = around
 
     @property
     def visitor_id(self) -> str:
-        around = self._around
-        return self._targeting_key or ("" if around is None else around.visitor_id)
+        if self._targeting_key:
+            return self._targeting_key
+        return super().visitor_id or ("" if self._around is None else self._around.visitor_id)
 
     def attribute(self, name: str) -> Any:
         if name in self._known or self._around is None:
@@ -57,10 +66,10 @@ class _FlagVisitor(Visitor):
 def _decide(
     name: str, conditional: Conditional, context: EvaluationContext
 ) -> tuple[Any, str, Reason]:
-    condition, value = conditional.case_for(_FlagVisitor(context, present.get()), salt_of(name))
+    condition, value = _FlagVisitor(context, present.get()).decide(name, conditional)
     if not condition:
         return own(value), FOR_EVERYBODY, Reason.DEFAULT
-    is_share = any(each.attribute == SHARE for each in parse_condition(condition).clauses)
+    is_share = parse_condition(condition).share is not None
     return own(value), condition, Reason.SPLIT if is_share else Reason.TARGETING_MATCH
 
 
@@ -80,8 +89,8 @@ def _resolver(convert: Callable[[Setting, Any], Any]) -> Callable[..., FlagResol
             raise FlagNotFoundError(f"There is no setting {flag_key}. {hint}".strip())
         loaded = current()
         metadata = {"index": loaded.index_of(flag_key), "source": config.source(flag_key)}
-        conditional = None if config.is_overlaid(flag_key) else loaded.conditional.get(flag_key)
-        if conditional is None:
+        conditional = state.overlay.get(flag_key, loaded.conditional.get(flag_key))
+        if not isinstance(conditional, Conditional):
             value, variant = config[flag_key], FOR_EVERYBODY
             reason = Reason.DEFAULT if metadata["source"] == "default" else Reason.STATIC
         else:
@@ -128,20 +137,28 @@ def _as_float(setting: Setting, value: Any) -> float:
 class RaftConfigProvider(AbstractProvider):
     """Gives the values of this node. No other node is asked, so it works without a majority too."""
 
+    def __init__(self) -> None:
+        super().__init__()
+        self._stopped = threading.Event()
+
     def get_metadata(self) -> Metadata:
         return Metadata(name="raft_config")
 
     def initialize(self, evaluation_context: EvaluationContext) -> None:  # noqa: ARG002 - theirs
         """Report changes from now on. Raises ProviderNotReadyError while the values are unknown."""
-        config_changed.connect(self._tell_change, dispatch_uid=id(self))
-        leader_changed.connect(self._tell_leader, dispatch_uid=id(self))
-        if not latest().is_complete:
-            raise ProviderNotReadyError("The settings of this node cannot be read yet.")
+        config_changed.connect(self._emit_change, dispatch_uid=id(self))
         watcher.listen()
+        is_ready = latest().is_complete
+        self._stopped.set()
+        self._stopped = threading.Event()
+        watch = partial(self._watch_status, self._stopped, was_ready=is_ready)
+        threading.Thread(target=watch, name="raft-openfeature", daemon=True).start()
+        if not is_ready:
+            raise ProviderNotReadyError("The settings of this node cannot be read yet.")
 
     def shutdown(self) -> None:
         config_changed.disconnect(dispatch_uid=id(self))
-        leader_changed.disconnect(dispatch_uid=id(self))
+        self._stopped.set()
 
     resolve_boolean_details = _resolver(_only(bool))
     resolve_string_details = _resolver(_as_text)
@@ -149,13 +166,29 @@ class RaftConfigProvider(AbstractProvider):
     resolve_float_details = _resolver(_as_float)
     resolve_object_details = _resolver(_only(list, dict))
 
-    def _tell_change(self, *, name: str, index: int, **_: Any) -> None:
+    def _emit_change(self, *, name: str, index: int, **_: Any) -> None:
         details = ProviderEventDetails(flags_changed=[name], metadata={"index": index})
         self.emit_provider_configuration_changed(details)
 
-    def _tell_leader(self, *, leader_id: str | None, **_: Any) -> None:
-        if leader_id is None:
-            message = "No leader is known, so these values may be older than the cluster's."
-            self.emit_provider_stale(ProviderEventDetails(message=message))
-        else:
-            self.emit_provider_ready(ProviderEventDetails())
+    def _watch_status(self, stopped: threading.Event, *, was_ready: bool) -> None:
+        # Not by `leader_changed`: only one process of the node gets that signal, often its driver.
+        while not stopped.wait(STATUS_SECONDS):
+            is_ready = _is_current()
+            if is_ready and not was_ready:
+                self.emit_provider_ready(ProviderEventDetails())
+            elif was_ready and not is_ready:
+                message = "No leader is known, so these values may be older than the cluster's."
+                self.emit_provider_stale(ProviderEventDetails(message=message))
+            was_ready = is_ready
+
+
+def _is_current() -> bool:
+    """Whether the values can be read, and changes of the cluster reach them."""
+    options = get_config()
+    is_alone = not (options.peers or options.join or options.engine == ETCD)
+    try:
+        return latest().is_complete and (is_alone or config.meta.leader_id is not None)
+    except DatabaseFailure:
+        return False
+    finally:
+        connections.close_all()

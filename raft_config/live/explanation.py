@@ -12,7 +12,7 @@ from django.utils.translation import gettext as _
 from ..exceptions import InvalidCommandError, noop
 from ..schema import declared
 from .cache import pinned
-from .visitors import Visitor, salt_of
+from .visitors import Visitor
 from .writer import config
 
 
@@ -44,10 +44,9 @@ def explain(name: str, visitor: Visitor) -> Explanation:
                 "default": _("the default"),
             }
             return Explanation(loaded.values[name], source, reasons[source])
-        salt = salt_of(name)
-        condition, value = conditional.case_for(visitor, salt)
+        condition, value = visitor.decide(name, conditional)
         reason = _("condition “%s”") % condition if condition else _("no condition holds")
-        undecided = "" if visitor.visitor_id else conditional.share_for(visitor, salt)
+        undecided = "" if visitor.visitor_id else conditional.share_for(visitor)
         if undecided:
             text = _("%(reason)s, but “%(condition)s” depends on who the visitor is")
             reason = text % {"reason": reason, "condition": undecided}

@@ -10,16 +10,18 @@ from __future__ import annotations
 
 import logging
 import uuid
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, suppress
 from contextvars import ContextVar
 from functools import cached_property
 from typing import Any, Final, TypeVar
 
 from django.apps import apps
-from django.core.exceptions import SynchronousOnlyOperation, ValidationError
+from django.core.exceptions import ImproperlyConfigured, SynchronousOnlyOperation, ValidationError
 from django.db import DEFAULT_DB_ALIAS
 from django.http import HttpRequest
+from django.http.request import split_domain_port
+from django.utils.functional import Promise
 from django.utils.translation import get_language
 from django.utils.translation import gettext_lazy as _
 
@@ -39,15 +41,22 @@ VISITOR_COOKIE: Final = "raft_config_visitor"
 
 
 class Visitor:
-    """What is known of one visitor. `known` comes before what the request says."""
+    """What is known of one visitor. `known` comes before what the request says.
+
+    `user` is a user, or only the name of one.
+    """
 
     def __init__(
         self, request: HttpRequest | None = None, *, user: Any = None, **known: Any
     ) -> None:
         self._request = request
+        if isinstance(user, str):
+            known["user"], user = user, None
         self._given_user = user
-        self._known = known
-        self._found_user: tuple[Any, Any] = (None, None)
+        self._known = lower_names(known) if known else known
+        self._attributes: dict[str, Any] = {}
+        """Those that were found for `_found_user`."""
+        self._found_user: Any = None
         self._values: dict[str, tuple[Conditional, Any, str | None, Any]] = {}
         self.new_id = ""
         """The id that was made for an anonymous visitor in this request, for a cookie."""
@@ -65,18 +74,46 @@ class Visitor:
             if language is None or language == get_language():
                 return known[3]
         language = get_language() if "language" in conditional.attributes else None
-        value = conditional.value_for(self, salt_of(name))
+        _condition, value = self.decide(name, conditional)
         self._values[name] = (conditional, user, language, value)
         return value
 
+    def decide(self, name: str, conditional: Conditional) -> tuple[str, Any]:
+        """The condition that decides for this visitor, "" if none does, and the value."""
+        # The code that finds an attribute may read settings itself, and must not come back here.
+        token = present.set(None)
+        try:
+            return conditional.case_for(self, salt_of(name))
+        except Exception:
+            # A page shows the value for everybody rather than an error.
+            logger.exception("The conditions of %s cannot be decided for this visitor", name)
+            return "", conditional.value
+        finally:
+            present.reset(token)
+
     def attribute(self, name: str) -> Any:
         """An attribute of the visitor: a value, a list of several, or None if it is unknown."""
+        if name == "language":
+            return _languages(self._known.get(name) or get_language() or "")
         if name in self._known:
             return self._known[name]
-        if name in ATTRIBUTES:
-            return ATTRIBUTES[name](self)
-        found = self._of_project.get(name)
-        return found() if callable(found) else found
+        if name == "site":
+            return self.site
+        self._notice_login()
+        if name not in self._attributes:
+            if name in USER_ATTRIBUTES:
+                found = USER_ATTRIBUTES[name](self.user)
+            else:
+                found = _query(lambda: _evaluated(self._of_project.get(name)))
+            self._attributes[name] = found
+        return self._attributes[name]
+
+    def _notice_login(self) -> None:
+        """Forget what was found for another user, as before a login in this request."""
+        user = self._user
+        if self._found_user is not user:
+            self._found_user, self._attributes = user, {}
+            vars(self).pop("_of_project", None)
 
     def keep_user(self) -> None:
         """Let nobody replace the user: Django REST framework does, where a view needs no login."""
@@ -93,17 +130,15 @@ class Visitor:
     def user(self) -> Any:
         """The user; None for an anonymous one."""
         user = self._user
-        if self._found_user[0] is not user:
-            is_known = _query(lambda: getattr(user, "is_authenticated", False))
-            self._found_user = user, user if is_known else None
-        return self._found_user[1]
+        return user if _query(lambda: getattr(user, "is_authenticated", False)) else None
 
     @property
     def visitor_id(self) -> str:
         """An id that is the same on every node; "" without a user and a request."""
         self.was_identified = True
-        if (user := self.user) is not None:
-            return f"user:{user.pk}"
+        # Not the primary key: each node has its own database, and numbers its users itself.
+        if username := self.attribute("user"):
+            return str(username)
         if self._request is None:
             return ""
         given = self._request.COOKIES.get(VISITOR_COOKIE, "") or self.new_id
@@ -112,13 +147,18 @@ class Visitor:
         return given
 
     @cached_property
-    def site(self) -> str | None:
+    def site(self) -> list[str]:
         """The domain of the site, as `django.contrib.sites` has it, or else of the request."""
         if apps.is_installed("django.contrib.sites"):
             from django.contrib.sites.models import Site  # noqa: PLC0415 - needs the app
 
-            return str(_query(lambda: Site.objects.get_current(self._request)).domain)
-        return None if self._request is None else self._request.get_host()
+            # Without SITE_ID, a site is only found for a request, and for a host that has one.
+            with suppress(ImproperlyConfigured, Site.DoesNotExist):
+                return [_query(lambda: Site.objects.get_current(self._request)).domain]
+        if self._request is None:
+            return []
+        host = self._request.get_host()
+        return [host, split_domain_port(host)[0]]
 
     @cached_property
     def _of_project(self) -> Mapping[str, Any]:
@@ -126,33 +166,42 @@ class Visitor:
         context = get_config().context
         if context is None or self._request is None:
             return {}
-        try:
-            return dict(load_callable(context, name_of("CONTEXT"))(self._request))
-        except Exception:
-            # A page shows the values for everybody rather than an error.
-            logger.exception("%s failed, so its conditions do not hold", name_of("CONTEXT"))
-            return {}
+        return lower_names(load_callable(context, name_of("CONTEXT"))(self._request))
 
 
-def _languages() -> list[str]:
-    """The visitor's language, and the one it is a variant of: de-ch and de."""
-    language = get_language() or ""
-    return list(dict.fromkeys([language, language.partition("-")[0]]))
+def lower_names(attributes: Mapping[str, Any]) -> dict[str, Any]:
+    """The attributes by the names that conditions have for them."""
+    return {name.lower(): value for name, value in attributes.items()}
 
 
-ATTRIBUTES: Final[Mapping[str, Callable[[Visitor], Any]]] = {
-    "user": lambda visitor: visitor.user and visitor.user.get_username(),
-    "group": lambda visitor: (
-        _query(lambda: list(visitor.user.groups.values_list("name", flat=True)))
-        if visitor.user
-        else []
-    ),
-    "authenticated": lambda visitor: visitor.user is not None,
-    "staff": lambda visitor: getattr(visitor.user, "is_staff", False),
-    "superuser": lambda visitor: getattr(visitor.user, "is_superuser", False),
-    "language": lambda _visitor: _languages(),
-    "site": lambda visitor: visitor.site,
+def _evaluated(attribute: Any) -> Any:
+    """The value of an attribute that the project gave as a function, or as a query."""
+    found = attribute() if callable(attribute) else attribute
+    return list(found) if isinstance(found, Iterable) and not isinstance(found, _TEXTS) else found
+
+
+def _languages(language: str) -> list[str]:
+    """A language in both spellings, and the one it is a variant of: de-ch, de_ch and de."""
+    code = language.replace("_", "-")
+    return [code, code.replace("-", "_"), code.partition("-")[0]] if "-" in code else [code]
+
+
+def _groups(user: Any) -> list[str]:
+    if getattr(user, "pk", None) is None or not hasattr(user, "groups"):
+        return []
+    return _query(lambda: list(user.groups.values_list("name", flat=True)))
+
+
+_TEXTS: Final = (str, bytes, Promise)
+
+USER_ATTRIBUTES: Final[Mapping[str, Callable[[Any], Any]]] = {
+    "user": lambda user: None if user is None else user.get_username(),
+    "group": _groups,
+    "authenticated": lambda user: user is not None,
+    "staff": lambda user: getattr(user, "is_staff", False),
+    "superuser": lambda user: getattr(user, "is_superuser", False),
 }
+ATTRIBUTES: Final = (*USER_ATTRIBUTES, "language", "site")
 """The attributes that every project has."""
 
 
@@ -168,7 +217,7 @@ def attribute_names() -> frozenset[str] | None:
     context = get_config().context
     try:
         found = {} if context is None else load_callable(context, name_of("CONTEXT"))(request)
-        return frozenset((*ATTRIBUTES, *found))
+        return frozenset((*ATTRIBUTES, *lower_names(found)))
     except ConfigurationError:
         raise
     except Exception:

@@ -2,57 +2,64 @@
 
     staff                          a flag of the visitor; also `not staff`
     country is CH                  also `is not` and `starts with`
-    plan is one of pro, team
+    plan is one of pro, team       also `is not one of`
     app_version at least 2.10      also `before`; compares numbers, dates and versions
     10 %                           a share of the visitors
     staff and language is de       all of them hold
 
-People type this text, programs send it, and the log stores it. An operand with a comma or the word
-"and" in it is written in quotes, as in JSON.
+People type this text, programs send it, and the log stores it. An operand with a comma or one of
+the words "and" and "or" in it is written in quotes, as in JSON.
 
 A share is stable. The name of the setting and the id of the visitor give each visitor a fixed place
 between 0 and 100. A first share of 10 % takes the places up to 10, so each visitor gets the same
 answer on every node, and keeps it when the share grows. A second one takes the places after those:
-"33 %: red; 33 %: blue; else: green" gives each colour to a third.
+"33 %: red; 33 %: blue; else: green" gives each colour to a third. Only shares that are meant for
+this visitor count, so a roll-out in one country moves nobody in another.
 """
 
 from __future__ import annotations
 
-import datetime as dt
 import hashlib
 import json
+import math
 import re
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from decimal import Decimal
 from functools import cached_property, lru_cache
-from itertools import combinations
-from operator import ge, lt
 from typing import Any, Final, Protocol, cast
 
-from django.core.exceptions import ValidationError
 from django.utils.translation import gettext as _
 
 from ..exceptions import noop
+from .comparisons import is_true, matches
 from .strict_json import SchemaError
-from .text import in_utc, parse_boolean, parse_date, parse_datetime, parse_decimal, write
 
 SHARE: Final = "%"
 ALL: Final = 100
 
-_SINGLE: Final = frozenset({"user", "site"})
-"""Attributes of which a visitor has exactly one. One may be in several groups, and read German when
-the site is in Swiss German."""
+QUOTED: Final = r'"(?:[^"\\]|\\.)*"|[“„][^“”]*[“”]'
+"""As in JSON, or as phones and word processors write it."""
 
-_OPERATORS: Final = ("is one of", "is not", "is", "starts with", "at least", "before")
-_OPERAND: Final = r'"(?:[^"\\]|\\.)*"|(?:(?!\s+and\s)[^",])+'
+_OPERATORS: Final = {
+    "is not one of": "is not",
+    **dict.fromkeys(("is at least", "version at least", "at least"), "at least"),
+    **dict.fromkeys(("is before", "before"), "before"),
+    **{each: each for each in ("is one of", "is not", "is", "starts with")},
+}
+"""How each is typed, and how it is stored."""
+_NEGATED: Final = {"": "not", "is": "is not", "is one of": "is not", "is not": "is"}
+_OPERAND: Final = rf'(?:{QUOTED})(?=\s*(?:,|and\s|\Z))|(?=\S)(?:(?!\s+and\s)[^",])+'
 _ANY_OPERATOR: Final = "|".join(_OPERATORS).replace(" ", r"\s+")
+_NEEDS_QUOTES: Final = re.compile(
+    r"""[",“„]|^[\s']|\s$|\s(and|or)(\s|$)|^(not|one\s+of|at\s+least|before)(\s|$)""", re.IGNORECASE
+)
 _TWO_ENDS: Final = re.compile(r"([.!?…。])[.。]$")
 """Of a sentence whose last word is a value that is one too."""
 
 _CLAUSE: Final = re.compile(
     rf"""\s*(?:
-        (?P<share>\d+(?:\.\d+)?)\s*%(?:\s+of\s+visitors)?
+        (?P<share>\d+(?:[.,]\d+)?)\s*%(?:\s+of\s+visitors)?
         | (?P<negated>not\s+)?(?P<attribute>[a-z_]\w*)
           (?:\s+(?P<operator>{_ANY_OPERATOR})\s+
              (?P<operands>(?:{_OPERAND})(?:\s*,\s*(?:{_OPERAND}))*))?
@@ -88,42 +95,19 @@ class Clause:
         operands = ", ".join(map(_quoted, self.operands))
         return f"{self.attribute} {self.operator} {operands}"
 
-    def holds(self, visitor: Visitor, salt: str, taken: float = 0.0) -> bool:
-        """Whether it is so for this visitor. What cannot be compared is not so."""
-        if self.attribute == SHARE:
-            share, visitor_id = float(self.operands[0]), visitor.visitor_id
-            if share >= ALL or not visitor_id:
-                return share >= ALL
-            # Shares of different groups may add up to more than 100. Then they start again at 0.
-            return (_place_of(visitor_id, salt) - taken) % ALL < share
+    def holds(self, visitor: Visitor) -> bool:
+        """Whether it is so for this visitor; not for a share, which `Conditional` decides."""
         found = visitor.attribute(self.attribute)
-        if not self.operator or self.operator == "not":
-            return _is_true(found) is not bool(self.operator)
-        several = found if isinstance(found, list | tuple | set | frozenset) else [found]
-        known = [each for each in several if each is not None]
-        if self.operator == "is not":
-            return not any(_is(each, self.operands) for each in known)
-        try:
-            return any(_COMPARISONS[self.operator](each, self.operands) for each in known)
-        except (ArithmeticError, TypeError, ValidationError, ValueError):
-            return False
-
-    def implies(self, other: Clause) -> bool:
-        """Whether the other one holds for each visitor for whom this one does."""
-        if other.attribute == SHARE:
-            return float(other.operands[0]) >= ALL
-        return self == other
-
-    def excludes(self, other: Clause) -> bool:
-        """Whether both can never hold together."""
-        if self.attribute != other.attribute:
-            return False
-        if {self.operator, other.operator} <= {"", "not"}:
-            return self.operator != other.operator
-        return (
-            self.attribute in _SINGLE
-            and {self.operator, other.operator} <= {"is", "is one of"}
-            and not _folded(self.operands) & _folded(other.operands)
+        if not self.operands:
+            return is_true(found) is not bool(self.operator)
+        several = found if isinstance(found, (list, tuple, set, frozenset)) else [found]
+        is_negated = self.operator == "is not"
+        operator = "is" if is_negated else self.operator
+        return is_negated is not any(
+            matches(each, operator, operand)
+            for each in several
+            if each is not None
+            for operand in self.operands
         )
 
 
@@ -145,28 +129,19 @@ class Condition:
         )
 
     @cached_property
-    def share(self) -> float:
-        """Of so many visitors, in per cent, it takes the places."""
-        return sum(float(each.operands[0]) for each in self.clauses if each.attribute == SHARE)
+    def share(self) -> float | None:
+        """For how many per cent of the visitors it is; None if it names no share."""
+        shares = [float(each.operands[0]) for each in self.clauses if each.attribute == SHARE]
+        return min(shares, default=None)
 
-    @property
-    def is_possible(self) -> bool:
-        """Whether it can hold for anybody."""
-        has_place = self.share > 0 or all(each.attribute != SHARE for each in self.clauses)
-        return has_place and not any(
-            each.excludes(other) for each, other in combinations(self.clauses, 2)
-        )
+    @cached_property
+    def comparisons(self) -> tuple[Clause, ...]:
+        """The clauses beside the share."""
+        return tuple(each for each in self.clauses if each.attribute != SHARE)
 
-    def holds(self, visitor: Visitor, salt: str, taken: float = 0.0) -> bool:
-        """Whether all of it is so for this visitor.
-
-        `salt` is the name of the setting, `taken` what shares before this one have taken.
-        """
-        return all(clause.holds(visitor, salt, taken) for clause in self.clauses)
-
-    def covers(self, other: Condition) -> bool:
-        """Whether this one holds whenever the other does, so that the other never decides."""
-        return all(any(each.implies(clause) for each in other.clauses) for clause in self.clauses)
+    def is_meant_for(self, visitor: Visitor) -> bool:
+        """Whether all of it is so for this visitor, apart from the share."""
+        return all(clause.holds(visitor) for clause in self.comparisons)
 
 
 @lru_cache(maxsize=10_000)
@@ -176,7 +151,8 @@ def parse_condition(text: str) -> Condition:
     at = 0
     while at < len(text) or not clauses:
         found = _CLAUSE.match(text, at)
-        if found is None:
+        clause = found and _clause(found)
+        if found is None or clause is None:
             raise SchemaError(
                 noop(
                     "has a condition that cannot be read: “%(text)s”. Write it like “staff”, "
@@ -184,29 +160,9 @@ def parse_condition(text: str) -> Condition:
                 ),
                 text=text,
             )
-        clauses.append(_clause(found))
+        clauses.append(clause)
         at = found.end()
     return Condition(tuple(clauses))
-
-
-def distinct_conditions(texts: Iterable[str]) -> list[str]:
-    """The conditions as they are stored. Raises SchemaError, also for one that never decides."""
-    found: list[Condition] = []
-    for text in texts:
-        condition = parse_condition(text)
-        if not condition.is_possible:
-            raise SchemaError(
-                noop("has the condition “%(text)s”, which never holds"), text=condition
-            )
-        before = next((each for each in found if each.covers(condition)), None)
-        if before is not None:
-            raise SchemaError(
-                noop("has the condition “%(text)s”, which never decides after “%(before)s”"),
-                text=condition,
-                before=before,
-            )
-        found.append(condition)
-    return [str(each) for each in found]
 
 
 @dataclass(frozen=True)
@@ -256,27 +212,26 @@ class Conditional:
         cases = [f"{text}: {write(value)}" for text, value in self.cases]
         return "; ".join([*cases, _("else: %s") % write(self.value)])
 
-    def value_for(self, visitor: Visitor, salt: str) -> Any:
-        """The value for this visitor; `salt` is the name of the setting."""
-        return self.case_for(visitor, salt)[1]
-
     def case_for(self, visitor: Visitor, salt: str) -> tuple[str, Any]:
-        """The condition that decides, and its value; "" if none holds."""
+        """The condition that decides, and its value; "" if none holds. `salt`: see `_place_of`."""
         taken = 0.0
         for text, value in self.cases:
             condition = parse_condition(text)
-            if condition.holds(visitor, salt, taken):
+            if not condition.is_meant_for(visitor):
+                continue
+            if condition.share is None:
                 return text, value
             taken += condition.share
+            if condition.share >= ALL or _place_of(visitor.visitor_id, salt) < taken:
+                return text, value
         return "", self.value
 
-    def share_for(self, visitor: Visitor, salt: str) -> str:
+    def share_for(self, visitor: Visitor) -> str:
         """The condition that would decide if this visitor, who is not known, were in its share."""
         for text, _value in self.cases:
             condition = parse_condition(text)
-            others = [each for each in condition.clauses if each.attribute != SHARE]
-            if all(each.holds(visitor, salt) for each in others):
-                return text if 0 < condition.share < ALL else ""
+            if condition.is_meant_for(visitor):
+                return "" if condition.share in {None, ALL} else text
         return ""
 
 
@@ -285,80 +240,39 @@ def for_everybody(value: Any) -> Any:
     return value.value if isinstance(value, Conditional) else value
 
 
-def _clause(found: re.Match[str]) -> Clause:
+def _clause(found: re.Match[str]) -> Clause | None:
+    """The clause; None if it cannot be read."""
     if found["share"]:
-        share = Decimal(found["share"])
+        share = Decimal(found["share"].replace(",", "."))
         if share > ALL:
             raise SchemaError(
                 noop("has a condition for more than %(all)d %% of the visitors"), all=ALL
             )
         return Clause(SHARE, "", (f"{share.normalize():f}",))
-    attribute = found["attribute"].lower()
-    if not found["operator"]:
-        return Clause(attribute, "not" if found["negated"] else "")
-    operator = " ".join(found["operator"].lower().split())
-    operands = tuple(
-        json.loads(each) if each.startswith('"') else each
-        for each in map(str.strip, re.findall(_OPERAND, found["operands"]))
-        if each
-    )
-    return Clause(attribute, operator, operands)
+    operator = _OPERATORS.get(" ".join((found["operator"] or "").lower().split()), "")
+    try:
+        operands = tuple(map(_unquoted, re.findall(_OPERAND, found["operands"] or "")))
+        operator = _NEGATED[operator] if found["negated"] else operator
+    except (KeyError, ValueError):
+        return None
+    return Clause(found["attribute"].lower(), operator, operands)
+
+
+def _unquoted(text: str) -> str:
+    text = text.strip()
+    if text.startswith('"'):
+        return str(json.loads(text))
+    return text[1:-1] if re.fullmatch(rf"{QUOTED}|'.*'", text) else text
 
 
 def _quoted(operand: str) -> str:
-    is_plain = operand == operand.strip() and re.fullmatch(_OPERAND, operand)
-    return operand if is_plain and '"' not in operand else json.dumps(operand, ensure_ascii=False)
+    is_plain = operand and not _NEEDS_QUOTES.search(operand)
+    return operand if is_plain else json.dumps(operand, ensure_ascii=False)
 
 
 def _place_of(visitor_id: str, salt: str) -> float:
     """Where the visitor stands from 0 to 100, evenly spread, and differently for each setting."""
+    if not visitor_id:
+        return math.inf
     digest = hashlib.sha256(f"{salt}:{visitor_id}".encode()).digest()
     return int.from_bytes(digest[:8], "big") / 2**64 * ALL
-
-
-# -- comparisons
-
-
-def _is_true(value: Any) -> bool:
-    try:
-        return parse_boolean(value) if isinstance(value, str) else bool(value)
-    except ValueError:
-        return bool(value)
-
-
-def _is(value: Any, operands: Sequence[str]) -> bool:
-    return write(value).casefold() in _folded(operands)
-
-
-def _folded(operands: Sequence[str]) -> set[str]:
-    return {each.casefold() for each in operands}
-
-
-def _comparable(value: Any, operand: str) -> tuple[Any, Any]:
-    """Both in a form that can be compared. Raises ValueError."""
-    if isinstance(value, dt.datetime):
-        return in_utc(value), in_utc(parse_datetime(operand))
-    if isinstance(value, dt.date):
-        return value, parse_date(operand)
-    if isinstance(value, int | float | Decimal):
-        return Decimal(str(value)), parse_decimal(operand)
-    return _version(str(value)), _version(operand)
-
-
-def _version(text: str) -> tuple[int, ...]:
-    """2.10 is later than 2.9, and 2.0 is 2."""
-    numbers = [int(each) for each in re.findall(r"\d+", text)]
-    while numbers and numbers[-1] == 0:
-        numbers.pop()
-    return tuple(numbers)
-
-
-_COMPARISONS: Final[dict[str, Callable[[Any, Sequence[str]], bool]]] = {
-    "is": _is,
-    "is one of": _is,
-    "starts with": lambda value, operands: (
-        write(value).casefold().startswith(operands[0].casefold())
-    ),
-    "at least": lambda value, operands: ge(*_comparable(value, operands[0])),
-    "before": lambda value, operands: lt(*_comparable(value, operands[0])),
-}

@@ -57,6 +57,16 @@ def test_what_is_not_declared_is_shown_as_lines_to_paste(project):
 
 
 @pytest.mark.long
+def test_rules_that_never_decide_in_waffle_are_left_out(project):
+    change = "Flag.objects.update(authenticated=True); Sample.objects.update(percent=0)"
+    *_, copied = project(
+        ["migrate", "--verbosity=0"], ["!", FLAGS + change], ["raft_config", "import_waffle"]
+    )
+    assert copied.code == 0
+    assert "authenticated: true; user is one of" in copied.out
+
+
+@pytest.mark.long
 def test_two_of_one_name_are_not_guessed(project):
     _, _, _, found = project(
         ["migrate", "--verbosity=0"],

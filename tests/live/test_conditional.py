@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import datetime as dt
-from collections import Counter
-from types import SimpleNamespace
 
 import pytest
 from django.contrib.auth.models import AnonymousUser, Group, User
@@ -21,8 +19,6 @@ from raft_config.live.revert import plan_revert
 from raft_config.live.visitors import VISITOR_COOKIE
 from raft_config.middleware import settings_for_visitor
 from raft_config.schema import Setting, display_text
-from raft_config.schema.conditions import parse_condition
-from raft_config.schema.strict_json import SchemaError
 from raft_config.signals import config_changed
 from raft_config.testing import override_config
 from tests.cli.conftest import run
@@ -47,72 +43,6 @@ def site(settings, tmp_path, transactional_db):
         "CONTEXT": context,
         "VERSION_FILE": str(tmp_path / "version"),
     }
-
-
-# -- conditions
-
-
-@pytest.mark.parametrize(
-    ("text", "known", "holds"),
-    [
-        ("staff", {"staff": True}, True),
-        ("staff", {}, False),
-        ("staff", {"staff": "no"}, False),
-        ("not staff", {}, True),
-        ("country is ch", {"country": "CH"}, True),
-        ("country is not CH", {"country": "DE"}, True),
-        ("country is not CH", {}, True),
-        ("group is editors", {"group": ["authors", "editors"]}, True),
-        ("plan is one of pro, team", {"plan": "team"}, True),
-        ("plan is one of pro, team", {"plan": "free"}, False),
-        ("name starts with Ada", {"name": "ada lovelace"}, True),
-        ('city is "Paris, Texas" and staff', {"city": "Paris, Texas", "staff": True}, True),
-        ("age at least 18", {"age": 17}, False),
-        ("age at least 18", {"age": 18}, True),
-        ("app_version at least 2.10", {"app_version": "2.9.1"}, False),
-        ("app_version at least 2.10", {"app_version": "2.10"}, True),
-        ("app_version before 2", {"app_version": "1.99"}, True),
-        ("joined before 2025-01-01", {"joined": dt.date(2024, 12, 31)}, True),
-        ("joined before 2025", {"joined": dt.date(2024, 12, 31)}, False),
-        ("100 %", {}, True),
-        ("0 %", {}, False),
-    ],
-)
-def test_condition_holds_for_the_right_visitors(text, known, holds):
-    visitor = SimpleNamespace(visitor_id="", attribute=known.get)
-    condition = parse_condition(text)
-    assert condition.holds(visitor, "X") is holds
-    assert parse_condition(str(condition)) == condition
-
-
-@pytest.mark.parametrize("text", ["", "staff and", "country is", "country = CH", "101 %"])
-def test_condition_that_cannot_be_read_is_refused(text):
-    with pytest.raises(SchemaError, match="condition"):
-        parse_condition(text)
-
-
-def test_share_is_even_and_stable_and_keeps_its_visitors_when_it_grows():
-    def members(share, salt="X"):
-        condition = parse_condition(f"{share} %")
-        return {
-            number
-            for number in range(5000)
-            if condition.holds(SimpleNamespace(visitor_id=f"user:{number}"), salt)
-        }
-
-    assert 400 < len(members(10)) < 600
-    assert members(10) < members(20)
-    assert members(10) == members(10)
-    assert members(10) != members(10, salt="Y")
-
-
-def test_shares_follow_each_other_so_that_each_has_its_size():
-    colours = Conditional("green", {"33 %": "red", "33 % and not blind": "blue"})
-    visitors = [
-        SimpleNamespace(visitor_id=f"user:{number}", attribute={}.get) for number in range(3000)
-    ]
-    found = Counter(colours.value_for(each, "X") for each in visitors)
-    assert all(900 < found[colour] < 1100 for colour in ("red", "blue", "green"))
 
 
 # -- reading
@@ -196,6 +126,62 @@ def test_anonymous_visitor_gets_a_cookie_where_a_share_needs_one():
         again = respond(lambda: config.CHECKOUT, Cookie=f"{VISITOR_COOKIE}={cookie}")
         assert (again.content, dict(again.cookies)) == (first.content, {})
         assert first["Vary"] == again["Vary"] == "Cookie"
+
+
+@pytest.mark.usefixtures("site")
+def test_user_has_the_same_value_on_nodes_that_number_their_users_differently():
+    config.CHECKOUT = Conditional(value=False, when={"50 %": True})
+    found = {config.context(user=User(pk=pk, username="ada")).CHECKOUT for pk in range(1, 30)}
+    assert found == {config.context(user="ada").CHECKOUT}
+
+
+@pytest.mark.usefixtures("site")
+def test_visitor_for_whom_a_share_is_not_meant_gets_no_cookie():
+    config.CHECKOUT = Conditional(value=False, when={"50 % and staff": True})
+    assert not respond(lambda: config.CHECKOUT).cookies
+
+
+@pytest.mark.usefixtures("site")
+def test_groups_are_asked_for_once_in_a_request(django_assert_num_queries):
+    ada = User.objects.create_user("ada")
+    config.BANNER = Conditional("Hello", {"group is a": "A", "group is b": "B"})
+    config.CHECKOUT = Conditional(value=False, when={"group is c": True})
+    with config.pinned(), django_assert_num_queries(1):
+        assert respond(lambda: (config.BANNER, config.CHECKOUT), ada).content == b"('Hello', False)"
+
+
+@pytest.mark.usefixtures("site")
+def test_site_is_found_on_any_port_and_a_language_in_any_spelling():
+    config.BANNER = Conditional("Hello", {"site is testserver": "Here", "language is de": "Hallo"})
+    assert respond(lambda: config.BANNER, Host="testserver:8000").content == b"Here"
+    assert config.context(language="de_CH").BANNER == "Hallo"
+
+
+@pytest.mark.usefixtures("site")
+@pytest.mark.parametrize(
+    ("attributes", "expected"),
+    [
+        (lambda _request: {"planName": "pro"}, b"Paid"),
+        (lambda _request: {"planName": Group.objects.values_list("name", flat=True)}, b"Paid"),
+        (lambda _request: {"planName": Group.objects.get().name}, b"Paid"),
+        (lambda _request: {"planName": config.BANNER and "pro"}, b"Paid"),
+        (lambda request: {"planName": lambda: request.missing}, b"Hello"),
+        (lambda request: request.missing, b"Hello"),
+    ],
+    ids=["capitals", "query set", "query", "reads a setting", "attribute fails", "fails"],
+)
+def test_attributes_of_the_project_work_in_any_view_or_give_the_value_for_everybody(
+    settings, attributes, expected
+):
+    Group.objects.create(name="pro")
+    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"CONTEXT": attributes}
+    config.BANNER = Conditional("Hello", {"planName is not pro": "Free", "planName is pro": "Paid"})
+
+    async def view(_request):
+        return HttpResponse(config.BANNER)
+
+    assert respond(lambda: config.BANNER).content == expected
+    assert asyncio.run(settings_for_visitor(view)(RequestFactory().get("/"))).content == expected
 
 
 # -- changing
@@ -311,7 +297,7 @@ def test_command_line_sets_shows_and_explains_conditions():
     assert done.lines[0] == "CHECKOUT = staff: true; 10 %: true; else: false"
     assert run("get", "CHECKOUT").out == "false\n"
     assert "CHECKOUT = true  (condition “staff”)" in run("explain", "CHECKOUT", "--user", "ada").out
-    User.objects.create_user("eve", pk=3)  # who is not in that tenth
+    User.objects.create_user("eve")  # who is not in that tenth
     assert (
         "CHECKOUT = false  (no condition holds)" in run("explain", "CHECKOUT", "--user", "eve").out
     )

@@ -4,6 +4,7 @@ import asyncio
 import datetime as dt
 from decimal import Decimal
 from queue import SimpleQueue
+from types import SimpleNamespace
 
 import pytest
 from django.contrib.auth.models import User
@@ -20,7 +21,7 @@ from raft_config.live.visitors import Visitor, visiting
 from raft_config.node.node import get_node
 from raft_config.openfeature import FOR_EVERYBODY, RaftConfigProvider
 from raft_config.schema import Setting
-from raft_config.signals import config_changed, leader_changed
+from raft_config.signals import config_changed
 from raft_config.testing import override_config
 
 SETTINGS = {
@@ -141,13 +142,37 @@ def test_changes_are_sent_as_events(heard):
     assert (details.flags_changed, details.metadata) == (["LIMIT"], {"index": index})
 
 
-def test_node_without_a_leader_is_stale_and_keeps_its_values(client, heard):
-    leader_changed.send(None, leader_id=None, term=2)
+def test_provider_is_stale_while_its_node_knows_no_leader(client, heard, settings, monkeypatch):
+    """No signal is sent here: another process of the node has noticed the loss."""
+    peers = {each: f"http://127.0.0.1:1/{each}" for each in "abc"}
+    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {
+        "NODE_ID": "a",
+        "PEERS": peers,
+        "SECRETS": ["s" * 40],
+    }
+    meta = SimpleNamespace(leader_id=None)
+    monkeypatch.setattr(type(config), "meta", meta)
+    monkeypatch.setattr("raft_config.openfeature.STATUS_SECONDS", 0.2)
+    api.set_provider_and_wait(RaftConfigProvider())
     heard(ProviderEvent.PROVIDER_STALE)
-    assert client.get_provider_status() is ProviderStatus.STALE
     assert client.get_integer_value("LIMIT", 0) == 3
-    leader_changed.send(None, leader_id="b", term=3)
-    assert client.get_provider_status() is ProviderStatus.READY
+    assert client.get_provider_status() is ProviderStatus.STALE
+    meta.leader_id = "b"
+    wait_for(lambda: client.get_provider_status() is ProviderStatus.READY)
+
+
+def test_attributes_may_have_any_name_and_work_with_overrides(client):
+    visitor = EvaluationContext(attributes={"user": "ada", "appVersion": "2.1", "request": "x"})
+    flag = Conditional(False, {"user is ada and appVersion at least 2": True})
+    with override_config(CHECKOUT=flag):
+        assert client.get_boolean_value("CHECKOUT", False, visitor) is True
+
+
+def test_username_as_targeting_key_gives_the_value_that_config_gives(client):
+    config.CHECKOUT = Conditional(False, {"50 %": True})
+    for name in "abcdefghijkl":
+        expected = config.context(user=User(username=name)).CHECKOUT
+        assert client.get_boolean_value("CHECKOUT", None, EvaluationContext(name)) is expected
 
 
 def test_replaced_provider_sends_no_events(client, heard):

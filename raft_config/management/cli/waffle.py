@@ -78,7 +78,7 @@ def _value_of(stored: Any) -> Any:
     if hasattr(stored, "active"):
         return stored.active
     if not hasattr(stored, "everyone"):
-        return _unless_empty({f"{stored.percent.normalize():f} %": True})
+        return _unless_empty({f"{stored.percent.normalize():f} %": True} if stored.percent else {})
     if stored.everyone is not None:
         return stored.everyone
     return _unless_empty(dict.fromkeys(_conditions(stored), True))
@@ -97,9 +97,9 @@ def _conditions(flag: Any) -> Iterator[str]:
         yield _one_of("language", languages)
     if flag.authenticated:
         yield "authenticated"
-    if flag.staff:
+    if flag.staff and not flag.authenticated:
         yield "staff"
-    if flag.superusers:
+    if flag.superusers and not flag.authenticated:
         yield "superuser"
     if users:
         yield _one_of("user", users)

@@ -1,0 +1,147 @@
+"""What conditions mean, and which are refused."""
+
+import datetime as dt
+from collections import Counter
+from types import SimpleNamespace
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from raft_config.schema import Conditional, SchemaError
+from raft_config.schema.condition_checks import distinct_conditions
+from raft_config.schema.conditions import Clause, Condition, parse_condition
+
+
+def values(when, salt="X", **known):
+    """What each of many visitors gets."""
+    conditional = Conditional(None, when)
+    visitors = (SimpleNamespace(visitor_id=str(each), attribute=known.get) for each in range(3000))
+    return [conditional.case_for(each, salt)[1] for each in visitors]
+
+
+@pytest.mark.parametrize(
+    ("text", "known", "holds"),
+    [
+        ("staff", {"staff": True}, True),
+        ("staff", {}, False),
+        ("staff", {"staff": "no"}, False),
+        ("not staff", {}, True),
+        ("country is ch", {"country": "CH"}, True),
+        ("country is not CH", {"country": "DE"}, True),
+        ("country is not CH", {}, True),
+        ("group is editors", {"group": ["authors", "editors"]}, True),
+        ("plan is one of pro, team", {"plan": "team"}, True),
+        ("plan is one of pro, team", {"plan": "free"}, False),
+        ("name starts with Ada", {"name": "ada lovelace"}, True),
+        ('city is "Paris, Texas" and staff', {"city": "Paris, Texas", "staff": True}, True),
+        ("age at least 18", {"age": 17}, False),
+        ("age at least 18", {"age": 18}, True),
+        ("app_version at least 2.10", {"app_version": "2.9.1"}, False),
+        ("app_version at least 2.10", {"app_version": "2.10"}, True),
+        ("app_version before 2", {"app_version": "1.99"}, True),
+        ("joined before 2025-01-01", {"joined": dt.date(2024, 12, 31)}, True),
+        ("joined before 2025", {"joined": dt.date(2024, 12, 31)}, False),
+        ("not country is CH", {"country": "CH"}, False),
+        ("country is not one of CH, DE", {"country": "CH"}, False),
+        ("country is 'CH'", {"country": "CH"}, True),
+        ("city is “Paris, Texas”", {"city": "Paris, Texas"}, True),
+        ("name starts with A, B", {"name": "Bob"}, True),
+        ("staff is yes", {"staff": True}, True),
+        ("seats is 5", {"seats": 5.0}, True),
+        ("age is at least 18", {"age": "21"}, True),
+        ("balance at least 3", {"balance": "-5"}, False),
+        ("app version at least v2", {"app": "2.0.1 (build 7)"}, True),
+        ("version at least 2", {"version": "2.0-rc1"}, False),
+        ("version at least 2.0b2", {"version": "2.0-beta.10"}, True),
+        ("version before 2", {"version": "unknown"}, False),
+        ("version before 2", {"version": ""}, False),
+        ("joined is before 2025-01-01", {"joined": "2024-12-30T10:00Z"}, True),
+        ("100 %", {}, True),
+        ("0 %", {}, False),
+    ],
+)
+def test_condition_holds_for_the_right_visitors(text, known, holds):
+    visitor = SimpleNamespace(visitor_id="", attribute=known.get)
+    condition = parse_condition(text)
+    assert Conditional(False, {text: True}).case_for(visitor, "X")[1] is holds
+    assert parse_condition(str(condition)) == condition
+
+
+WORDS = st.sampled_from([*"a ,'\"“”\\\n", "and", "or", "not", "one of", "at least", "before"])
+
+
+@given(
+    st.sampled_from(["is", "is not", "is one of", "starts with"]),
+    st.lists(st.lists(WORDS, max_size=5).map("".join), min_size=1, max_size=3),
+)
+def test_any_text_can_be_an_operand(operator, operands):
+    condition = Condition((Clause("name", operator, tuple(operands)), Clause("staff")))
+    [stored] = distinct_conditions([str(condition)])
+    assert parse_condition(stored) == condition
+
+
+@pytest.mark.parametrize(
+    ("texts", "problem"),
+    [
+        *(([each], "cannot be read") for each in ("", "staff and", "country is", "country = CH")),
+        ([r'user is "corp\ada"'], "cannot be read"),
+        (["not name starts with A"], "cannot be read"),
+        (["plan is pro or team"], "two conditions"),
+        (["staff or superuser"], "two conditions"),
+        (["age at least eighteen"], "one number"),
+        (["score at least 1,5"], "one number"),
+        (["joined before 31.12.2025"], "one number"),
+        (["joined before 12/31/2025"], "one number"),
+        (["joined before 1 May 2025"], "one number"),
+        (["joined before 2025-31-12"], "one number"),
+        (["age at least 30 and age before 20"], "never holds"),
+        (["country is CH and country is not ch"], "never holds"),
+        (["staff and not authenticated"], "never holds"),
+        (["authenticated", "staff"], "never decides"),
+        (["plan is one of pro, team", "plan is Pro"], "never decides"),
+        (["language is de", "language is de-ch"], "never decides"),
+        (["age at least 18", "age at least 21"], "never decides"),
+        (["60 %", "40 %", "staff"], "never decides"),
+        (["60 %", "60 %"], "more than 100"),
+        (["101 %"], "more than 100"),
+    ],
+)
+def test_conditions_that_cannot_do_what_they_say_are_refused(texts, problem):
+    with pytest.raises(SchemaError, match=problem):
+        distinct_conditions(texts)
+
+
+@pytest.mark.parametrize(
+    "texts",
+    [
+        ["state is OR and staff", "state is one of WA, OR", 'group is "Sales or Support"'],
+        ["age at least 21", "age at least 18", "balance before -5"],
+        ["x at least 2.9 and x before 2.10", "y at least 2.10 and y before 2.9"],
+        ["group is a and group is b", "language is de-ch", "language is de"],
+        ["33.3 %", "33.3 %", "33.4 %"],
+        ["country is CH and 80 %", "country is DE and 80 %", "10 %", "100 %"],
+    ],
+)
+def test_conditions_that_can_decide_are_stored_as_they_are(texts):
+    assert distinct_conditions(texts) == texts
+
+
+def test_share_is_even_and_keeps_its_visitors_when_it_grows():
+    tenth, fifth = values({"10,0 %": True}), values({"20 %": True})
+    assert 240 < tenth.count(True) < 360
+    assert (True, None) not in zip(tenth, fifth, strict=True)
+    assert tenth != values({"10 %": True}, salt="Y")
+
+
+def test_shares_follow_each_other_so_that_each_has_its_size():
+    found = Counter(values({"33 %": "red", "33 % and not blind": "blue"}))
+    assert all(900 < found[colour] < 1100 for colour in ("red", "blue", None))
+
+
+def test_share_that_grows_in_one_country_moves_nobody_in_another():
+    before, after = (
+        values({f"country is CH and {share} %": True, "country is DE and 10 %": True}, country="DE")
+        for share in (10, 20)
+    )
+    assert before == after
