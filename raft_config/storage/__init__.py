@@ -13,6 +13,7 @@ An event:
                         `memories` finds processes that do not share it
     node_row, log, state_machine   the tables: the node itself; entries and snapshots; the values
     project_machines, file_contents   further state machines: the project's own, and files
+    constraints         whether what such a state machine has written can be committed
     codec, rows, sql    values <-> columns, and fast statements for what every write does
     command_validation  what is checked before a command enters the log
 

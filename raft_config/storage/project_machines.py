@@ -24,6 +24,7 @@ from django.db import (
     ProgrammingError,
     transaction,
 )
+from django.utils import timezone, translation
 from django.utils.module_loading import import_string
 
 from ..conf import RaftConfig, get_config, name_of
@@ -37,6 +38,7 @@ from ..exceptions import (
 )
 from ..state_machine import MachineCommand
 from . import file_contents
+from .constraints import constraints_checked
 
 MAX_RESULT_CHARACTERS = 64 * 1024
 """Of a result as JSON: the results of the latest 10,000 entries are kept for retries."""
@@ -143,7 +145,13 @@ def apply_command(alias: str, index: int, command: MachineCommand) -> str:
     if machine is None:
         return ""
     try:
-        with transaction.atomic(using=alias):
+        with (
+            transaction.atomic(using=alias),
+            constraints_checked(alias),
+            # One node applies it within the request that sent it, and must do as the others.
+            translation.override(None),
+            timezone.override(None),
+        ):
             returned = machine.apply(index, json.loads(command.text))
             result = "" if returned is None else json.dumps({"returned": returned})
             if len(result) > MAX_RESULT_CHARACTERS:

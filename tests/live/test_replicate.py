@@ -3,9 +3,10 @@
 import json
 
 import pytest
-from django.contrib.auth.models import Group
-from django.db import OperationalError, transaction
+from django.contrib.auth.models import Group, User
+from django.db import OperationalError, connection, transaction
 from django.test import override_settings
+from django.utils import timezone, translation
 
 from raft_config import config, replicate
 from raft_config.core.events import TakeSnapshot
@@ -20,6 +21,7 @@ from raft_config.exceptions import (
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
 from raft_config.state_machine import MachineCommand, encode_command
+from raft_config.storage.constraints import constraints_checked
 from raft_config.storage.state_machine import DatabaseMachine
 
 PATH = f"{__name__}.Journal"
@@ -168,3 +170,47 @@ def test_log_is_kept_while_the_state_machine_gives_no_snapshot(monkeypatch, capl
     monkeypatch.undo()
     get_node().process(TakeSnapshot())
     assert get_node().state.snapshot_index == get_node().state.last_applied
+
+
+class Memberships(Journal):
+    """Has foreign keys, which databases only check when the transaction is committed."""
+
+    def apply(self, index, command):
+        if command == "add":
+            User.objects.create(pk=1).groups.add(Group.objects.create(pk=1))
+        elif command == "name a missing row":
+            User.objects.get().groups.add(99)
+        elif command == "delete a row that is named":
+            with connection.cursor() as cursor:
+                cursor.execute("delete from AUTH_GROUP")
+        return [translation.gettext("Monday"), timezone.get_current_timezone_name()]
+
+
+@pytest.mark.parametrize("command", ["name a missing row", "delete a row that is named"])
+def test_command_that_breaks_a_foreign_key_is_answered_with_the_error(command):
+    """At the commit it would fail on every node, and no later entry would ever be applied."""
+    with release(journal=f"{__name__}.Memberships"):
+        replicate("journal", "add")
+        with pytest.raises(CommandFailedError, match="foreign key"):
+            replicate("journal", command)
+        config.LIMIT = 2
+        assert config.LIMIT == 2
+    assert [each.pk for each in User.objects.get().groups.all()] == [1]
+
+
+def test_apply_has_neither_the_language_nor_the_time_zone_of_the_request(settings):
+    """The other nodes apply the same command outside of that request."""
+    machine = release(journal=f"{__name__}.Memberships")
+    with machine, translation.override("de"), timezone.override("Asia/Tokyo"):
+        assert replicate("journal", "nothing") == ["Monday", settings.TIME_ZONE]
+
+
+def test_postgresql_is_asked_to_check_its_constraints_after_a_command(monkeypatch):
+    """Seen here on every database; what the server makes of it, only on PostgreSQL."""
+    order = []
+    with monkeypatch.context() as patch:
+        patch.setattr(connection, "vendor", "postgresql")
+        patch.setattr(connection, "check_constraints", lambda: order.append("check"))
+        with constraints_checked("default"):
+            order.append("apply")
+    assert order == ["apply", "check"]
