@@ -38,7 +38,7 @@ def writing(node_id: str) -> AbstractContextManager[object]:
     """Start the span of a write that this node received, within the trace of its request."""
     if not IS_AVAILABLE:
         return nullcontext()
-    return _span("raft_config.write", SpanKind.INTERNAL, {"raft_config.node.node": node_id})
+    return _span("raft_config.write", SpanKind.INTERNAL, {"raft_config.node": node_id})
 
 
 def asking(name: str, peer: str) -> AbstractContextManager[object]:
@@ -64,7 +64,7 @@ def answering(
         return nullcontext()
     carrier = {each: received.get(each, "") for each in ("traceparent", "tracestate")}
     parent = _propagator.extract(carrier)
-    return _span(f"raft_config.{name}", SpanKind.SERVER, {"raft_config.node.node": node_id}, parent)
+    return _span(f"raft_config.{name}", SpanKind.SERVER, {"raft_config.node": node_id}, parent)
 
 
 def carried(function: Callable[Arguments, None]) -> Callable[Arguments, None]:

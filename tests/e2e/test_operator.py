@@ -88,5 +88,5 @@ def traces(nodes: Cluster) -> dict[str, set[tuple[str, str]]]:
             span = json.loads(line)
             if span["kind"] != "SpanKind.CLIENT":
                 names = found.setdefault(span["context"]["trace_id"], set())
-                names.add((span["attributes"]["raft_config.node.node"], span["name"]))
+                names.add((span["attributes"]["raft_config.node"], span["name"]))
     return found

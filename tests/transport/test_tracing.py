@@ -162,7 +162,7 @@ def test_follower_continues_the_trace_of_the_leader(node, spans):
     assert post("raft", body, sender="b", traceparent=PARENT).status_code == 200
     (found,) = spans()
     assert (found.name, found.context.trace_id) == ("raft_config.raft", TRACE)
-    assert found.attributes == {"raft_config.node.node": "a"}
+    assert found.attributes == {"raft_config.node": "a"}
 
 
 def test_heartbeats_and_elections_make_no_span(node, spans):
