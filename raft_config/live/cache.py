@@ -213,23 +213,25 @@ def latest() -> Loaded:
     return _load(config, file, token, settings)
 
 
-def latest_of(names: Collection[str]) -> Loaded:
-    """The same for a few settings: the others may be missing, if they would have to be loaded.
+def may_have_conditions(names: Collection[str]) -> bool:
+    """False if none of these settings has conditions now.
 
-    So what a write costs does not grow with the number of settings.
+    It loads no other values, so what a write costs does not grow with the number of settings.
     """
     config, settings = get_config(), declared()
     file = version_file_of(config)
     token, loaded = file.token(), state.loaded
-    if len(names) > MAX_KEYS or (loaded and _is_latest(loaded, file, token, settings)):
-        return latest()
+    if loaded and _is_latest(loaded, file, token, settings):
+        return not loaded.conditional.keys().isdisjoint(names)
+    if not 0 < len(names) <= MAX_KEYS:
+        return bool(names)
     known = [settings[name] for name in names if name in settings]
     stored_names = {*names, *(former for each in known for former in each.renamed_from)}
     try:
-        identity, stored = _query(config, file, stored_names)
-    except Exception:  # noqa: BLE001 - this says what is wrong, and finds something to use
-        return latest()
-    return _loaded(file, token, settings, identity, stored)
+        _identity, stored = _query(config, file, stored_names)
+    except Exception:  # noqa: BLE001 - `latest` says what is wrong, and finds something to use
+        return True
+    return any(has_conditions(each.text) for each in stored.values())
 
 
 def _is_latest(
@@ -276,7 +278,11 @@ def _load(
         _try_again_soon(token, settings)
         same = state.loaded is not None and state.loaded.declared is settings
         return state.loaded if same and state.loaded else _defaults(file, settings)
-    found = _loaded(file, token, settings, identity, stored)
+    texts = resolve({name: value.text for name, value in stored.items()})
+    values, conditional = _values(settings, texts)
+    found = Loaded(
+        file, file.words, token, identity.version, settings, stored, values, conditional=conditional
+    )
     file.note_loaded(identity)
     loaded = _keep(found) if identity.version >= published else _keep_for_now(found)
     for call in _load_listeners:
@@ -292,21 +298,6 @@ def _query(
         lambda: storage.stored_settings(config.database, names),
         lambda found: found[0].version,
         file.words[VERSION],
-    )
-
-
-def _loaded(
-    file: VersionFile,
-    token: int,
-    settings: Mapping[str, Setting],
-    identity: Identity,
-    stored: Mapping[str, Value],
-) -> Loaded:
-    texts = resolve({name: value.text for name, value in stored.items()})
-    values, conditional = _values(settings, texts)
-    return Loaded(
-        *(file, file.words, token, identity.version, settings, stored, values),
-        conditional=conditional,
     )
 
 

@@ -15,7 +15,7 @@ from ..conf import did_you_mean, get_config
 from ..exceptions import InvalidCommandError, noop
 from ..schema import Conditional, SchemaError, Setting, clean_together, declared, stored_name_of
 from ..state_machine import Note
-from .cache import latest, latest_of
+from .cache import latest, may_have_conditions
 from .visitors import check_attributes
 
 END_OF_CALENDARS = datetime.fromisoformat("9999-01-01T00:00:00+00:00").timestamp()
@@ -38,8 +38,10 @@ def with_conditions(values: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str
     A plain value replaces the one for everybody, and keeps the values for some visitors. Raises
     ValidationError for a condition on an unknown attribute.
     """
-    loaded = latest_of(values)
     check_attributes(values)
+    if not may_have_conditions(values):
+        return dict(values), {}
+    loaded = latest()
     kept = {
         name: Conditional(value, loaded.conditional[name].cases)
         for name, value in values.items()

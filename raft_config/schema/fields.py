@@ -105,7 +105,7 @@ class SettingField(forms.Field):
     def to_python(self, value: Any) -> Any:
         if self.parser and isinstance(value, str) and not _has_own_formats(self):
             value = self._parse(self.parser, value)
-        with _time_of_site():
+        with _time_of_site(self):
             return super().to_python(value)
 
     def _parse(self, parser: Callable[[str], Any], value: str) -> Any:
@@ -125,7 +125,7 @@ class SettingField(forms.Field):
             raise ValidationError(problem, code="invalid") from error
 
     def clean(self, value: Any) -> Any:
-        with _time_of_site():
+        with _time_of_site(self):
             cleaned = super().clean(value)
         errors: list[ValidationError] = []
         for validate in () if cleaned in self.empty_values else self.last_validators:
@@ -138,7 +138,7 @@ class SettingField(forms.Field):
         return cleaned
 
     def prepare_value(self, value: Any) -> Any:
-        with _time_of_site():
+        with _time_of_site(self):
             shown = super().prepare_value(plain_value(value))
         if isinstance(shown, datetime) and timezone.is_aware(shown):
             shown = timezone.make_naive(shown, timezone.get_default_timezone())
@@ -153,7 +153,7 @@ class SettingField(forms.Field):
                 return False
         if isinstance(self, forms.MultipleChoiceField):  # its value need not be a list
             initial = self.prepare_value(initial)
-        with _time_of_site():
+        with _time_of_site(self):
             return super().has_changed(initial, data)
 
 
@@ -164,8 +164,10 @@ def _setting_field_class(base: Any) -> Any:
     return type(f"Setting{base.__name__}", (SettingField, base), content)
 
 
-def _time_of_site() -> AbstractContextManager[object]:
+def _time_of_site(field: forms.Field) -> AbstractContextManager[object]:
     """Django's fields read and show times in the time zone of the visitor."""
+    if isinstance(field, (forms.CharField, forms.IntegerField, forms.BooleanField)):
+        return nullcontext()
     site = timezone.get_default_timezone()
     # Most callers are in it already, and to enter it takes as long as to clean a number.
     return nullcontext() if timezone.get_current_timezone() is site else timezone.override(site)

@@ -62,7 +62,7 @@ class NodeRow:
         """
         self._known = row, state, tail
         if self.timers:
-            self.timers.save(row, state)
+            self.timers.forget()
 
     def stored_in(self, row: Columns) -> tuple[NodeState, tuple[Entry, ...]]:
         """The state in a row with all its columns, and the last entries if they are known."""

@@ -78,11 +78,17 @@ class SharedTimers:
         words[ROW] = identity
         return True
 
+    def forget(self) -> None:
+        """Let the timers in the row count: it was saved just now."""
+        self._words[ROW] = 0
+
     def latest(self, row: Columns, state: NodeState) -> NodeState:
         """The state in this row, with the timers that were saved since."""
-        words, timers, identity = self._words, timers_of(state.role), _identity_of(row)
-        if words[ROW] != identity:
+        words = self._words
+        identity = words[ROW]
+        if not identity or identity != _identity_of(row):
             return state
+        timers = timers_of(state.role)
         count = len(timers)
         found = struct.pack(f"{count}Q", *words[TIMERS : TIMERS + count])
         latest = struct.unpack(f"{count}d", found)

@@ -9,7 +9,7 @@ depends on it: it is read after the signature was verified, and only names spans
 to no write (heartbeats, elections, status requests) makes no span. Writes that are sent together
 share the trace of the first one.
 
-Without `opentelemetry-api` these functions do nothing.
+Without `opentelemetry-api`, or until the project has set a provider, these functions do nothing.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ Arguments = ParamSpec("Arguments")
 
 def writing(node_id: str) -> AbstractContextManager[object]:
     """Start the span of a write that this node received, within the trace of its request."""
-    if not IS_AVAILABLE:
+    if not IS_AVAILABLE or isinstance(trace.get_tracer_provider(), trace.ProxyTracerProvider):
         return nullcontext()
     return _span("raft_config.write", SpanKind.INTERNAL, {"raft_config.node": node_id})
 

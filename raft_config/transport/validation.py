@@ -30,13 +30,7 @@ def load_json(body: bytes) -> Any:
     Raises only InvalidMessageError.
     """
     try:
-        return json.loads(
-            body.decode(),  # given bytes, `json` would take UTF-16 and halves of surrogate pairs
-            object_pairs_hook=_object,
-            parse_float=_refuse_number,
-            parse_constant=_refuse_number,
-            parse_int=_integer,
-        )
+        return _DECODER.decode(body.decode())
     except (ValueError, RecursionError) as error:
         raise InvalidMessageError(f"The body is not JSON as nodes write it: {error}") from error
 
@@ -56,6 +50,14 @@ def _integer(digits: str) -> int:
     if not digits.isdigit() or len(digits) > MAX_DIGITS:
         _refuse_number(digits)
     return int(digits)
+
+
+_DECODER = json.JSONDecoder(
+    object_pairs_hook=_object,
+    parse_float=_refuse_number,
+    parse_constant=_refuse_number,
+    parse_int=_integer,
+)
 
 
 def refuse(problem: str) -> NoReturn:

@@ -56,10 +56,12 @@ ANSWERS: Mapping[type[Message], type[Message]] = {
 
 # -- JSON
 
+_ENCODER = json.JSONEncoder(separators=(",", ":"), allow_nan=False)
+
 
 def dump_json(content: object) -> bytes:
     """Return compact JSON in ASCII, with the keys in their order."""
-    return json.dumps(content, separators=(",", ":"), allow_nan=False).encode("ascii")
+    return _ENCODER.encode(content).encode("ascii")
 
 
 def text_of(content: bytes) -> str:
