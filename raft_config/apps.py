@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from functools import partial
+from functools import cache, partial
 from importlib import import_module
+from types import ModuleType
 from typing import Any
 
 from django.apps import AppConfig
@@ -38,34 +39,48 @@ def _include_middleware() -> None:
 
     It comes first, but after the one that stores responses, which has to see what they depend on.
     """
-    path, cache = (
+    path, storing = (
         "raft_config.middleware.settings_for_visitor",
         "django.middleware.cache.UpdateCacheMiddleware",
     )
     listed = list(settings.MIDDLEWARE)
     if path not in listed:
-        place = listed.index(cache) + 1 if cache in listed else 0
+        place = listed.index(storing) + 1 if storing in listed else 0
         settings.MIDDLEWARE = [*listed[:place], path, *listed[place:]]
 
 
 def _make_permissions(**facts: Any) -> None:
-    import_module("raft_config.permissions").create_group_permissions(**facts)
+    _module("permissions").create_group_permissions(**facts)
 
 
 def _note_migrated(**facts: Any) -> None:
-    import_module("raft_config.live.cache").note_migrated(**facts)
+    _module("live.cache").note_migrated(**facts)
 
 
 def _begin_load(*, raw: bool, instance: Any, using: str, **_: Any) -> None:
     if raw:  # by `loaddata`, not by the node
-        import_module("raft_config.storage.fixtures").make_room(instance, using)
+        _module("storage.fixtures").make_room(instance, using)
         transaction.on_commit(partial(_note_migrated, using=using), using=using)
 
 
-def _begin_request(**_: Any) -> None:
-    import_module("raft_config.live.cache").load_before_atomic()
-    import_module("raft_config.live.watcher").watcher.listen()
+def _begin_request(sender: Any, **_: Any) -> None:
+    _module("live.cache").load_before_atomic()
+    _module("live.watcher").watcher.listen()
+    if _is_web_server(sender) and _module("conf").has_peers():
+        _module("cluster.driver").standby_driver.start()
 
 
 def _note_served(**_: Any) -> None:
-    import_module("raft_config.storage.version_file").note_served()
+    _module("storage.version_file").note_served()
+
+
+@cache
+def _is_web_server(handler: Any) -> bool:
+    """False for the test client."""
+    names = {each.__name__ for each in getattr(handler, "__mro__", ())}
+    return bool(names & {"WSGIHandler", "ASGIHandler"})
+
+
+@cache
+def _module(name: str) -> ModuleType:
+    return import_module(f"raft_config.{name}")

@@ -26,7 +26,7 @@ from openfeature.exception import FlagNotFoundError, ProviderNotReadyError, Type
 from openfeature.flag_evaluation import FlagResolutionDetails, Reason
 from openfeature.provider import AbstractProvider, Metadata
 
-from .conf import ETCD, did_you_mean, get_config
+from .conf import ETCD, did_you_mean, get_config, has_peers
 from .live import config
 from .live.cache import current, latest, state
 from .live.visitors import Visitor, lower_names, present
@@ -184,8 +184,7 @@ class RaftConfigProvider(AbstractProvider):
 
 def _is_current() -> bool:
     """Whether the values can be read, and changes of the cluster reach them."""
-    options = get_config()
-    is_alone = not (options.peers or options.join or options.engine == ETCD)
+    is_alone = not has_peers() and get_config().engine != ETCD
     try:
         return latest().is_complete and (is_alone or config.meta.leader_id is not None)
     except DatabaseFailure:

@@ -16,7 +16,7 @@ import time
 
 from django.db import close_old_connections, connections
 
-from ..conf import ETCD
+from ..conf import ETCD, get_config
 from ..node.node import Node, get_node
 from ..storage.version_file import version_file_of
 from .consistency_check import comparison
@@ -48,8 +48,11 @@ class StandbyDriver:
         self._leaderless_since: float | None = None
 
     def start(self) -> None:
-        """Start the thread, also after a fork; called with each message of another node."""
-        if self._pid != os.getpid() and get_node().config.engine != ETCD:
+        """Start the thread, also after a fork; called with each request.
+
+        Not only with those of other nodes: after a restart of all, none of them may have a driver.
+        """
+        if self._pid != os.getpid() and get_config().engine != ETCD:
             self._pid = os.getpid()
             self._thread = threading.Thread(target=self._run, name="raft-standby", daemon=True)
             self._thread.start()

@@ -29,6 +29,15 @@ def get_config() -> RaftConfig:
     return config
 
 
+def has_peers() -> bool:
+    """Whether RAFT_CONFIG names other nodes; False if it is wrong, which the checks report."""
+    try:
+        config = get_config()
+    except ConfigurationError:
+        return False
+    return bool(config.peers or config.join)
+
+
 def problems() -> list[ConfigurationError]:
     """Everything that is wrong with RAFT_CONFIG, for the system checks. Reads it again."""
     return _build(_raw())[1]

@@ -1,6 +1,7 @@
 """Web processes drive the node while its driver does not, and give it back."""
 
 import pytest
+from django.core.handlers.wsgi import WSGIHandler
 
 from raft_config.cluster import prepare_to_stop, status
 from raft_config.cluster.driver import LEADERLESS_SECONDS, StandbyDriver
@@ -12,6 +13,18 @@ from .conftest import let_take_over
 @pytest.fixture
 def standby():
     return StandbyDriver()
+
+
+def test_any_request_to_the_web_server_starts_the_standby(node, client, rf, monkeypatch):
+    """All web servers were restarted while the broker is away: no node would send a message."""
+    started = []
+    monkeypatch.setattr(
+        "raft_config.cluster.driver.standby_driver.start", lambda: started.append(1)
+    )
+    client.get("/raft/health/live")
+    assert not started
+    WSGIHandler()(rf.get("/raft/health/live").environ, lambda *_: None)
+    assert started
 
 
 def test_standby_does_nothing_while_the_driver_works(leader, standby):
