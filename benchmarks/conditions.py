@@ -75,8 +75,14 @@ def rows() -> Mapping[str, timeit.Timer | Repeated]:
         "waffle, flag_is_active": timeit.Timer(lambda: flag_is_active(request, FLAG)),
         "OpenFeature, in memory": timeit.Timer(lambda: client(request)),
         "the first read of each request:": timeit.Timer(ours_once),
-        "  waffle": timeit.Timer(lambda: flag_is_active(make_request(), FLAG)),
+        "  waffle": timeit.Timer(lambda: flag_is_active(forgetful(request), FLAG)),
     }
+
+
+def forgetful(request: Any) -> Any:
+    """The request without what waffle has decided in it."""
+    vars(request).pop("waffles", None)
+    return request
 
 
 def make_request() -> Any:

@@ -120,8 +120,12 @@ class Nodes:
         self.children: dict[str, list[processes.Child]] = {}
         self.agents: dict[str, Agent] = {}
         processes.prepare(cluster)
-        self._start_all()
-        self.wait_for_leader()
+        try:
+            self._start_all()
+            self.wait_for_leader()
+        except BaseException:
+            self.close()
+            raise
 
     def _start_all(self) -> None:
         for node in self.cluster.nodes:

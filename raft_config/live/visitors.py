@@ -13,7 +13,6 @@ import uuid
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, suppress
 from contextvars import ContextVar
-from functools import cached_property
 from typing import Any, Final, TypeVar
 
 from django.apps import apps
@@ -21,7 +20,7 @@ from django.core.exceptions import ImproperlyConfigured, SynchronousOnlyOperatio
 from django.db import DEFAULT_DB_ALIAS
 from django.http import HttpRequest
 from django.http.request import split_domain_port
-from django.utils.functional import Promise
+from django.utils.functional import Promise, cached_property
 from django.utils.translation import get_language
 from django.utils.translation import gettext_lazy as _
 
@@ -102,7 +101,7 @@ class Visitor:
         self._notice_login()
         if name not in self._attributes:
             if name in USER_ATTRIBUTES:
-                found = USER_ATTRIBUTES[name](self.user)
+                found = USER_ATTRIBUTES[name](self._logged_in)
             else:
                 found = _query(lambda: _evaluated(self._of_project.get(name)))
             self._attributes[name] = found
@@ -113,7 +112,8 @@ class Visitor:
         user = self._user
         if self._found_user is not user:
             self._found_user, self._attributes = user, {}
-            vars(self).pop("_of_project", None)
+            for name in ("_logged_in", "_of_project"):
+                vars(self).pop(name, None)
 
     def keep_user(self) -> None:
         """Let nobody replace the user: Django REST framework does, where a view needs no login."""
@@ -126,8 +126,8 @@ class Visitor:
             getattr(self._request, "user", None) if self._given_user is None else self._given_user
         )
 
-    @property
-    def user(self) -> Any:
+    @cached_property
+    def _logged_in(self) -> Any:
         """The user; None for an anonymous one."""
         user = self._user
         return user if _query(lambda: getattr(user, "is_authenticated", False)) else None
