@@ -6,6 +6,7 @@ no script in it, and download what could be a page.
 
 from __future__ import annotations
 
+from hashlib import sha256
 from typing import Final
 
 from django.contrib.auth.decorators import login_not_required
@@ -29,7 +30,8 @@ def serve(request: HttpRequest, digest: str, name: str) -> HttpResponse:  # noqa
     """The content with this digest, for ever: another content has another URL."""
     files = FileContent.objects.using(get_config().database)
     content = files.filter(pk=digest).values_list("content", flat=True).first()
-    if content is None:
+    # A node that lags may have only the first parts, which a browser would keep for a year.
+    if content is None or sha256(content).hexdigest() != digest:
         raise Http404
     content_type = content_type_of(bytes(content), name)
     is_shown = content_type in SHOWN

@@ -116,8 +116,8 @@ def as_data_url(content_type: str, name: str, content: bytes) -> str:
 
 
 _given: Final[dict[str, bytes]] = {}
-"""The last MOST_GIVEN contents, by digest."""
-MOST_GIVEN: Final = 32
+"""The last contents by digest, up to MAX_GIVEN_BYTES: the most that one change can bring."""
+MAX_GIVEN_BYTES: Final = 32 * MAX_FILE_BYTES
 
 
 def given_content(digest: str) -> bytes | None:
@@ -190,8 +190,11 @@ def _stored_file(name: str, content: bytes) -> StoredFile:
     digest = hashlib.sha256(content).hexdigest()
     _given.pop(digest, None)  # so that it becomes the last one
     _given[digest] = content
-    for old in list(_given)[:-MOST_GIVEN]:
-        _given.pop(old, None)
+    size = 0
+    for each, kept in reversed(list(_given.items())):
+        size += len(kept)
+        if size > MAX_GIVEN_BYTES:
+            forget_content(each)
     return StoredFile(name, content_type_of(content, safe), len(content), digest)
 
 

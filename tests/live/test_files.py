@@ -66,6 +66,18 @@ def test_file_of_several_parts_arrives_whole(settings, client):
     assert (found.content, found["Content-Type"]) == (content, "application/pdf")
 
 
+def test_node_that_has_only_the_first_part_of_a_file_does_not_serve_it(client):
+    config.LOGO = ContentFile(PNG, name="logo.png")
+    FileContent.objects.update(content=PNG[:20])
+    assert client.get(config.LOGO.url).status_code == 404
+
+
+def test_one_change_may_bring_many_small_files():
+    terms = {f"site is {n}.example": ContentFile(b"%d" % n, name="terms.txt") for n in range(40)}
+    config.TERMS = Conditional(None, terms)
+    assert config.context(site="0.example").TERMS.read() == b"0"
+
+
 def test_same_content_is_stored_once_and_the_log_has_only_its_digest():
     config.update({"LOGO": ContentFile(PNG, name="a.png"), "TERMS": ContentFile(PNG, name="b.png")})
     assert FileContent.objects.count() == 1
