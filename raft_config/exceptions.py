@@ -73,6 +73,14 @@ class RaftConfigError(Exception):
         self.sentence = sentence
         self.facts = facts
 
+    def __reduce__(self) -> tuple[Any, ...]:
+        # For process pools and Celery. Python would call `__init__` with the finished message.
+        return _unpickle, (type(self), self.args), vars(self)
+
+
+def _unpickle(kind: type[RaftConfigError], args: tuple[object, ...]) -> RaftConfigError:
+    return kind.__new__(kind, *args)
+
 
 class InvariantViolatedError(RaftConfigError):
     """A safety rule would have been broken. Nothing was stored. Please report this as a bug."""

@@ -101,7 +101,7 @@ _TEMPORARY: Final = {
 _HINTS: Final[Mapping[int, str]] = {
     400: "If this is Django's own 400, add the host of this URL to ALLOWED_HOSTS on that node.",
     401: "Compare SECRETS on both nodes.",
-    403: "Look for a firewall, or for a middleware that asks for a login.",
+    403: "Check the addresses that its proxy allows, a firewall, or a middleware for logins.",
     404: "Include raft_config.urls in the URLs of that node; its URL must end with their prefix.",
     413: "Let the proxy in front of that node accept bodies of 1.5 times MAX_BATCH_BYTES.",
 }
