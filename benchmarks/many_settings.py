@@ -1,4 +1,7 @@
-"""Pages and commands with 100, 1,000 and 5,000 settings: the time must grow in proportion."""
+"""Pages and commands with 100, 1,000 and 5,000 settings: the time must grow in proportion.
+
+One column has 1,000 settings with 10 conditions each. The times are CPU time.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,8 @@ from django.test import override_settings
 from .admin import logged_in
 from .both import set_up
 
-COUNTS = (100, 1000, 5000)
+SIZES = ((100, 0), (1000, 0), (1000, 10), (5000, 0))
+"""Settings, and conditions of each."""
 LIST = "/admin/raft_config/storedvalue/"
 
 
@@ -29,19 +33,22 @@ def main() -> None:
     with tempfile.TemporaryDirectory(prefix="raft-config-bench-") as folder:
         set_up(Path(folder), {})
         client = logged_in()
-        columns = [measure(client, Path(folder), count, options.repeat) for count in COUNTS]
-    print(f"{'milliseconds':24}" + "".join(f"{count:>10,}" for count in COUNTS) + "  settings")
+        columns = [measure(client, Path(folder), *size, options.repeat) for size in SIZES]
+    for place, title in enumerate(("settings", "conditions of each")):
+        print(f"{title:24}" + "".join(f"{size[place]:>10,}" for size in SIZES))
     for name in columns[0]:
-        print(f"{name:24}" + "".join(f"{1000 * each[name]:10.0f}" for each in columns))
+        print(f"{name:24}" + "".join(f"{1000 * each[name]:10.0f}" for each in columns), "ms")
 
 
-def measure(client: object, folder: Path, count: int, repeat: int) -> dict[str, float]:
+def measure(
+    client: object, folder: Path, count: int, conditions: int, repeat: int
+) -> dict[str, float]:
     """The median seconds of each page and command, after a first one that warms up."""
     declared = {f"NAME_{number:05}": (f"value {number}", "A text") for number in range(count)}
     path = folder / f"{count}.json"
     with override_settings(RAFT_CONFIG={"SETTINGS": declared, "VERSION_FILE": f"{folder}/version"}):
-        changed = {name: f"changed {number}" for number, name in enumerate(declared)}
-        path.write_text(json.dumps(changed))
+        changed = {name: exported(name, conditions) for name in declared}
+        path.write_text(json.dumps({"format": 1, "settings": changed}))
         command("import", str(path))
 
         def show(url: str) -> Callable[[], object]:
@@ -49,6 +56,7 @@ def measure(client: object, folder: Path, count: int, repeat: int) -> dict[str, 
 
         doors: dict[str, Callable[[], object]] = {
             "list of settings": show(LIST),
+            "search": show(f"{LIST}?q=changed"),
             "edit one": show(f"{LIST}edit/?name=NAME_00007"),
             "history": show("/admin/raft_config/change/"),
             "cluster page": show("/admin/raft_config/node/"),
@@ -62,6 +70,12 @@ def measure(client: object, folder: Path, count: int, repeat: int) -> dict[str, 
         return {name: median_seconds(door, repeat) for name, door in doors.items()}
 
 
+def exported(name: str, conditions: int) -> dict[str, object]:
+    """A changed value as an export has it."""
+    cases = [[f"group is team{each}", f"{name} for {each}"] for each in range(conditions)]
+    return {"type": "text", "value": f"changed {name}", **({"if": cases} if cases else {})}
+
+
 def command(*words: str) -> None:
     call_command("raft_config", *words, stdout=io.StringIO(), stderr=io.StringIO())
 
@@ -70,9 +84,9 @@ def median_seconds(door: Callable[[], object], repeat: int) -> float:
     door()
     found = []
     for _ in range(repeat):
-        begun_at = time.perf_counter()
+        begun_at = time.process_time()
         door()
-        found.append(time.perf_counter() - begun_at)
+        found.append(time.process_time() - begun_at)
     return statistics.median(found)
 
 
