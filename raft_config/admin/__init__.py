@@ -11,9 +11,9 @@ cluster, operations  the cluster as this node sees it, and what an operator does
 raft_tables          the tables of Raft, read-only
 
 Shared by all: base, problems, saving, uploads, csrf. What they show of settings: setting_row,
-setting_details, differences, filters, schedule_history. Of the cluster: plain_words, event_text,
-charts. Who may see and change which setting is decided in `raft_config.permissions`. The sentence
-of an error, such as that of a conflict, is in `raft_config.exceptions`; `problems` adds advice.
+setting_details, differences, filters, outlook, schedule_history. Of the cluster: plain_words,
+event_text, charts. Who may see and change which setting is decided in `raft_config.permissions`.
+The text of an error, such as a conflict, is in `raft_config.exceptions`; `problems` adds advice.
 
 The pages are imported with the URLs of the admin, because most processes never show one.
 """

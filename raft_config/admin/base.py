@@ -7,7 +7,6 @@ nodes have to agree on cannot take part in a rollback.
 from __future__ import annotations
 
 import logging
-from collections.abc import Collection
 from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 import django
@@ -28,14 +27,16 @@ from django.views.decorators.debug import sensitive_post_parameters, sensitive_v
 from .. import permissions
 from ..cluster.finding import Finding
 from ..conf import get_config
+from ..live import proposals
 from ..live.cache import latest
 from ..live.command_builder import username_of
 from ..models import Change, Node, ScheduledChange, StoredValue
 from ..schema import declared, display
 from ..storage import exempt_from_atomic_requests
 from .csrf import View, is_trusted_post, keep_typed_text
+from .forms import Changes
 from .problems import PageError, Problem, logged_out, new_login
-from .saving import show_notices, trouble
+from .saving import saving, show_notices, trouble
 from .uploads import take_uploads
 
 # Generic for the type checker alone: Django's own class is not.
@@ -138,19 +139,25 @@ class PageAdmin(ShownAdmin):
     def page(self, request: HttpRequest) -> HttpResponseBase:
         raise NotImplementedError
 
-    def say_saved(
-        self,
-        request: HttpRequest,
-        index: int,
-        names: Collection[str],
-        *,
-        is_scheduled: bool = False,
-        effect: str = "",
+    def save(
+        self, request: HttpRequest, changes: Changes, effect: str = "", origin: str = "admin"
     ) -> None:
-        """Show on the next page what was saved, with a link to undo it, and when it applies."""
-        user = username_of(request.user)
+        """Propose the changes. The next page says so, with a link to undo. Raises as `propose`."""
+        user, names = username_of(request.user), changes.names
+        with saving(request, names, changes.request_id):
+            index = proposals.propose(
+                changes.values,
+                reset=changes.reset,
+                expected=changes.expected,
+                request_id=changes.request_id,
+                user=user,
+                comment=changes.comment,
+                origin=origin,
+                apply_at=changes.apply_at,
+                expires_at=changes.expires_at,
+            ).index
         logger.info("User %.300r changed %s at index %d", user, ", ".join(names), index)
-        if is_scheduled:
+        if changes.apply_at:
             text, undo = _("Scheduled: %s."), _("Cancel")
             url = self.entry(ScheduledChange).url("cancel", schedule_id=index)
         else:

@@ -7,9 +7,9 @@ edit --preview--> preview --confirm--> one proposal --> the list
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, replace
-from datetime import datetime
 from http import HTTPStatus
 from typing import Any
 
@@ -23,24 +23,23 @@ from django.utils.translation import gettext as _
 
 from .. import permissions
 from ..exceptions import CommandError, ConflictError, RaftConfigError
-from ..live import proposals
+from ..live import history, proposals
 from ..live.cache import latest
-from ..live.command_builder import encoded, username_of
-from ..schema import Setting, display
-from ..state_machine import has_conditions
+from ..schema import Conditional, SchemaError, Setting
 from .base import PageAdmin
 from .csrf import is_trusted_post
 from .forms import CHOICE, VALUE, Changes, SettingsForm, Shown
+from .outlook import ASKS_FOR_EFFECT, Outlook, plain_text, quoted
 from .problems import Problem, changed_by_others, outdated, problem_of, visible_errors
-from .saving import saving
 from .setting_details import (
     Fact,
     Step,
     facts,
-    in_words,
     named,
     past_changes,
+    present_value,
     shown_display,
+    step_of,
     stored_values,
     value_display,
 )
@@ -59,33 +58,6 @@ class Target:
     """The name of the setting whose own page this is."""
     is_list: bool = False
     """Edited in the list: the pages that follow are about the changed settings alone."""
-
-
-def _effect(changes: Changes, steps: Sequence[Step]) -> str:
-    """What will happen, and when, in a sentence or two."""
-    if not changes.apply_at and not changes.expires_at:
-        return _("In force at once, on all nodes.")
-    if not changes.expires_at:
-        text = _("In force from %(start)s.")
-    elif changes.apply_at:
-        text = _("In force from %(start)s until %(end)s.")
-    else:
-        text = _("In force at once, until %(end)s.")
-    start, end = (in_words(_local(at)) for at in (changes.apply_at, changes.expires_at))
-    text = (text % {"start": start, "end": end}).replace("..", ".")  # after "p.m."
-    if not changes.expires_at:
-        return text
-    is_short = len(steps) == 1 and steps[0].name not in latest().conditional
-    if is_short and not changes.apply_at:
-        old = steps[0].old
-        back = _("Then back to %s, unless somebody has changed it.")
-        return f"{text} {back % (f'“{old}”' if ' ' in old else old)}"
-    back = _("Then back to the earlier values, unless somebody has changed them.")
-    return f"{text} {back}"
-
-
-def _local(at: datetime | None) -> datetime | None:
-    return at and at.astimezone(timezone.get_current_timezone())
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,6 +91,8 @@ class Editor:
             raise PermissionDenied
         form = SettingsForm(self.editable, self.stored, self.request.POST)
         form.full_clean()
+        if ASKS_FOR_EFFECT in self.request.POST:
+            return plain_text(self._effect_so_far(form))
         if self.target.is_list:
             form = form if form.is_outdated else form.only_touched()
             self._narrow(form.seen)
@@ -129,7 +103,54 @@ class Editor:
             return self._edit(form)
         if not form.is_valid():
             return self._conflict(form) if form.is_undecided else self._edit(form)
-        return self._act(form, form.changes())
+        return self._act(form, self._changes(form))
+
+    def _changes(self, form: SettingsForm) -> Changes:
+        changes, name = form.changes(), self.target.own_page
+        if changes.expires_at and changes.reset:
+            # A reset cannot expire, but the default as a value can.
+            defaults = {
+                each: latest().exactly(each, self.editable[each].default) for each in changes.reset
+            }
+            return replace(changes, values={**changes.values, **defaults}, reset=())
+        has_time = changes.apply_at or changes.expires_at
+        if has_time and not changes.names and not form.conflicting and name in form.seen:
+            return self._for_present_value(replace(changes, expected={name: form.seen[name].index}))
+        return changes
+
+    def _for_present_value(self, times: Changes) -> Changes:
+        """What times without a new value mean on a setting's own page; maybe no change at all."""
+        name = self.target.own_page
+        setting, value = self.editable[name], self.stored.get(name)
+        planned = [each for each in history.scheduled() if name in each.values]
+        is_temporary = value is not None and any(each.guard == value.index for each in planned)
+        if is_temporary or (times.apply_at and planned):
+            return replace(times, values={name: present_value(setting, value)})
+        last = history.latest([name]).get(name)
+        if times.apply_at or last is None or last.old == last.new:
+            return times
+        # Set again until then, it would return to itself. So the value before it is scheduled.
+        end = replace(times, apply_at=times.expires_at, expires_at=None)
+        if last.old is None:
+            return replace(end, reset=(name,))
+        try:
+            before = setting.decode_given(last.old)
+        except SchemaError:
+            return times
+        return replace(end, values={name: latest().exactly(name, before)})
+
+    def _effect_so_far(self, form: SettingsForm) -> str:
+        with suppress(ValidationError, CommandError):  # Save will show it at its field
+            if form.is_valid() and (changes := self._changes(form)).names:
+                return self._effect(form, Outlook.of(changes, self.stored))
+        return ""
+
+    def _effect(self, form: SettingsForm, outlook: Outlook) -> str:
+        if form.cleaned_data["expires_at"] and not outlook.ends_at:
+            ((name, text),) = outlook.texts.items()
+            end = _("The present value ends, and %s returns.") % quoted(name, text)
+            return f"{end} {outlook.sentence()}"
+        return outlook.sentence()
 
     def _narrow(self, names: Collection[str]) -> None:
         title = _("Change %s") % named(names) if names else _("Settings")
@@ -153,18 +174,7 @@ class Editor:
             return self._save(form, changes)
         if overtaken:
             return self._conflict_about(form, overtaken)
-        return self._refusal(form, changes) or self._preview(form, changes)
-
-    def _refusal(self, form: SettingsForm, changes: Changes) -> HttpResponseBase | None:
-        """The page for values that a save would refuse; None if it would accept them."""
-        try:
-            encoded(changes.values, changes.reset)
-        except ValidationError as error:
-            self._mark(form, error)
-            return self._edit(form)
-        except CommandError as error:
-            return self._edit(form, problem_of(error))
-        return None
+        return self._preview(form, changes)
 
     # -- the pages
 
@@ -183,7 +193,19 @@ class Editor:
         )
 
     def _preview(self, form: SettingsForm, changes: Changes) -> HttpResponseBase:
-        steps = self._steps(form, changes)
+        try:
+            outlook = Outlook.of(changes, self.stored)
+        except ValidationError as error:
+            self._mark(form, error)
+            return self._edit(form)
+        except CommandError as error:
+            return self._edit(form, problem_of(error))
+        steps = []
+        for name in changes.names:
+            step, found = self._step(name, form.seen[name], changes), outlook.replaced[name]
+            if found != (self.stored[name].text if name in self.stored else None):
+                step = replace(step, old=step_of(name, found, None).old, old_is_default=False)
+            steps.append(step)
         typed = list(form.typed(with_choices=True))
         return self._render(
             "preview",
@@ -192,7 +214,7 @@ class Editor:
             _("Review: %s") % named(changes.names),
             steps=steps,
             typed=typed,
-            effect=_effect(changes, steps),
+            effect=self._effect(form, outlook) or _("In force at once, on all nodes."),
             comment=changes.comment,
         )
 
@@ -220,18 +242,14 @@ class Editor:
             asked_before=asked_before,
         )
 
-    def _steps(self, form: SettingsForm, changes: Changes) -> list[Step]:
-        return [self._step(name, form.seen[name], changes) for name in changes.names]
-
     def _step(self, name: str, seen: Shown, changes: Changes) -> Step:
         """From what a page had shown of a setting to what it would be."""
         setting = self.editable[name]
         is_set = name in changes.values
-        if is_set and seen.text and has_conditions(seen.text):  # they stay
-            before = setting.decode_given(seen.text)
-            after = replace(before, value=changes.values[name])
-            return Step(name, display(setting, before), display(setting, after))
-        new = value_display(setting, changes.values[name] if is_set else setting.default)
+        value = changes.values.get(name, setting.default)
+        if is_set and name in latest().conditional and not isinstance(value, Conditional):
+            value = replace(latest().conditional[name], value=value)  # the conditions stay
+        new = value_display(setting, value)
         if is_set and setting.is_secret:
             new = _("a new secret")
         return Step(
@@ -265,18 +283,8 @@ class Editor:
 
     def _save(self, form: SettingsForm, changes: Changes) -> HttpResponseBase:
         try:
-            with saving(self.request, changes.names, changes.request_id):
-                answer = proposals.propose(
-                    changes.values,
-                    reset=changes.reset,
-                    expected=changes.expected,
-                    request_id=changes.request_id,
-                    user=username_of(self.request.user),
-                    comment=changes.comment,
-                    origin="admin",
-                    apply_at=changes.apply_at,
-                    expires_at=changes.expires_at,
-                )
+            effect = self._effect(form, Outlook.of(changes, self.stored))
+            self.page.save(self.request, changes, effect)
         except ConflictError as error:
             self.stored = stored_values()
             form.stored = self.stored
@@ -286,14 +294,6 @@ class Editor:
             return self._edit(form)
         except RaftConfigError as error:
             return self._edit(form, problem_of(error))
-        has_times = changes.apply_at or changes.expires_at
-        self.page.say_saved(
-            self.request,
-            answer.index,
-            changes.names,
-            is_scheduled=changes.apply_at is not None,
-            effect=_effect(changes, self._steps(form, changes)) if has_times else "",
-        )
         return self._leave()
 
     def _leave(self) -> HttpResponseBase:

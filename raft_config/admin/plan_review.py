@@ -20,15 +20,13 @@ from django.utils.translation import gettext as _
 from .. import permissions
 from ..conf.translation import localized_message
 from ..exceptions import ConflictError, RaftConfigError
-from ..live import proposals
-from ..live.command_builder import username_of
 from ..live.revert import RevertPlan
 from ..models import StoredValue
 from .csrf import is_trusted_post
-from .forms import CommentForm
+from .forms import Changes, CommentForm
+from .outlook import Outlook
 from .problems import Problem, bad_request, error_page_if_forgotten, problem_of, visible_errors
-from .saving import saving
-from .setting_details import step_of, stored_values
+from .setting_details import coming_step, stored_values
 
 if TYPE_CHECKING:
     from .base import PageAdmin
@@ -108,7 +106,7 @@ class PlanReview:
     ) -> HttpResponseBase:
         stored = stored_values()
         steps = [
-            step_of(name, stored[name].text if name in stored else None, plan.texts.get(name))
+            coming_step(name, stored[name].text if name in stored else None, plan.texts.get(name))
             for name in sorted(plan.expected)
         ]
         carries = {
@@ -125,6 +123,7 @@ class PlanReview:
             carries=carries.items(),
             button=self.button,
             steps=steps,
+            effect=Outlook({**dict.fromkeys(plan.reset), **plan.texts}, stored).sentence(),
             left_out=left_out,
             overridden=plan.changed_since,
             sees_all=permissions.views_all(self.request.user),
@@ -133,26 +132,17 @@ class PlanReview:
     def _propose(
         self, form: CommentForm, plan: RevertPlan, left_out: list[LeftOut]
     ) -> HttpResponseBase:
-        names = sorted(plan.expected)
         request_id = form.request_id(self.comment, sorted(plan.expected.items()))
+        comment = form.cleaned_data["comment"]
+        changes = Changes(plan.values, plan.reset, plan.expected, request_id, comment)
         try:
-            with saving(self.request, names, request_id):
-                answer = proposals.propose(
-                    plan.values,
-                    reset=plan.reset,
-                    expected=plan.expected,
-                    request_id=request_id,
-                    user=username_of(self.request.user),
-                    comment=form.cleaned_data["comment"],
-                    origin=self.origin,
-                )
+            self.page.save(self.request, changes, origin=self.origin)
         except ConflictError:
             return self._show(form, *self._plan(), _changed_meanwhile())
         except ValidationError as error:
             return self._show(form, plan, left_out, self._invalid(error))
         except RaftConfigError as error:
             return self._show(form, plan, left_out, problem_of(error))
-        self.page.say_saved(self.request, answer.index, names)
         return HttpResponseRedirect(self.page.entry(StoredValue).url("changelist"))
 
     def _invalid(self, error: ValidationError) -> Problem:

@@ -14,8 +14,6 @@ from django.utils import timezone
 from django.utils.translation import gettext as _
 
 from .. import permissions
-from ..cluster import status
-from ..core.state import Leader
 from ..exceptions import NotPendingError, RaftConfigError
 from ..live import proposals
 from ..live.command_builder import username_of
@@ -23,16 +21,17 @@ from .base import VisibleAdmin
 from .csrf import is_trusted_post
 from .forms import CommentForm
 from .history import visible_names
+from .outlook import missing_driver
 from .problems import PageError, Problem, bad_request, not_found, problem_of
 from .saving import saving
 from .setting_details import (
     Author,
     Step,
     author_of,
+    coming_step,
     forecasts,
     in_words,
     moment,
-    step_of,
     stored_values,
 )
 
@@ -76,13 +75,12 @@ class ScheduledAdmin(VisibleAdmin):
 
     def page(self, request: HttpRequest) -> HttpResponseBase:
         """What is pending, the next one first."""
-        here = status.read()
         return self.render(
             request,
             "schedules",
             _("Scheduled changes"),
             plans=[plan for plan in self._plans(request) if plan.has_effect],
-            nobody_looks=here.role == Leader.name and not here.is_driven,
+            missing_driver=missing_driver(),
             time_zone=timezone.get_current_timezone_name(),
         )
 
@@ -158,7 +156,7 @@ class ScheduledAdmin(VisibleAdmin):
         for each in forecasts(stored_values()):
             scheduled = each.scheduled
             steps = [
-                step_of(name, *texts)
+                coming_step(name, *texts)
                 for name, texts in sorted(each.texts.items())
                 if visible is None or name in visible
             ]

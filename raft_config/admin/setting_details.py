@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Final
 
@@ -15,7 +15,15 @@ from django.utils.translation import gettext_lazy
 from ..live import history
 from ..live.forecast import Forecast, forecast
 from ..node.node import get_node
-from ..schema import Setting, declared, display, display_text, stored_name_of
+from ..schema import (
+    Conditional,
+    SchemaError,
+    Setting,
+    declared,
+    display,
+    display_text,
+    stored_name_of,
+)
 from ..schema.files import StoredFile, picture_of
 from ..state_machine import Note, Value, has_conditions
 from .differences import NEW, OLD, Part, difference, shortened
@@ -195,7 +203,7 @@ def _planned(stored: Mapping[str, Value]) -> dict[str, list[Planned]]:
             if old != new:
                 value = Planned(
                     moment(each.scheduled.apply_at),
-                    list(shortened(step_of(name, old, new).columns[1])),
+                    list(shortened(coming_step(name, old, new).columns[1])),
                     each.scheduled.note.user,
                     each.scheduled.schedule_id,
                     each.is_pending,
@@ -265,12 +273,33 @@ def shown_display(setting: Setting[Any], shown: Shown) -> str:
     """What a page had shown of a setting."""
     if not shown.index:
         return value_display(setting, setting.default)
+    if conditional := conditional_of(setting, shown.text):
+        return display(setting, conditional)
     return value_display(setting, value_of(setting, shown.text))
+
+
+def conditional_of(setting: Setting[Any], text: str | None) -> Conditional | None:
+    """The values for some visitors in a stored text, if they apply on this node."""
+    if text is None or not has_conditions(text) or setting.is_from_environment:
+        return None
+    try:
+        found = setting.decode_given(text)
+    except SchemaError:
+        return None
+    return found if isinstance(found, Conditional) else None
 
 
 def step_of(name: str, old: str | None, new: str | None) -> Step:
     """Two stored texts, None for what was not set."""
     return Step(name, _text_of(name, old), _text_of(name, new), is_change=old != new)
+
+
+def coming_step(name: str, old: str | None, new: str | None) -> Step:
+    """The same for the future. It names the default, which is not known for the past."""
+    step, setting = step_of(name, old, new), declared().get(name)
+    if new is not None or setting is None or setting.is_secret:
+        return step
+    return replace(step, new=f"{display(setting, setting.default)} ({step.new})")
 
 
 def _text_of(name: str, text: str | None) -> str:

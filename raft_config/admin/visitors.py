@@ -2,29 +2,30 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Final
 
 from django import forms
 from django.core.exceptions import PermissionDenied, ValidationError
 from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect, QueryDict
+from django.utils import timezone
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
 from .. import permissions
 from ..conf.translation import localized_message
-from ..exceptions import ConflictError, InvalidCommandError, RaftConfigError
-from ..live import proposals
+from ..exceptions import CommandError, ConflictError, InvalidCommandError, RaftConfigError
 from ..live.cache import Loaded, latest
-from ..live.command_builder import username_of
 from ..live.explanation import described_visitor, explain
 from ..live.visitors import attribute_names
 from ..schema import Conditional, Setting, declared, display
 from .base import PageAdmin
 from .csrf import is_trusted_post
-from .forms import CommentForm, field_of
+from .forms import Changes, WhenForm, field_of
+from .outlook import ASKS_FOR_EFFECT, Outlook, plain_text
 from .problems import Problem, not_found, problem_of
-from .saving import saving
+from .setting_details import stored_values
 
 CONDITION: Final = "if-"
 VALUE: Final = "then-"
@@ -41,8 +42,8 @@ class Case:
     value: forms.BoundField
 
 
-class ConditionsForm(CommentForm):
-    """A value for everybody, and rows of conditions with other values; an empty row counts not."""
+class ConditionsForm(WhenForm):
+    """A value for everybody, and rows of conditions with other values; empty rows are ignored."""
 
     index = forms.IntegerField(widget=forms.HiddenInput, min_value=0)
     """The entry that had set what the page showed."""
@@ -81,6 +82,10 @@ class ConditionsForm(CommentForm):
         ]
 
     @property
+    def has_switches(self) -> bool:
+        return isinstance(self.fields[ELSE].widget, forms.CheckboxInput)
+
+    @property
     def everybody_else(self) -> forms.BoundField:
         """The value where no condition holds."""
         return self[ELSE]
@@ -97,7 +102,7 @@ class ConditionsForm(CommentForm):
                 self.add_error(condition, _("For whom is this value? Enter a condition."))
         return super().clean() or self.cleaned_data
 
-    def value(self) -> Conditional:
+    def changes(self) -> Changes:
         """What was typed; only after is_valid()."""
         found = self.cleaned_data
         pairs = [
@@ -105,7 +110,12 @@ class ConditionsForm(CommentForm):
             for number in self.numbers
             if found[f"{CONDITION}{number}"]
         ]
-        return Conditional(found[ELSE], pairs)
+        value, index = Conditional(found[ELSE], pairs), found["index"]
+        times = found["apply_at"], found["expires_at"]
+        request_id = self.request_id(self.setting.to_json(value), index, *map(str, times))
+        return Changes(
+            {self.name: value}, (), {self.name: index}, request_id, found["comment"], *times
+        )
 
 
 class VisitorForm(forms.Form):
@@ -145,6 +155,11 @@ class VisitorsPage:
         if not self.request.POST:
             return self._show(self._form())
         form = self._form(self.request.POST)
+        if ASKS_FOR_EFFECT in self.request.POST:
+            with suppress(ValidationError, CommandError):  # Save will show it
+                if form.is_valid():
+                    return plain_text(Outlook.of(form.changes(), stored_values()).sentence())
+            return plain_text("")
         if not is_trusted_post(self.request) or not form.is_valid():
             return self._show(form, problem_of(ValidationError([])) if form.errors else None)
         return self._save(form)
@@ -153,18 +168,10 @@ class VisitorsPage:
         return ConditionsForm(self.name, self.setting, self.loaded, data)
 
     def _save(self, form: ConditionsForm) -> HttpResponseBase:
-        value, index = form.value(), form.cleaned_data["index"]
-        request_id = form.request_id(self.setting.to_json(value), index)
+        changes = form.changes()
         try:
-            with saving(self.request, [self.name], request_id):
-                answer = proposals.propose(
-                    {self.name: value},
-                    expected={self.name: index},
-                    request_id=request_id,
-                    user=username_of(self.request.user),
-                    comment=form.cleaned_data["comment"],
-                    origin="admin",
-                )
+            effect = Outlook.of(changes, stored_values()).sentence()
+            self.page.save(self.request, changes, effect)
         except ValidationError as error:
             form.add_error(None, error.messages)
             return self._show(form, problem_of(ValidationError([])))
@@ -175,7 +182,6 @@ class VisitorsPage:
             return self._show(self._form(typed), problem_of(error))
         except RaftConfigError as error:
             return self._show(form, problem_of(error))
-        self.page.say_saved(self.request, answer.index, [self.name])
         return HttpResponseRedirect(self.request.get_full_path())
 
     def _show(self, form: ConditionsForm, problem: Problem | None = None) -> HttpResponseBase:
@@ -194,6 +200,7 @@ class VisitorsPage:
                 self.loaded.conditional.get(self.name, self.loaded.values[self.name]),
             ),
             attributes=sorted(attribute_names() or ()),
+            time_zone=timezone.get_current_timezone_name(),
             asked=asked,
             answer=self._answer(asked) if asked.is_valid() else None,
         )

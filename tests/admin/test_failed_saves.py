@@ -29,18 +29,15 @@ from .conftest import (
     Browser,
     changed,
     markup_of,
-    moment,
     text_of,
     without_token,
 )
 
 
-def test_reset_that_expires_is_refused_in_the_language_of_the_page(editor, elsewhere, settings):
-    elsewhere(LIMIT=30)
-    settings.LANGUAGE_CODE = "de"
-    page = editor.send(LIMIT, reset__LIMIT="on", expires_at=moment(days=1), status=200)
-    assert "Ein Zurücksetzen kann nicht ablaufen" in text_of(page)
-    assert config.LIMIT == 30
+def test_refusal_is_in_the_language_of_the_page(editor):
+    with translation.override("de"):
+        page = text_of(editor.send(LIMIT, status=200, LIMIT="30", expires_at="9999-06-01T00:00"))
+    assert "Jahr 9999" in page
 
 
 def test_wrong_value_is_marked_and_nothing_is_proposed(editor, failing):

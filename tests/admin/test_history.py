@@ -230,7 +230,7 @@ def test_revert_shows_what_it_would_change_and_undoes_one_entry(editor, elsewher
     elsewhere(SITE_NAME="Bakery")
     page = editor.get(revert(index))
     assert "LIMIT 30 20" in text_of(page)
-    assert "OPEN off default" in text_of(page)
+    assert "OPEN off on (default)" in text_of(page)
     assert config.LIMIT == 30
     response = editor.send_again(page, comment="Wrong")
     assert "Saved:" in text_of(response)
@@ -267,7 +267,7 @@ def test_revert_of_what_somebody_changed_since_it_was_looked_at_is_looked_at_aga
     data = editor.form(revert(index))
     elsewhere(LIMIT=30)
     page = editor.post(revert(index), data, status=409)
-    assert "LIMIT 30 default" in text_of(page)
+    assert "LIMIT 30 10 (default)" in text_of(page)
     assert config.LIMIT == 30
     editor.send_again(page)
     assert config.LIMIT == 10
@@ -348,7 +348,12 @@ def test_restore_brings_everything_back_in_one_entry(editor, elsewhere):
     elsewhere(LIMIT=30, OPEN=False)
     last = elsewhere(SITE_NAME="Dairy", NOTE="x")
     page = editor.get(restore(index))
-    for line in ("LIMIT 30 20", "OPEN off default", "SITE_NAME Dairy Bakery", "NOTE x default"):
+    for line in (
+        "LIMIT 30 20",
+        "OPEN off on (default)",
+        "SITE_NAME Dairy Bakery",
+        "NOTE x “” (default)",
+    ):
         assert line in text_of(page)
     editor.send_again(page)
     found = (config.LIMIT, config.OPEN, config.SITE_NAME, config.NOTE)

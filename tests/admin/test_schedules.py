@@ -100,7 +100,7 @@ def test_end_of_a_temporary_change_is_listed_as_such(editor):
     proposals.propose({"LIMIT": 30}, expires_at=later)
     page = editor.text(SCHEDULES)
     assert "a temporary change ends" in page
-    assert "LIMIT 30 → to default" in page
+    assert "LIMIT 30 → to 10 (default)" in page
 
 
 def test_each_row_starts_from_what_the_row_before_it_leaves(editor):

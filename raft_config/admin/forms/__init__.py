@@ -2,12 +2,14 @@
 
 settings  some settings, which knows what was changed since it was shown, and by whom
 comment   what every page that changes something asks for
+when      now, later or temporarily
 fields    what they are made of
 """
 
 from .comment import CommentForm
 from .fields import Shown, field_of, value_of
 from .settings import CHOICE, RESET, VALUE, Changes, SettingsForm
+from .when import WhenForm
 
 __all__ = [
     "CHOICE",
@@ -17,6 +19,7 @@ __all__ = [
     "CommentForm",
     "SettingsForm",
     "Shown",
+    "WhenForm",
     "field_of",
     "value_of",
 ]

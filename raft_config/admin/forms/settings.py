@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from datetime import datetime, timezone
+from datetime import datetime
 from functools import cached_property
 from typing import Any, Final
 
@@ -24,8 +24,8 @@ from django.utils.translation import gettext_lazy as _
 
 from ...schema import Setting
 from ...state_machine import Value
-from .comment import CommentForm
-from .fields import Shown, ShownField, dump_shown, field_of, moment_field, shown_of, value_of
+from .fields import Shown, ShownField, dump_shown, field_of, shown_of, value_of
+from .when import WhenForm
 
 VALUE: Final = "value-"
 RESET: Final = "reset-"
@@ -33,10 +33,6 @@ CHOICE: Final = "choice-"
 
 MINE: Final = "mine"
 THEIRS: Final = "theirs"
-
-NOW: Final = "now"
-LATER: Final = "later"
-TEMPORARILY: Final = "temporarily"
 
 NOT_TYPED: Final = frozenset({"csrfmiddlewaretoken", "nonce", "shown", "conflicts"})
 
@@ -60,22 +56,12 @@ class Changes:
         return sorted([*self.values, *self.reset])
 
 
-class SettingsForm(CommentForm):
+class SettingsForm(WhenForm):
     """`settings` are those that may be changed here, `stored` the values in force."""
 
     shown = ShownField()
     conflicts = ShownField(required=False)
     """Of each setting that somebody else changed too: what the page had shown before."""
-    when = forms.ChoiceField(
-        required=False,
-        initial=NOW,
-        label=_("When?"),
-        choices=[(NOW, _("Now")), (LATER, _("Later")), (TEMPORARILY, _("Temporarily"))],
-    )
-    apply_at = moment_field(_("From"), _("Empty: from now on."))
-    expires_at = moment_field(
-        _("Until"), _("Then the earlier values return, unless somebody has changed them.")
-    )
 
     def __init__(
         self,
@@ -146,24 +132,7 @@ class SettingsForm(CommentForm):
             if name in self.typed_names and self._is_reset(name):
                 error = _("Choose one: this new value, or “Back to the default”.")
                 self.add_error(VALUE + name, error)
-        self._check_moments()
         return super().clean() or self.cleaned_data
-
-    def _check_moments(self) -> None:
-        when = self.cleaned_data.get("when")
-        apply_at = self.cleaned_data.get("apply_at")
-        expires_at = self.cleaned_data.get("expires_at")
-        now = datetime.now(timezone.utc)
-        if when == LATER and "apply_at" not in self.errors and not apply_at:
-            self.add_error("apply_at", _("Enter the time from which it is to apply."))
-        if when == TEMPORARILY and "expires_at" not in self.errors and not expires_at:
-            self.add_error("expires_at", _("Enter the time at which it is to end."))
-        if (when == NOW and apply_at) or (when in (NOW, LATER) and expires_at):
-            self.add_error("when", _("This does not fit the time below: change one of the two."))
-        if apply_at and apply_at <= now:
-            self.add_error("apply_at", _("This is in the past. Choose “Now”, or a later time."))
-        if expires_at and expires_at <= (apply_at or now):
-            self.add_error("expires_at", _("It has to end later than it begins."))
 
     def ask_for_choices(self) -> None:
         """In the editor, where they are not made yet: a missing choice is no error there."""

@@ -64,6 +64,40 @@ function sendOnlyWhatIsShown(choice) {
   window.addEventListener("pageshow", () => fields.forEach((field) => { field.disabled = false; }));
 }
 
+/* Calls `ask` after a pause in typing, and `show` with its answer unless more was typed since. */
+function whileTyping(element, ask, show) {
+  let last;
+  element.addEventListener("input", () => {
+    clearTimeout(last);
+    const own = setTimeout(async () => {
+      const answer = await ask();
+      if (own === last) show(answer);
+    }, 250);
+    last = own;
+  });
+}
+
+/* The text of an answer, or "" if there is none of this type: the pages work without it. */
+async function fetchText(type, url, options) {
+  try {
+    const response = await fetch(url, options);
+    return response.ok && !response.redirected && response.headers.get("Content-Type").startsWith(type) ? await response.text() : "";
+  } catch {
+    return "";
+  }
+}
+
+function sayWhatWillHappen(sentence) {
+  const form = sentence.closest("form");
+  whileTyping(form, () => {
+    const body = new FormData(form);
+    body.delete("csrfmiddlewaretoken"); // without it, no node saves anything
+    body.set("_effect", "1");
+    form.querySelectorAll(".raft-times input").forEach((field) => { if (!field.offsetParent) body.delete(field.name); });
+    return fetchText("text/plain", location.href, { method: "POST", body });
+  }, (text) => { sentence.textContent = text; });
+}
+
 function warnOfUnsavedChanges(form) {
   const content = () => JSON.stringify(Array.from(new FormData(form), ([name, value]) => [name, value.name ?? value]));
   const before = form.hasAttribute("data-raft-unsaved") ? null : content();
@@ -80,4 +114,5 @@ function warnOfUnsavedChanges(form) {
 document.querySelectorAll("[data-raft-filtered-by]").forEach(filterAsYouType);
 document.querySelectorAll("[data-raft-console]").forEach(gatherChanges);
 document.querySelectorAll(".raft-decide").forEach(sendOnlyWhatIsShown);
+document.querySelectorAll(".raft-effect").forEach(sayWhatWillHappen);
 document.querySelectorAll("[data-raft-guard]").forEach(warnOfUnsavedChanges);

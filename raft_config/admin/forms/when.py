@@ -1,0 +1,46 @@
+"""The choice beside Save: now, later or temporarily."""
+
+from __future__ import annotations
+
+from datetime import datetime, timezone
+from typing import Any, Final
+
+from django import forms
+from django.utils.translation import gettext_lazy as _
+
+from .comment import CommentForm
+from .fields import moment_field
+
+NOW: Final = "now"
+LATER: Final = "later"
+TEMPORARILY: Final = "temporarily"
+
+
+class WhenForm(CommentForm):
+    """Why a change is made, and when it applies."""
+
+    when = forms.ChoiceField(
+        required=False,
+        initial=NOW,
+        label=_("When?"),
+        choices=[(NOW, _("Now")), (LATER, _("Later")), (TEMPORARILY, _("Temporarily"))],
+    )
+    apply_at = moment_field(_("From"), _("Empty: from now on."))
+    expires_at = moment_field(_("Until"), "")
+
+    def clean(self) -> dict[str, Any]:
+        when = self.cleaned_data.get("when")
+        apply_at = self.cleaned_data.get("apply_at")
+        expires_at = self.cleaned_data.get("expires_at")
+        now = datetime.now(timezone.utc)
+        if when == LATER and "apply_at" not in self.errors and not apply_at:
+            self.add_error("apply_at", _("Enter the time from which it is to apply."))
+        if when == TEMPORARILY and "expires_at" not in self.errors and not expires_at:
+            self.add_error("expires_at", _("Enter the time at which it is to end."))
+        if (when == NOW and apply_at) or (when in (NOW, LATER) and expires_at):
+            self.add_error("when", _("This does not fit the time below: change one of the two."))
+        if apply_at and apply_at <= now:
+            self.add_error("apply_at", _("This is in the past. Choose “Now”, or a later time."))
+        if expires_at and expires_at <= (apply_at or now):
+            self.add_error("expires_at", _("It has to end later than it begins."))
+        return self.cleaned_data

@@ -1,0 +1,147 @@
+"""What a change that is not saved yet will do, and when.
+
+Other changes may be scheduled, and the present value may be temporary. So the change is put into a
+copy of the schedule, and the sentences describe what the state machine makes of that.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from datetime import datetime
+from typing import Final
+
+from django.http import HttpResponse
+from django.utils.text import Truncator
+from django.utils.translation import gettext as _
+
+from ..cluster import status
+from ..core.state import Leader
+from ..live import history
+from ..live.command_builder import encoded, with_conditions
+from ..live.forecast import Forecast, forecast
+from ..node.node import get_node
+from ..schema import declared, display, display_text
+from ..state_machine import Note, Scheduled, Value, has_conditions
+from .forms import Changes
+from .setting_details import in_words, moment
+
+ASKS_FOR_EFFECT: Final = "_effect"
+"""In a form that a script sends while somebody types, to get the sentence beside Save."""
+
+NEW: Final = "new"
+"""Stands for each new value in the forecast. It is no JSON, so no stored text equals it."""
+
+MAX_QUOTED: Final = 120
+
+
+class Outlook:
+    """`texts` are the new stored texts by name, None for a reset."""
+
+    def __init__(
+        self,
+        texts: Mapping[str, str | None],
+        stored: Mapping[str, Value],
+        apply_at: datetime | None = None,
+        expires_at: datetime | None = None,
+    ) -> None:
+        self.texts = texts
+        self.starts_at = apply_at.timestamp() if apply_at else None
+        self.ends_at = expires_at.timestamp() if expires_at else None
+        now = get_node().clock()
+        others = [each for each in history.scheduled() if each.values.keys() & texts.keys()]
+        indexes = [0, *(each.schedule_id for each in others), *(v.index for v in stored.values())]
+        marks = dict.fromkeys(texts, NEW)
+        own = Scheduled(max(indexes) + 1, self.starts_at or now, marks, Note(), self.ends_at)
+        self.without = forecast(stored, others, now)
+        self.future = forecast(stored, [*others, own], now)
+        start = next(each for each in self.future if each.scheduled is own)
+        self.replaced = {name: old for name, (old, _new) in start.texts.items()}
+        """The texts that the change will find when it is made."""
+
+    @classmethod
+    def of(cls, changes: Changes, stored: Mapping[str, Value]) -> Outlook:
+        """Raises ValidationError or CommandError for values that a save would refuse."""
+        texts = encoded(with_conditions(changes.values)[0], changes.reset)
+        both = {**dict.fromkeys(changes.reset), **texts}
+        return cls(both, stored, changes.apply_at, changes.expires_at)
+
+    def sentence(self) -> str:
+        """What will happen; "" for a lasting change that applies at once and meets no other."""
+        if not self.starts_at and not self.ends_at:
+            return " ".join(self._collisions())
+        parts = [self._period(), self._afterwards(), *self._collisions(), missing_driver()]
+        return " ".join(filter(None, parts))
+
+    def _period(self) -> str:
+        if not self.ends_at:
+            text = _("In force from %(start)s.")
+        elif self.starts_at:
+            text = _("In force from %(start)s until %(end)s.")
+        else:
+            text = _("In force at once, until %(end)s.")
+        start, end = (in_words(moment(at)) for at in (self.starts_at, self.ends_at))
+        return (text % {"start": start, "end": end}).replace("..", ".")  # after "p.m."
+
+    def _afterwards(self) -> str:
+        back = [
+            (name, new)
+            for scheduled, name, old, new in self._changes(self.future)
+            if old == NEW and scheduled.guard
+        ]
+        if not back:
+            return ""
+        name, text = back[0]
+        if len(self.texts) > 1 or (text and has_conditions(text)):
+            return _("Then back to the earlier values, unless somebody has changed them.")
+        return _("Then back to %s, unless somebody has changed it.") % quoted(name, text)
+
+    def _collisions(self) -> Iterator[str]:
+        """The scheduled changes that replace this one, and the ends that it prevents."""
+        remaining = set()
+        for scheduled, name, old, new in self._changes(self.future):
+            remaining.add((scheduled.apply_at, name))
+            if old == NEW and not scheduled.guard:
+                text = _("Another scheduled change sets %(name)s to %(value)s (%(at)s).")
+                yield text % _words(scheduled, name, new)
+        for scheduled, name, _old, new in self._changes(self.without):
+            is_lost = scheduled.guard and (scheduled.apply_at, name) not in remaining
+            if is_lost and new != self.texts[name] and not self.ends_at:
+                text = _("This value stays: %(name)s no longer goes back to %(value)s (%(at)s).")
+                yield text % _words(scheduled, name, new)
+
+    def _changes(
+        self, forecasts: Iterable[Forecast]
+    ) -> Iterator[tuple[Scheduled, str, str | None, str | None]]:
+        for each in forecasts:
+            for name, (old, new) in each.texts.items():
+                if name in self.texts and old != new:
+                    yield each.scheduled, name, old, new
+
+
+def _words(scheduled: Scheduled, name: str, text: str | None) -> dict[str, str]:
+    return {"name": name, "value": quoted(name, text), "at": in_words(moment(scheduled.apply_at))}
+
+
+def quoted(name: str, text: str | None) -> str:
+    """A stored text within a sentence; None is the default."""
+    setting = declared()[name]
+    shown = display(setting, setting.default) if text is None else display_text(name, text)
+    shown = Truncator(shown).chars(MAX_QUOTED)
+    return f"“{shown}”" if " " in shown else shown
+
+
+def missing_driver() -> str:
+    """A warning if nothing would apply a scheduled change on time, else ""."""
+    here = status.read()
+    applies_them = here.role == Leader.name or len(here.members) == 1
+    if here.is_driven or not applies_them:
+        return ""
+    return _(
+        "No driver is running for this node, so scheduled changes wait for the next change by "
+        "hand. Start raft_node to apply them on time."
+    )
+
+
+def plain_text(text: str) -> HttpResponse:
+    """The answer to a script that asks for one sentence."""
+    return HttpResponse(text, content_type="text/plain; charset=utf-8")
