@@ -38,7 +38,7 @@ def difference(old: str, new: str) -> list[Part]:
         return whole
     objects = _object(old), _object(new)
     if None not in objects:
-        return list(_by_key(*objects))
+        return list(_by_key(*objects)) or whole
     shorter = min(old, new, key=len)
     if len(shorter) <= SHORT_CHARACTERS and " " not in shorter:
         return whole  # “on” may be in the other one by chance
@@ -75,7 +75,9 @@ def _by_key(old: dict[str, Any], new: dict[str, Any], prefix: str = "") -> Itera
     separator = ""
     for key in dict.fromkeys([*old, *new]):
         before, after = old.get(key), new.get(key)
-        if key in old and key in new and before == after:
+        # Compared as JSON, because True == 1 in Python.
+        is_same = json.dumps(before, sort_keys=True) == json.dumps(after, sort_keys=True)
+        if key in old and key in new and is_same:
             continue
         yield Part(SAME, separator)
         separator = "\n"

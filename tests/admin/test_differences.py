@@ -59,3 +59,10 @@ def test_short_or_quite_different_values_are_shown_whole():
 def test_value_of_a_megabyte_is_compared_in_a_moment():
     old, new = (" ".join(str(each * step) for each in range(100_000)) for step in (1, 2))
     assert len(difference(old, new)) == 2
+
+
+def test_objects_that_python_calls_equal_still_differ():
+    old = '{"a long key that makes it a long text": 0, "on": 1}'
+    assert marked(difference(old, old.replace("1", "true"))) == "on: [-1-][+true+]"
+    reordered = '{"on": 1, "a long key that makes it a long text": 0}'
+    assert marked(difference(old, reordered)) == f"[-{old}-][+{reordered}+]"
