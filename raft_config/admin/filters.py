@@ -11,6 +11,7 @@ from django.http import QueryDict
 from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
 
+from ..live.cache import latest
 from ..schema import Setting, display
 from ..schema.strict_json import MAX_INTEGER
 from ..state_machine import Value
@@ -87,13 +88,25 @@ class ListForm(forms.Form):
         words = self.cleaned_data["q"].lower().split()
         if not words:
             return dict(self.settings)
+        texts = searched_texts(self.settings, stored)
+        return {
+            name: self.settings[name]
+            for name in texts
+            if all(word in texts[name] for word in words)
+        }
 
-        def matches(name: str, setting: Setting[Any]) -> bool:
-            value = display(setting, present_value(setting, stored.get(name)))
-            text = f"{name} {setting.help_text} {setting.group} {value}".lower()
-            return all(word in text for word in words)
 
-        return {name: each for name, each in self.settings.items() if matches(name, each)}
+def searched_texts(
+    settings: Mapping[str, Setting[Any]], stored: Mapping[str, Value]
+) -> dict[str, str]:
+    """What the search looks through, here and in the browser."""
+    conditional, texts = latest().conditional, {}
+    for name, setting in settings.items():
+        value = display(setting, present_value(setting, stored.get(name)))
+        cases = conditional[name].cases if name in conditional else ()
+        others = " ".join(f"{condition} {each}" for condition, each in cases)
+        texts[name] = f"{name} {setting.help_text} {setting.group} {value} {others}".lower()
+    return texts
 
 
 class HistoryForm(forms.Form):
@@ -212,4 +225,9 @@ class DiffForm(forms.Form):
         found = self.cleaned_data
         if found.get("from") is None and not found.get("then") and not self.errors:
             self.add_error("then", _("Enter a date and time."))
+        for name in ("then", "later"):
+            if found.get(name) and found[name] > dt.datetime.now(dt.timezone.utc):
+                self.add_error(
+                    name, _("This is in the future. See “Scheduled” for what is planned.")
+                )
         return found

@@ -46,6 +46,8 @@ class Entry:
     can_change: bool
     more: int = 0
     """Settings that it changed too; the comparison has them all."""
+    ends: str = ""
+    """When a temporary change was to end."""
 
 
 def visible_names(user: Any) -> Collection[str] | None:
@@ -77,11 +79,13 @@ class HistoryAdmin(VisibleAdmin):
         names = form.names(visible_names(request.user)) if form.is_valid() else ()
         found = history.changes(names=names, limit=PAGE_SIZE, **form.asked()) if names != () else []
         last = found[-1].index if len(found) >= PAGE_SIZE else None
-        entries = self._entries(request, found)
+        planned = []
         if form.is_valid() and names != ():
             before = form.cleaned_data["before"]
-            planned = schedule_entries((last or 1) - 1, before, names, request.user)
-            entries += [each for each in planned if form.matches(each)]
+            planned = list(schedule_entries((last or 1) - 1, before, names, request.user))
+        ends = {each.index: each.ends for each in planned if not (each.starts or each.is_cancelled)}
+        entries = self._entries(request, found, ends)
+        entries += [each for each in planned if each.index not in ends and form.matches(each)]
         return self.render(
             request,
             "history",
@@ -95,7 +99,7 @@ class HistoryAdmin(VisibleAdmin):
         )
 
     def _entries(
-        self, request: HttpRequest, found: Iterable[history.Change]
+        self, request: HttpRequest, found: Iterable[history.Change], ends: Mapping[int, str]
     ) -> list[Entry | ScheduleEntry]:
         changeable = permissions.changeable(request.user)
         entries: list[Entry | ScheduleEntry] = []
@@ -104,7 +108,9 @@ class HistoryAdmin(VisibleAdmin):
             steps = [step_of(change.name, change.old, change.new) for change in each[:MAX_STEPS]]
             can_change = any(change.name in changeable for change in each)
             more = max(0, len(each) - MAX_STEPS)
-            entries.append(Entry(index, author_of(each[0].note), steps, can_change, more))
+            entries.append(
+                Entry(index, author_of(each[0].note), steps, can_change, more, ends.get(index, ""))
+            )
         return entries
 
     def diff(self, request: HttpRequest) -> HttpResponseBase:

@@ -6,8 +6,10 @@ known from the log alone, so these lines disappear when the log is compacted.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
+from itertools import islice
 from typing import Any, Final
 
 from ..conf import get_config
@@ -16,13 +18,16 @@ from ..live import history
 from ..live.large_changes import PART_ORIGIN
 from ..models import AnsweredRequest, LogEntry
 from ..permissions import may_change_all
-from ..schema import display_text
 from ..state_machine import AnyCommand, CancelSchedule, Command, decode_command
 from ..storage import stored_version
-from .setting_details import Author, author_of, in_words, moment
+from .differences import NEW, Part, shortened
+from .setting_details import Author, author_of, in_words, moment, step_of
 
 MAX_ENTRIES: Final = 500
-"""Entries of the log that one page looks through."""
+"""Entries with a time or a cancellation that one page looks through."""
+
+MAY_SCHEDULE: Final = re.compile(rb'"(?:apply_at|expires_at|schedule_id)":\s*\d')
+"""Most entries have none of these, and need not be decoded."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,9 +39,16 @@ class ScheduleEntry:
     values: Mapping[str, str]
     """What was planned, as far as the log still has it; the texts are for people."""
     starts: str
+    """Empty if only the end of a temporary change was planned or cancelled."""
     ends: str
     is_cancelled: bool
     can_cancel: bool
+
+    @property
+    def lines(self) -> list[tuple[str, str]]:
+        """The names and values; of a long value, both ends."""
+        parts = shortened([Part(NEW, text) for text in self.values.values()])
+        return [(name, part.text) for name, part in zip(self.values, parts, strict=True)]
 
 
 def schedule_entries(
@@ -47,45 +59,50 @@ def schedule_entries(
     applied = stored_version(alias) + 1
     until = applied if before is None else min(before, applied)
     rows = LogEntry.objects.using(alias).exclude(command=b"").order_by("-index")
-    entries = {
-        row.index: row for row in rows.filter(index__gt=after, index__lt=until)[:MAX_ENTRIES]
-    }
-    commands = {index: command for index, row in entries.items() if (command := _command(row))}
+    between = rows.filter(index__gt=after, index__lt=until).values_list("index", "command")
+    entries = islice((each for each in between if MAY_SCHEDULE.search(each[1])), MAX_ENTRIES)
+    commands = {index: command for index, data in entries if (command := _command(data))}
     refused = _refused(alias, commands)
     cancelled = {each.schedule_id for each in commands.values() if isinstance(each, CancelSchedule)}
     pending = {each.schedule_id: each.values for each in history.scheduled()}
-    planned = {row.index: _command(row) for row in rows.filter(index__in=cancelled)}
+    planned = {row.index: _command(row.command) for row in rows.filter(index__in=cancelled)}
     for index, command in commands.items():
         is_cancelled = isinstance(command, CancelSchedule)
         change = (
             planned.get(command.schedule_id) if isinstance(command, CancelSchedule) else command
         )
-        if index in refused or not isinstance(change, Command):
+        if index in refused:
             continue
-        if not is_cancelled and not change.apply_at:
-            continue
-        texts = {**change.values, **dict.fromkeys(change.reset)}
+        texts: Mapping[str, str | None] = {}
+        starts_at = ends_at = None
+        if isinstance(change, Command):
+            texts = {**change.values, **dict.fromkeys(change.reset)}
+            starts_at, ends_at = change.apply_at, change.expires_at
+        elif isinstance(command, CancelSchedule):  # an end has the index of the change that it ends
+            at = command.schedule_id
+            made = history.changes(after_index=at - 1, before_index=at + 1)
+            texts = {each.name: each.new for each in made}
         values = {
-            name: display_text(name, text)
+            name: step_of(name, None, text).new
             for name, text in sorted(texts.items())
             if visible is None or name in visible
         }
         if values:
             yield ScheduleEntry(
                 index,
-                author_of(getattr(command, "note", change.note)),
+                author_of(command.note),
                 values,
-                in_words(moment(change.apply_at)),
-                in_words(moment(change.expires_at)),
+                in_words(moment(starts_at)),
+                in_words(moment(ends_at)),
                 is_cancelled,
                 index in pending and may_change_all(user, pending[index]),
             )
 
 
-def _command(row: LogEntry) -> AnyCommand | None:
+def _command(data: bytes | memoryview) -> Command | CancelSchedule | None:
     """The command, if it plans or cancels something that people see."""
     try:
-        found = decode_command(bytes(row.command))
+        found = decode_command(bytes(data))
     except RaftConfigError:
         return None
     if isinstance(found, Command):

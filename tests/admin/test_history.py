@@ -13,11 +13,13 @@ from django.utils import timezone
 
 from raft_config import config
 from raft_config.admin import history as pages
+from raft_config.admin import schedule_history
 from raft_config.conf import get_config
 from raft_config.exceptions import ConflictError, NotLeaderError, OutcomeUnknownError
 from raft_config.live import history, proposals
 from raft_config.models import Change
 from raft_config.schema import Setting
+from raft_config.state_machine import FireSchedule
 
 from ..html_forms import read_form
 from .conftest import DIFF, HISTORY, markup_of, text_of
@@ -101,7 +103,7 @@ def test_filters_find(editor, elsewhere):
         "?name=LIMIT&user=carol": [],
     }.items():
         assert entries(editor, query) == found, query
-    assert "No change is like that." in editor.text(f"{HISTORY}?user=nobody")
+    assert "No change matches." in editor.text(f"{HISTORY}?user=nobody")
 
 
 def test_filters_stay_on_the_next_page(editor, elsewhere, monkeypatch):
@@ -208,9 +210,45 @@ def test_planning_and_cancelling_are_in_the_history(editor, staff):
     assert re.search(r"carol today \S+ \S+ No sale Cancelled: from .{5,20} LIMIT → to 30", page)
     assert re.search(r"bob today \S+ \S+ Sale Planned: from .{5,20} LIMIT → to 30", page)
     for query in ("?user=dave", "?name=OPEN", "?q=other", "?origin=api", "?until=2001-01-01"):
-        assert "No change is like that." in editor.text(f"{HISTORY}{query}"), query
+        assert "No change matches." in editor.text(f"{HISTORY}{query}"), query
     assert "Planned:" in editor.text(f"{HISTORY}?user=BO&name=LIMIT&q=sale&origin=python")
     assert "LIMIT" not in staff("view_group_look").text(HISTORY)
+
+
+def test_temporary_change_and_its_cancelled_end_are_shown_as_such(editor):
+    index = proposals.propose({"LIMIT": 30}, expires_at=timezone.now() + timedelta(hours=1)).index
+    assert "LIMIT default → to 30 until to" in editor.text(HISTORY)
+    proposals.cancel_schedule(index)
+    assert "Cancelled the end of a temporary change: LIMIT stays 30" in editor.text(HISTORY)
+
+
+def test_cancelled_end_of_a_change_that_was_scheduled_is_shown(editor):
+    start = timezone.now() + timedelta(hours=1)
+    plan = proposals.propose({"LIMIT": 30}, apply_at=start, expires_at=start + timedelta(hours=1))
+    proposals.submit(FireSchedule.of(plan.index, start.timestamp()))
+    proposals.cancel_schedule(history.scheduled()[0].schedule_id)
+    assert "Cancelled the end of a temporary change: LIMIT stays 30" in editor.text(HISTORY)
+
+
+def test_plan_is_shown_to_its_end_behind_many_changes(editor, elsewhere, monkeypatch):
+    monkeypatch.setattr(schedule_history, "MAX_ENTRIES", 1)
+    later = timezone.now() + timedelta(hours=1)
+    proposals.propose({"NOTE": "word " * 200 + "Monday"}, reset=["COLOUR"], apply_at=later)
+    elsewhere(LIMIT=20)
+    page = editor.text(f"{HISTORY}?group=Look")
+    assert "COLOUR → to default" in page
+    assert "word Monday" in page
+
+
+def test_words_removed_at_the_end_have_no_arrow(editor, elsewhere):
+    elsewhere(NOTE="We open at eight, and the bread is warm until nine")
+    elsewhere(NOTE="We open at eight, and the bread is warm")
+    assert "until nine →" not in editor.text(HISTORY)
+
+
+@pytest.mark.parametrize("query", ["then=2101-01-01T00:00", "from=0&later=2101-01-01T00:00"])
+def test_future_is_not_compared_as_if_nothing_were_scheduled(editor, query):
+    assert "This is in the future." in editor.text(f"{DIFF}?{query}", status=400)
 
 
 def test_plan_that_was_refused_is_not_in_the_history(editor, elsewhere):
