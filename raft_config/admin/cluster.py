@@ -20,6 +20,7 @@ from ..models import AnsweredRequest, LogEntry, Member, Snapshot
 from ..node.node import get_node
 from . import charts, event_text, plain_words
 from .operations import OperatingAdmin
+from .outlook import plain_text
 from .setting_details import moment
 
 
@@ -27,7 +28,11 @@ class ClusterAdmin(OperatingAdmin):
     """For users who may view the node. Those who may operate the cluster can also act."""
 
     def get_urls(self) -> list[URLPattern]:
-        return [*super().get_urls(), self.route("picture/", self.picture, "picture")]
+        return [
+            *super().get_urls(),
+            self.route("picture/", self.picture, "picture"),
+            self.route("attention/", self.banner, "attention"),
+        ]
 
     def attention(self) -> None:
         """Its pages say it themselves."""
@@ -47,6 +52,12 @@ class ClusterAdmin(OperatingAdmin):
         response = TemplateResponse(request, "raft_config/admin/_cluster.html", context)
         response.headers["Cache-Control"] = "no-store"
         return response
+
+    def banner(self, _request: HttpRequest) -> HttpResponseBase:
+        """The first line of the other pages, if a node is down or nothing can be changed."""
+        found = overview.read()
+        is_well = all(each.is_up for each in found.nodes) and not found.summary.stops_changes
+        return plain_text("" if is_well else plain_words.headline(found))
 
     def _context(self, request: HttpRequest) -> dict[str, Any]:
         node = get_node()

@@ -182,12 +182,14 @@ class Editor:
         rows = [Row.of(fact, form) for fact in facts(self.target.settings, self.stored)]
         if problem is None and form.errors:
             problem = problem_of(ValidationError([]))
+        pages = self.target.pages
         return self._render(
             "editor",
             form,
             problem,
             rows=rows,
-            pages=self.target.pages,
+            pages=pages,
+            page_numbers=pages and pages.paginator.get_elided_page_range(pages.number),
             changes=past_changes(self.target.own_page) if self.target.own_page else (),
             own_page=self.target.own_page,
         )

@@ -62,7 +62,7 @@ def outdated() -> Problem:
     """The hidden fields of the page are wrong: it is of another release, or was made by hand."""
     return Problem(
         _("Nothing was stored."),
-        _("The page does not fit this node any more."),
+        _("This page is out of date."),
         _("Check what is below, and save again."),
         HTTPStatus.BAD_REQUEST,
     )

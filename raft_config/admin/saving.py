@@ -60,7 +60,8 @@ def saving(request: HttpRequest, names: Iterable[str], request_id: str) -> Itera
 
 def trouble() -> Finding | None:
     """What is wrong with the cluster. Other nodes are asked only if this one is in doubt."""
-    if health.check().is_ready:
+    here = health.check()
+    if here.is_ready and not here.warnings:
         return None
     found = overview.read()
     wrong = (each for each in (found.summary, *found.findings) if each.level is not Level.OK)

@@ -10,7 +10,7 @@ from typing import Any, Final
 from django.utils.formats import date_format
 from django.utils.timezone import get_current_timezone
 from django.utils.translation import gettext as _
-from django.utils.translation import gettext_lazy
+from django.utils.translation import gettext_lazy, ngettext
 
 from ..live import history
 from ..live.forecast import Forecast, forecast
@@ -24,6 +24,7 @@ from ..schema import (
     display_text,
     stored_name_of,
 )
+from ..schema.conditions import parse_condition
 from ..schema.files import StoredFile, picture_of
 from ..state_machine import Note, Value, has_conditions
 from .differences import NEW, OLD, Part, difference, shortened
@@ -41,7 +42,8 @@ ORIGINS: Final = {
 """Where a change came from, in words."""
 
 MAX_NAMED: Final = 3
-"""Settings that a title names."""
+"""Settings that a title names, and conditions that a row shows."""
+MAX_LINE: Final = 200
 PAST_CHANGES: Final = 5
 DAYS_OF_A_WEEK: Final = 7
 
@@ -130,10 +132,32 @@ class Fact:
     """The index of the last change in the history, be it a reset; 0 for none."""
     author: Author | None
     planned: Sequence[Planned] = ()
-    visitors: str = ""
+    conditional: Conditional | None = None
     """Who gets which value, if not everybody gets the same."""
+    elsewhere: str = ""
+    """The stored value that an environment variable hides on this node."""
     is_unreadable: bool = False
     """What is stored fits a former type of the setting, so that readers get the default."""
+
+    @property
+    def visitors(self) -> str:
+        """All values with their conditions; "" without conditions."""
+        return display(self.setting, self.conditional) if self.conditional else ""
+
+    @property
+    def cases(self) -> str:
+        """The first conditions with their values, each on a line."""
+        cases = self.conditional.cases if self.conditional else ()
+        line = _("For %(visitors)s: %(value)s")
+        lines = [
+            line
+            % {"visitors": parse_condition(text).in_words, "value": display(self.setting, value)}
+            for text, value in cases[:MAX_NAMED]
+        ]
+        lines = [each if len(each) <= MAX_LINE else f"{each[:MAX_LINE]}…" for each in lines]
+        if more := len(cases[MAX_NAMED:]):
+            lines.append(ngettext("and %(more)s more", "and %(more)s more", more) % {"more": more})
+        return "\n".join(lines)
 
     @property
     def is_from_environment(self) -> bool:
@@ -188,7 +212,10 @@ def facts(settings: Mapping[str, Setting[Any]], stored: Mapping[str, Value]) -> 
             changed_at=change.index if change else 0,
             author=author_of(change.note) if change else None,
             planned=planned.get(name, ()),
-            visitors=display_text(name, value.text) if value and has_conditions(value.text) else "",
+            conditional=conditional_of(setting, value.text if value else None),
+            elsewhere=display_text(name, value.text)
+            if value and setting.is_from_environment
+            else "",
             is_unreadable=value is not None
             and present == setting.default
             and not setting.can_decode(value.text),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping
 from dataclasses import dataclass
 from itertools import groupby
@@ -19,7 +20,7 @@ from ..conf import get_config
 from ..schema import Setting
 from ..storage import stored_version
 from .editor import Editor, Target
-from .filters import ListForm
+from .filters import ListForm, searched_texts
 from .forms import SettingsForm
 from .import_export import FilesAdmin
 from .problems import bad_request, not_found
@@ -76,6 +77,10 @@ class SettingsAdmin(FilesAdmin):
             if len(fact.value) <= MAX_CHARACTERS
         }
         form = SettingsForm(editable, stored)
+        # Then the browser can search by itself.
+        is_complete = not (pages.has_other_pages() or filters.is_filtered) and all(
+            len(fact.value) <= MAX_CHARACTERS for fact in shown
+        )
         return self.render(
             request,
             "list",
@@ -91,7 +96,8 @@ class SettingsAdmin(FilesAdmin):
             ],
             changeable=permissions.changeable(request.user),
             pages=pages,
-            is_complete=not pages.has_other_pages() and not request.GET.get("q"),
+            page_numbers=pages.paginator.get_elided_page_range(pages.number),
+            searched=json.dumps(searched_texts(settings, stored)) if is_complete else "",
             found=len(found),
             elsewhere=0 if found or not filters.is_valid() else len(filters.search(stored)),
             total=len(settings),

@@ -34,9 +34,9 @@ from .conftest import (
 )
 
 
-def test_refusal_is_in_the_language_of_the_page(editor):
-    with translation.override("de"):
-        page = text_of(editor.send(LIMIT, status=200, LIMIT="30", expires_at="9999-06-01T00:00"))
+def test_refusal_is_in_the_language_of_the_page(editor, settings):
+    settings.LANGUAGE_CODE = "de"
+    page = text_of(editor.send(LIMIT, status=200, LIMIT="30", expires_at="9999-06-01T00:00"))
     assert "Jahr 9999" in page
 
 
@@ -191,7 +191,7 @@ def test_error_of_a_setting_on_another_page_names_it(editor, failing):
 )
 def test_forged_page_is_refused_with_a_way_out(editor, forged):
     page = editor.send(LIMIT, status=400, LIMIT="30", **forged)
-    assert "does not fit this node any more" in text_of(page)
+    assert "is out of date" in text_of(page)
     assert history.changes() == []
     editor.send_again(page)
     assert config.LIMIT == 30

@@ -303,3 +303,16 @@ def test_reading_needs_no_row_of_the_node_yet(editor):
 def test_default_keeps_its_lines(editor, elsewhere):
     elsewhere(LIMIT=20)
     assert '<span class="raft-value">10</span>' in markup_of(editor.get(LIST))
+
+
+def test_each_page_leads_to_the_next(editor, settings, monkeypatch):
+    monkeypatch.setattr("raft_config.admin.settings.PAGE_SIZE", 1)
+    declared = {f"S{each}": Setting(each) for each in range(20)}
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    for url in (f"{LIST}?page=9", f"{LIST}edit/?group=&page=9"):
+        assert 'page=10"' in editor.get(url).content.decode()
+
+
+def test_line_ends_that_a_browser_rewrites_are_no_change(editor, elsewhere):
+    elsewhere(NOTE="one\rtwo")
+    assert "Saved: LIMIT." in text_of(editor.send(LIST, LIMIT="11", NOTE="one\r\ntwo"))

@@ -114,3 +114,9 @@ def test_asking_for_the_sentence_saves_nothing(editor, page, field):
     assert "Then back to 10," in text_of(editor.send(page, **asked, **{field: "8"}))
     assert text_of(editor.send(page, **asked, **{field: "many"})) == ""
     assert history.changes() == []
+
+
+def test_times_work_in_a_project_without_time_zones(editor, settings):
+    settings.USE_TZ = False
+    assert "Then back to 10," in text_of(editor.send(LIMIT, LIMIT="8", expires_at=moment(hours=1)))
+    assert "LIMIT default 8" in editor.text(f"{HISTORY}diff/?then={moment(hours=-1)}")

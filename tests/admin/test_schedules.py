@@ -12,6 +12,7 @@ from django.utils import timezone
 from raft_config import config
 from raft_config.exceptions import NotLeaderError, OutcomeUnknownError
 from raft_config.live import history, proposals
+from raft_config.models import ScheduledChange
 from raft_config.node.node import get_node
 from raft_config.storage.ring_buffers import Measured
 
@@ -196,3 +197,9 @@ def test_forged_cancel_is_refused(editor, plan):
     schedule_id = plan(LIMIT=30)
     editor.post(cancel(schedule_id), {"nonce": "x"}, status=400)
     assert len(history.scheduled()) == 1
+
+
+def test_overdue_change_is_reported_on_every_page(editor, plan):
+    plan(LIMIT=30)
+    ScheduledChange.objects.update(apply_at=time.time() - 3600)
+    assert "A scheduled change is overdue" in editor.text(LIMIT)

@@ -30,8 +30,23 @@ def test_conditions_are_set_and_told_in_plain_words(editor, admin_user):
     assert expected in text_of(editor.post(PAGE + "LIMIT", data, follow=True))
     assert config.context(user=admin_user).LIMIT == 50
     assert config.LIMIT == 10
-    for page in (LIST, f"{EDIT}?name=LIMIT", HISTORY):
-        assert expected in editor.text(page)
+    assert expected in editor.text(HISTORY)
+    for page in (LIST, f"{EDIT}?name=LIMIT"):
+        assert "For staff: 50 For 10 % of visitors: 20 Everybody else:" in editor.text(page)
+
+
+def test_list_counts_the_conditions_that_it_omits_and_searches_them(editor):
+    config.NOTE = Conditional("", {f"group is team{each}": f"hello{each}" for each in range(5)})
+    assert "hello2 and 2 more Everybody else:" in editor.text(f"{LIST}?q=team4+hello4")
+
+
+def test_environment_hides_what_the_cluster_has(editor, settings, monkeypatch):
+    config.LIMIT = Conditional(20, {"staff": 50})
+    monkeypatch.setenv("SHOP_LIMIT", "7")
+    declared = {"LIMIT": Setting(10, env="SHOP_LIMIT")}
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    assert "For staff" not in editor.text(LIST)
+    assert "Nodes without the variable: For staff: 50." in editor.text(f"{EDIT}?name=LIMIT")
 
 
 def test_value_that_is_a_sentence_ends_with_one_full_stop():

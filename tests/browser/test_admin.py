@@ -161,9 +161,9 @@ def test_secret_typed_stays_out_of_every_page(person):
 
 
 def test_uploaded_picture_stays_when_other_settings_are_saved(person):
-    ada = person()
+    ada = person(viewport={"width": 390, "height": 800})
     picture = (
-        b'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 1 1"><path d="M0 0h1v1z"/></svg>'
+        b'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 20 1"><path d="M0 0h1v1z"/></svg>'
     )
     upload = {"name": "new.svg", "mimeType": "image/svg+xml", "buffer": picture}
     ada.edit("name=LOGO")
@@ -171,6 +171,7 @@ def test_uploaded_picture_stays_when_other_settings_are_saved(person):
     ada.press("Save")
     ada.save(LOOK, SHOP_NAME=fresh("Logo"))
     assert "new.svg" in ada.page.locator("[data-raft-row=LOGO]").inner_text()
+    assert ada.page.evaluate("document.documentElement.scrollWidth") == 390
 
 
 # -- better with JavaScript
@@ -190,6 +191,46 @@ def test_list_filters_as_one_types(person):
     assert ada.page.locator("[data-raft-row]:visible").count() == total
 
 
+def test_typing_finds_values_and_not_the_words_around_them(person):
+    ada = person()
+    ada.goto(LIST)
+    ada.page.fill("[name=q]", "default")
+    assert ada.page.locator("[data-raft-row]:visible").count() == 0
+
+
+def test_typing_searches_beyond_the_rows_of_the_page(person):
+    ada = person()
+    ada.goto(f"{LIST}?group=Sale")
+    ada.page.fill("[name=q]", "shop_name")
+    ada.page.get_by_text("but 1 of all settings does").wait_for()
+    ada.page.select_option("[name=group]", "")
+    ada.type(SHOP_NAME=fresh("Found"))
+    ada.press("Save")
+    assert "Saved: SHOP_NAME." in ada.text()
+    assert "1 of 10" in ada.text()
+
+
+def test_bar_says_what_will_happen(person):
+    ada = person()
+    ada.goto(LIST)
+    before = ada.value("SALE_PERCENT")
+    ada.type(SALE_PERCENT="99")
+    ada.page.get_by_label("When?").select_option("temporarily")
+    ada.page.fill("[name=expires_at]", "2101-01-01T08:00")
+    ada.page.get_by_text(f"8 a.m. Then back to {before},").wait_for()
+
+
+def test_value_that_the_browser_spells_differently_is_no_change(person):
+    ada = person()
+    ada.save("name=SUPPORT_EMAIL", SUPPORT_EMAIL="help@bücher.example")
+    assert ada.value("SUPPORT_EMAIL") == "help@bücher.example"
+    ada.page.locator("[data-raft-row=SALE] td").first.evaluate(
+        """cell => { cell.innerHTML += '<input type=datetime-local value=2030-01-01T08:00:00>'; }"""
+    )
+    ada.type(SHOP_NAME=fresh("Alone"))
+    assert ada.page.locator("[data-raft-changes]").inner_text() == "Changed (1): SHOP_NAME"
+
+
 def test_three_settings_of_three_groups_are_one_save_and_one_undo(person):
     ada = person()
     ada.edit("name=GOODS_SHOWN")
@@ -200,7 +241,7 @@ def test_three_settings_of_three_groups_are_one_save_and_one_undo(person):
     assert not bar.is_visible()
     ada.type(SHOP_NAME=name, GOODS_SHOWN=str(goods + 1))
     ada.page.get_by_label("CURRENCY").select_option("£")
-    assert "Changed: SHOP_NAME, GOODS_SHOWN, CURRENCY" in bar.inner_text()
+    assert "Changed (3): SHOP_NAME, GOODS_SHOWN, CURRENCY" in bar.inner_text()
     ada.press("Save")
     assert ada.value("GOODS_SHOWN") == str(goods + 1)
     ada.page.get_by_role("link", name="Undo", exact=True).click()
@@ -254,6 +295,14 @@ def pages(ada):
         ada.type(SHOP_NAME=fresh("Axe"))
         ada.press("Review")
 
+    def bar():
+        ada.goto(LIST)
+        ada.type(SHOP_NAME=fresh("Axe"))
+        ada.page.get_by_label("When?").select_option("temporarily")
+        ada.page.fill("[name=expires_at]", "2101-01-01T08:00")
+        ada.page.get_by_text("Then back to").wait_for()
+        ada.page.get_by_role("link", name="Export").focus()  # there the bar covers no row
+
     def wrong():
         ada.edit(LOOK)
         ada.type(SHOP_NAME="")
@@ -294,6 +343,7 @@ def pages(ada):
     return {
         **{name: lambda path=path: ada.goto(path) for name, path in addresses.items()},
         "preview": preview,
+        "bar": bar,
         "wrong": wrong,
         "conflict": conflict,
         "conflict in editor": conflict_in_editor,

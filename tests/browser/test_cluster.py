@@ -296,3 +296,21 @@ def test_page_says_that_it_is_old_when_its_node_is_gone(whole, operator):
     ada.page.get_by_text("Refreshes itself every 3 seconds.").wait_for()
     whole.kill("b")
     ada.page.get_by_text("This node does not answer: what you see is old.").wait_for()
+
+
+def test_every_page_of_a_follower_says_that_a_node_is_down(whole, operator):
+    leader = whole.wait_for_leader()
+    follower = other_than(leader)
+    ada = operator(follower)
+    whole.kill(other_than(leader, follower))
+    reloaded(ada, "2 of 3 nodes are up.")
+    ada.goto("raft_config/storedvalue/")
+    ada.page.get_by_text("2 of 3 nodes are up.").wait_for()
+
+
+def test_focus_stays_on_the_details_when_the_page_refreshes(whole, operator):
+    ada = operator()
+    summary = ada.page.query_selector("#raft-details summary")
+    summary.focus()
+    summary.wait_for_element_state("hidden")
+    assert ada.page.evaluate("document.activeElement.tagName") == "SUMMARY"

@@ -83,6 +83,9 @@ def field_of(name: str, setting: Setting[Any], value: Any) -> forms.Field:
     """What edits the setting, and shows the value unless it is a secret."""
     found = SecretField(setting) if setting.is_secret else setting.formfield()
     found.label = name
+    if isinstance(found.widget, forms.EmailInput):
+        # Chromium sends the domain of type="email" in Punycode, also if nobody touched it.
+        found.widget = forms.TextInput({**found.widget.attrs, "inputmode": "email"})
     if isinstance(found, forms.MultipleChoiceField):
         offer(found, value or ())
     elif isinstance(found, forms.ChoiceField):

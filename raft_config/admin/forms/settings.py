@@ -279,4 +279,4 @@ def _with_plain_line_ends(data: QueryDict) -> QueryDict:
 
 
 def _plain(text: Any) -> Any:
-    return text.replace("\r\n", "\n") if isinstance(text, str) else text
+    return text.replace("\r\n", "\n").replace("\r", "\n") if isinstance(text, str) else text

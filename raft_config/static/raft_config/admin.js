@@ -1,35 +1,47 @@
 /* What the pages are better with, and do not need: filter as you type, the changes of the list in one
-   bar, and a warning before leaving with unsaved changes. */
+   bar, the sentence beside Save, a note on nodes that are down, and a warning before leaving
+   with unsaved changes. */
 "use strict";
 
-function filterAsYouType(list) {
-  const input = document.getElementById(list.dataset.raftFilteredBy);
-  const rows = Array.from(list.querySelectorAll("[data-raft-row]"));
+function filterRows(search) {
+  const texts = JSON.parse(document.getElementById("raft-list").dataset.raftSearched);
+  const words = search.toLowerCase().split(/\s+/).filter(Boolean);
+  const rows = Array.from(document.querySelectorAll("[data-raft-row]"));
+  rows.forEach((row) => { row.hidden = !words.every((word) => texts[row.dataset.raftRow].includes(word)); });
+  document.querySelectorAll("#raft-list tbody").forEach((group) => {
+    group.hidden = !group.querySelector("[data-raft-row]:not([hidden])");
+  });
+  const shown = rows.filter((row) => !row.hidden).length;
   const count = document.querySelector("[data-raft-count]");
-  const none = document.querySelector("[data-raft-none]");
-  const texts = rows.map((row) => [row.closest("tbody").rows[0], row].map((each) => each.textContent)
-    .concat(Array.from(row.querySelectorAll("input:not([type=hidden]), select"), (field) => field.value)).join(" ").toLowerCase());
-  const total = count ? count.textContent.replace(/^\D*\d+/, "") : "";
+  count.textContent = count.dataset.raftCount.replace("#", shown);
+  document.querySelector("[data-raft-none]").hidden = shown > 0 || rows.length === 0;
+}
 
-  function apply() {
-    const words = input.value.toLowerCase().split(/\s+/).filter(Boolean);
-    let shown = 0;
-    rows.forEach((row, place) => {
-      row.hidden = !words.every((word) => texts[place].includes(word));
-      shown += row.hidden ? 0 : 1;
-    });
-    list.querySelectorAll("tbody").forEach((group) => {
-      group.hidden = !group.querySelector("[data-raft-row]:not([hidden])");
-    });
-    if (count) count.textContent = shown + total;
-    if (none) none.hidden = shown > 0 || rows.length === 0;
-  }
-  input.addEventListener("input", apply);
+/* A page that has all settings hides rows. Any other asks the server, unless changes would be lost. */
+function filterAsYouType(count) {
+  const filters = count.closest("form");
+  const { q, group, changed } = filters.elements;
+  const hasAll = () => document.getElementById("raft-list").dataset.raftSearched;
+  const query = () => `?${new URLSearchParams(new FormData(filters))}`;
+  q.addEventListener("input", () => { if (hasAll()) filterRows(q.value); });
+  whileTyping(filters, () => (hasAll() && !group.value && !changed.checked ? "" : fetchText("text/html", query())), (text) => {
+    if (!text || document.querySelector(".raft-changed")) return;
+    const page = new DOMParser().parseFromString(text, "text/html");
+    const form = page.querySelector("[data-raft-console]");
+    count.textContent = page.querySelector("[data-raft-count]").textContent;
+    document.querySelector("[data-raft-console]").replaceWith(form);
+    history.replaceState(null, "", query());
+    enhance(form);
+  });
 }
 
 function isChanged(field) {
   if (field.type === "checkbox" || field.type === "radio") return field.checked !== field.defaultChecked;
-  if (!field.options) return field.value !== field.defaultValue;
+  if (!field.options) {
+    const untouched = field.cloneNode(); // the browser spells some values in its own way: 08:00:00 as 08:00
+    untouched.value = field.defaultValue;
+    return field.value !== untouched.value;
+  }
   const options = Array.from(field.options);
   const isPreset = options.some((option) => option.defaultSelected);
   return isPreset ? options.some((option) => option.selected !== option.defaultSelected) : field.selectedIndex > 0;
@@ -48,13 +60,14 @@ function gatherChanges(form) {
       return is;
     });
     const names = changed.map((row) => row.dataset.raftRow);
-    const text = names.length ? `${changes.dataset.raftChanges} ${names.join(", ")}` : "";
+    const text = names.length ? `${changes.dataset.raftChanges.replace("#", names.length)} ${names.join(", ")}` : "";
     if (changes.textContent !== text) changes.textContent = text;
     bar.hidden = !names.length;
   }
   form.addEventListener("input", apply);
   form.addEventListener("reset", () => setTimeout(apply));
   window.addEventListener("pageshow", apply);
+  apply();
 }
 
 /* A time that is hidden by the choice of “Now” or “Later” is not sent. */
@@ -105,14 +118,28 @@ function warnOfUnsavedChanges(form) {
   form.addEventListener("submit", () => { isSent = true; });
   window.addEventListener("pageshow", () => { isSent = false; });
   window.addEventListener("beforeunload", (event) => {
-    if (isSent || content() === before) return;
+    if (isSent || !form.isConnected || content() === before) return;
     event.preventDefault();
     event.returnValue = form.dataset.raftGuard;
   });
 }
 
-document.querySelectorAll("[data-raft-filtered-by]").forEach(filterAsYouType);
-document.querySelectorAll("[data-raft-console]").forEach(gatherChanges);
-document.querySelectorAll(".raft-decide").forEach(sendOnlyWhatIsShown);
-document.querySelectorAll(".raft-effect").forEach(sayWhatWillHappen);
-document.querySelectorAll("[data-raft-guard]").forEach(warnOfUnsavedChanges);
+/* Only the other nodes know whether they are up, and no page should wait for them. */
+async function askAboutTheCluster(note) {
+  const text = await fetchText("text/plain", note.dataset.raftAttention);
+  const link = note.querySelector("a");
+  link.textContent = link.dataset.raftText;
+  note.prepend(text);
+  note.hidden = !text;
+}
+
+function enhance(form) {
+  gatherChanges(form);
+  form.querySelectorAll(".raft-decide").forEach(sendOnlyWhatIsShown);
+  form.querySelectorAll(".raft-effect").forEach(sayWhatWillHappen);
+  warnOfUnsavedChanges(form);
+}
+
+document.querySelectorAll("[data-raft-count]").forEach(filterAsYouType);
+document.querySelectorAll("[data-raft-guard]").forEach(enhance);
+document.querySelectorAll("[data-raft-attention]").forEach(askAboutTheCluster);
