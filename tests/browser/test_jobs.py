@@ -66,9 +66,9 @@ def test_usual_jobs_cost_what_the_docs_say(person):
 
     ada.type("SHOP_NAME", fresh("Jobs"))
     ada.type("GOODS_SHOWN", str(goods + 2))
-    ada.type("SALE_PERCENT", "33")
+    ada.type("SUPPORT_EMAIL", "jobs@example.com")
     ada.press("button", "Save")
-    measured["Change three settings, in one save"] = ada.cost()
+    measured["Change three settings of three groups, in one save"] = ada.cost()
 
     documented = COST.findall((ROOT / "docs" / "admin.md").read_text(encoding="utf-8"))
     assert measured == {job: (int(loads), int(clicks)) for job, loads, clicks in documented}
