@@ -14,6 +14,7 @@ from types import SimpleNamespace
 import pytest
 
 from benchmarks.nodes import running
+from demo_site import processes
 
 from ..demos import ROOT
 from .conftest import Person
@@ -70,7 +71,7 @@ def test_editor_sees_what_changes_before_it_is_saved(person):
     ada.goto(LIST)
     ada.page.get_by_label("SALE", exact=True).click()
     ada.type(SALE_PERCENT="25")
-    assert "Changed: SALE, SALE_PERCENT" in ada.text()
+    assert "Changed (2): SALE, SALE_PERCENT" in ada.text()
     assert NEXT_DAY.search(ada.page.locator("[data-raft-row=GOODS_SHOWN]").inner_text())
     ada.page.set_viewport_size({"width": 1240, "height": 1400})  # the bar stands below the list
     ada.keep_picture("admin")
@@ -104,7 +105,11 @@ def test_operator_sees_whether_a_machine_may_be_switched_off(person, shop):
     headline = ada.page.locator("#raft-headline")
     headline.get_by_text("All 3 nodes agree. One may fail.").wait_for()
     ada.keep_picture("cluster", without=".raft-warnings")
-    shop.kill("b" if leader == "c" else "c")
+    stopped = "b" if leader == "c" else "c"
+    shop.kill(stopped)
     headline.get_by_text("2 of 3 nodes are up. If one more fails, no setting can").wait_for()
     assert ada.page.get_by_text("No, too few would be left.").count() == 2
     ada.keep_picture("cluster-down")
+    for kind in (processes.WEB, processes.RAFT):  # or the other pictures would warn of it
+        shop.start_one(stopped, kind)
+    headline.get_by_text("All 3 nodes agree.").wait_for()
