@@ -131,7 +131,12 @@ class PageAdmin(ShownAdmin):
             if name != "csrfmiddlewaretoken" and not name.startswith("_")
         ]
         response = self.render(
-            request, "login_again", _("Log in again"), problem=logged_out(), typed=typed
+            request,
+            "login_again",
+            _("Log in again"),
+            problem=logged_out(),
+            typed=typed,
+            is_nav_sidebar_enabled=False,  # that of django-unfold fails without a user
         )
         add_never_cache_headers(response)
         return response

@@ -323,6 +323,12 @@ def pages(ada):
         conflict()
         ada.press("Back to editing")
 
+    def logged_out():
+        ada.edit(LOOK)
+        ada.context.clear_cookies(name=re.compile("sessionid"))
+        ada.press("Save")
+        assert "your session has ended" in ada.text()
+
     addresses = {
         "list": LIST,
         "nothing found": f"{LIST}?q=nothing",
@@ -347,6 +353,7 @@ def pages(ada):
         "wrong": wrong,
         "conflict": conflict,
         "conflict in editor": conflict_in_editor,
+        "logged out": logged_out,
     }
 
 
