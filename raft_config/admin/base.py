@@ -173,7 +173,9 @@ class PageAdmin(ShownAdmin):
             for name in sorted(conditional.keys() & set(names)):
                 effect += f" {name}: {display(declared()[name], conditional[name])}"
         saved = f"{text % ', '.join(names)} {effect.strip()}".strip()
-        messages.success(request, format_html('{} <a href="{}">{}</a>', saved, url, undo))
+        messages.success(
+            request, format_html('{} <a class="raft-undo" href="{}">{}</a>', saved, url, undo)
+        )
 
     def render(
         self,
