@@ -209,7 +209,7 @@ class SettingsForm(WhenForm):
         sent = field.widget.value_from_datadict(self.data, self.files, key)
         value = None if self.settings[name].is_secret else value_of(self.settings[name], shown.text)
         text = field.widget.format_value(field.prepare_value(value))
-        if isinstance(sent, str) and sent == _plain(text or ""):
+        if isinstance(sent, str) and sent == _plain(str(text or "")).replace("\r", "\n"):
             return True
         return not field.has_changed(value, sent)
 
@@ -279,4 +279,4 @@ def _with_plain_line_ends(data: QueryDict) -> QueryDict:
 
 
 def _plain(text: Any) -> Any:
-    return text.replace("\r\n", "\n").replace("\r", "\n") if isinstance(text, str) else text
+    return text.replace("\r\n", "\n") if isinstance(text, str) else text
