@@ -65,7 +65,12 @@ class FakeNode:
     @property
     def state(self):
         members = Configuration((Member("a"), Member("b", "http://b")), 4, self.removed)
-        return SimpleNamespace(is_leader=self.leader, configuration=members, current_term=3)
+        return SimpleNamespace(
+            is_leader=self.leader,
+            leader_id=getattr(self.error, "leader_id", None),
+            configuration=members,
+            current_term=3,
+        )
 
     @property
     def transport(self):

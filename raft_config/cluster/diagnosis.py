@@ -47,7 +47,7 @@ class Probes:
     is_own_url_known: bool = False
     ways_back: Mapping[str, WayBack] = field(default_factory=dict)
     join: Facts | RaftConfigError | None = None
-    """The member at RAFT_CONFIG['JOIN'], or why it does not answer."""
+    """The member at RAFT_CONFIG['JOIN'] or one in PEERS, or why it does not answer."""
 
 
 def diagnose(seen: Observation, probes: Probes | None = None) -> list[Finding]:
@@ -114,13 +114,15 @@ def _recovery(seen: Observation) -> tuple[str, dict[str, str]]:
 
 
 def _not_a_member(seen: Observation, probes: Probes) -> Finding:
-    url = seen.config.join
+    peers = [url for each, url in seen.config.peers.items() if each != seen.own.node_id]
+    url = seen.config.join or ", ".join(peers)
     names = {"node": seen.own.node_id, "url": url}
     if not url:
         return findings.NOT_A_MEMBER("node", remedy=findings.NOTHING_TO_JOIN)
     if isinstance(probes.join, RaftConfigError):
         return findings.JOIN_FAILS("node", problem=localized_message(probes.join), **names)
-    if probes.join is None or seen.own.node_id not in probes.join.members:
+    database = seen.own.node_id, seen.own.incarnation
+    if probes.join is None or not probes.join.knows_another_database_of(*database):
         return findings.NOT_A_MEMBER("node", **names)
     member_id = probes.join.node_id
     remedy = "" if probes.join.leader_id else findings.LEADER_FIRST

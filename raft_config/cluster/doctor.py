@@ -91,7 +91,10 @@ def _way_back(node: Node, peer: str, address: str) -> WayBack:
 def _look_at_join(node: Node) -> Facts | RaftConfigError | None:
     url = node.config.join
     if not url:
-        return None
+        answers = collect(begin_survey(node, node.config.rpc_timeout_seconds, node.config.peers))
+        members = [each.facts for each in answers.values() if each.facts and each.facts.members]
+        generation = node.state.configuration.generation
+        return next((each for each in members if each.generation == generation), None)
     try:
         return ask(node, node.transport.identify(url), url)
     except RaftConfigError as problem:

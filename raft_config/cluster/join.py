@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import logging
 import uuid
-from collections.abc import Sequence
 from functools import lru_cache
 
 from ..conf import ETCD
@@ -59,6 +58,8 @@ class Joining:
         self._logged = ""
         self._retry_at = 0.0
         self._patience_ends_at: float | None = None
+        self._chosen = ""
+        """The generation that this process, and no operator, has decided to join."""
         self._has_compared_peers = self._is_url_known = False
         node.before_founding = self._found_or_join
 
@@ -77,10 +78,10 @@ class Joining:
             self._retry_at = node.monotonic() + RETRY_SECONDS
             is_alone = [*state.configuration.by_id] == [node.node_id]
             if is_alone and new_peers(node.config, state.configuration):
-                founded, _ = self._ask_peers()
+                founded, silent = self._ask_peers()
                 generation = state.configuration.generation
                 if others := [each for each in founded if each.generation != generation]:
-                    self._join_one_of(others, state)
+                    self._join_one_of(others, silent, state)
             self._announce_url()
         return True
 
@@ -95,8 +96,11 @@ class Joining:
         config, generation = self._node.config, state.configuration.generation
         urls = [config.join]
         if not config.join:
-            founded, _ = self._ask_peers()
+            founded, silent = self._ask_peers()
             urls = [config.peers[each.node_id] for each in founded if each.generation == generation]
+            if founded and not urls and (not silent or not generation):
+                self._choose_again(founded, silent, state)
+                return False
         problems, level = [], logging.INFO
         for url in urls:
             try:
@@ -113,6 +117,24 @@ class Joining:
             why = "no member of its cluster in PEERS answers"
             self._log_once(logging.INFO, f"Node {config.node_id} cannot join yet: {why}")
         return False
+
+    def _choose_again(self, founded: list[Facts], silent: list[str], state: NodeState) -> None:
+        """Nobody has the cluster that this node waits for: its only node may have joined others."""
+        if state.configuration.generation in ("", self._chosen):
+            self._join_one_of(founded, silent, state)
+            return
+        why = (
+            "its cluster: no node in PEERS belongs to it. To join theirs, run: manage.py "
+            "raft_recover --join URL"
+        )
+        self._log_once(logging.WARNING, f"Node {state.node_id} cannot join {why}")
+
+    def _is_patient(self) -> bool:
+        """Whether to go on waiting for silent nodes; the time begins with the first call."""
+        now = self._node.monotonic()
+        if self._patience_ends_at is None:
+            self._patience_ends_at = now + FOUNDING_PATIENCE_SECONDS
+        return now < self._patience_ends_at
 
     def _ask_peers(self) -> tuple[list[Facts], list[str]]:
         """Ask the nodes in PEERS: what those say that have a cluster, and who does not answer."""
@@ -150,14 +172,12 @@ class Joining:
                 )
             return False
         if founded:
-            self._join_one_of(founded, state)
+            self._join_one_of(founded, silent, state)
             return False
         if not silent:
             return True
-        if self._patience_ends_at is None:
-            self._patience_ends_at = node.monotonic() + FOUNDING_PATIENCE_SECONDS
         names = ", ".join(silent)
-        if node.monotonic() < self._patience_ends_at:
+        if self._is_patient():
             self._log_once(
                 logging.INFO,
                 f"Node {node.node_id} waits for {names} before it founds a cluster, for up to "
@@ -171,7 +191,7 @@ class Joining:
         )
         return True
 
-    def _join_one_of(self, founded: Sequence[Facts], state: NodeState) -> None:
+    def _join_one_of(self, founded: list[Facts], silent: list[str], state: NodeState) -> None:
         """Join the one cluster that is in use; if none is, that of the first node by name.
 
         `state` is that of this node when the others were asked.
@@ -179,11 +199,14 @@ class Joining:
         node = self._node
         found = {each.generation: each for each in founded if each.is_in_use}
         if not found:
+            if silent and self._is_patient():
+                return  # the settings may be there
             first = min(founded, key=lambda each: each.node_id)
             if state.last_log_index and node.node_id < first.node_id:
                 return  # the others join this node
             found = {first.generation: first}
         if len(found) == 1 and forget_all(node, *found, unused=state):
+            (self._chosen,) = found
             return
         names = ", ".join(sorted(each.node_id for each in found.values()))
         self._log_once(
@@ -206,7 +229,10 @@ class Joining:
             if state.is_leader:
                 add_joining_node(node, node.node_id, url, state.incarnation)
             elif state.leader_id:
-                ask_to_be_added(node, state.leader_id, node.address_of(state.leader_id))
+                leader = state.leader_id, node.address_of(state.leader_id)
+                # The same request would add a node again that was removed while it was down.
+                if node.node_id in ask(node, *leader).members:
+                    ask_to_be_added(node, *leader)
         except RaftConfigError as error:
             text = f"The cluster has not accepted the new URL of node {node.node_id}, {url}"
             self._log_once(logging.WARNING, f"{text}: {error}")
@@ -248,7 +274,10 @@ def add_joining_node(
     node: Node, node_id: str, address: str, incarnation: str, *, promote: bool = True
 ) -> Accepted | None:
     """Add a new node as a learner, or note that a member has moved; None if all is so already."""
-    member = node.state.configuration.by_id.get(node_id)
+    state = node.state
+    if not state.is_leader:  # its list of members may be out of date
+        raise NotLeaderError(state.leader_id, state.current_term)
+    member = state.configuration.by_id.get(node_id)
     if member is not None and member.incarnation not in ("", incarnation):
         raise MembershipError(
             noop(

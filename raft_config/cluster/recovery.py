@@ -213,10 +213,15 @@ def join_again(node: Node, url: str) -> int:
 
     It can be repeated until it succeeds. Raises MembershipError, PeerError, NotLeaderError.
     """
-    found = plan_joining(node, url)
     state = node.state
-    if state.configuration.members or state.configuration.generation != found.generation:
-        forget_all(node, found.generation)
+    found = plan_joining(node, url)
+    # The driver may be joining at the same time, and members accept only the database that asked
+    # first. So a node that was waiting already keeps its own.
+    waits_for = None if state.configuration.members else state.configuration.generation
+    if waits_for not in ("", found.generation):
+        is_new = not state.last_log_index and forget_all(node, found.generation, unused=state)
+        if not is_new or node.state.configuration.generation != found.generation:
+            forget_all(node, found.generation)
     return ask_to_be_added(node, found.node_id, url, 2 * node.config.write_timeout_seconds)
 
 

@@ -8,11 +8,12 @@ from django.test import override_settings
 
 from raft_config.cluster import describe
 from raft_config.cluster.findings import NODE_UNREACHABLE
+from raft_config.cluster.join import forget_all
 from raft_config.exceptions import PeerRejectedError, PeerUnavailableError, PeerUnreachableError
 from raft_config.models import Node as NodeRow
 
 from ..cli.conftest import run
-from ..peers import adopt, append, from_peer, make_node
+from ..peers import GENERATION, adopt, append, from_peer, make_node
 
 
 @pytest.fixture
@@ -90,10 +91,23 @@ def test_newcomer_is_told_to_start_its_driver_and_not_to_start_voters(joining):
 
 def test_wiped_member_that_asks_to_join_is_told_to_be_removed_first(joining, peers):
     """It is refused for ever: the members know it with another database."""
-    peers.facts["a"] = {"members": ("a", "b", "c", "d")}
+    peers.facts["a"] = {"members": ("a", "d"), "member_incarnations": ("", "lost")}
     assert "on node a: `manage.py raft_members remove d`" in wrong()["name-in-use"]
     peers.facts["a"]["leader_id"] = ""  # then nobody can remove it
     assert "run `raft_doctor` on node a" in wrong()["name-in-use"]
+
+
+def test_newcomer_that_was_just_added_is_not_told_to_be_removed(joining, peers):
+    known = ("", joining.state.incarnation)
+    peers.facts["a"] = {"members": ("a", "d"), "member_incarnations": known}
+    assert list(wrong("node")) == ["not-a-member"]
+
+
+def test_node_that_joins_through_peers_is_not_told_to_set_join(node, peers):
+    forget_all(node, GENERATION)
+    assert "it asks http://b.test/raft, http://c.test/raft until" in wrong()["not-a-member"]
+    peers.down, peers.facts["c"] = {"b"}, {"member_incarnations": ("lost", "", "")}
+    assert "on node c: `manage.py raft_members remove a`" in wrong()["name-in-use"]
 
 
 def test_newcomer_that_asks_where_nobody_answers_is_told_so(joining, peers):

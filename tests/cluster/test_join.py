@@ -6,6 +6,7 @@ import pytest
 from django.test import override_settings
 
 from raft_config.cluster.join import add_joining_node, join_cluster
+from raft_config.cluster.recovery import join_again
 from raft_config.core.configuration import Configuration, Member
 from raft_config.core.log import Entry
 from raft_config.core.messages import Rejected, Rejection
@@ -51,6 +52,26 @@ def test_newcomer_asks_the_member_it_was_told_with_its_address_and_incarnation(n
         "promote": True,
     }
     assert node.transport.calls == [("b", URLS["b"], "join", asked)]
+
+
+def test_driver_and_operator_who_join_at_once_name_the_same_database(node):
+    """The members accept only the first one that they are told."""
+    join_cluster()
+    join_again(node, URLS["b"])
+    asked = [payload for _, _, name, payload in node.transport.calls if name == "join"]
+    assert [each["incarnation"] for each in asked] == [node.state.incarnation] * 2
+
+
+def test_operator_does_not_wipe_a_node_that_its_driver_has_added_meanwhile(node, monkeypatch):
+    members = Configuration(tuple(Member(each, URLS.get(each, OWN_URL)) for each in "abcd"), 1)
+
+    def let_the_driver_be_faster(_url):
+        node.receive(from_peer(node, append(1, Entry(1, 1, configuration=members)), "a"))
+        return "b"
+
+    monkeypatch.setattr(node.transport, "identify", let_the_driver_be_faster)
+    join_again(node, URLS["b"])
+    assert node.state.last_log_index == 1
 
 
 def test_member_does_not_ask_again(node):
@@ -188,3 +209,10 @@ def test_member_that_does_not_answer_at_its_new_url_keeps_the_old_one(leader):
 def test_member_with_another_database_is_refused(leader):
     with pytest.raises(MembershipError, match="Remove it first"):
         add_joining_node(leader, "b", URLS["b"], "another life")
+
+
+def test_follower_leaves_it_to_the_leader_whether_a_node_is_a_member(leader):
+    """It may not have heard yet that the node was removed."""
+    leader.receive(from_peer(leader, append(leader.state.current_term + 1)))
+    with pytest.raises(NotLeaderError):
+        add_joining_node(leader, "c", URLS["c"], "another life")

@@ -11,7 +11,18 @@ from raft_config.conf import get_config
 from raft_config.exceptions import MembershipError
 from raft_config.schema import Setting
 
-from ..peers import GENERATION, SECRETS, URLS, Peers, adopt, elect, eventually, make_node
+from ..peers import (
+    GENERATION,
+    SECRETS,
+    URLS,
+    Peers,
+    adopt,
+    append,
+    elect,
+    eventually,
+    from_peer,
+    make_node,
+)
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -116,6 +127,47 @@ def test_processes_of_a_new_node_that_join_at_once_leave_it_the_database_that_me
     assert not campaigns(node)
     [(_, _, _, payload)] = asked_to_join(node)
     assert payload["incarnation"] == node.state.incarnation
+
+
+def test_new_node_follows_an_unused_node_that_joins_another_one_at_the_same_time(start):
+    node = start(PEERS=URLS)
+    node.transport.facts = {"b": UNUSED, "c": NO_LOG}
+    join_cluster()
+    assert not campaigns(node)
+    node.transport.facts = {"b": NO_LOG, "c": {**IN_USE, "generation": "of c", "members": ("c",)}}
+    join_cluster()
+    join_cluster()
+    assert [each[0] for each in asked_to_join(node)] == ["c"]
+
+
+def test_node_keeps_waiting_for_the_cluster_that_an_operator_chose_and_says_so(start, caplog):
+    node = start(PEERS=URLS)
+    join.forget_all(node, "chosen")
+    for _ in range(3):
+        join_cluster()
+    assert node.state.configuration.generation == "chosen"
+    assert caplog.text.count("manage.py raft_recover --join URL") == 1
+
+
+def test_new_node_waits_for_a_silent_one_before_it_joins_one_without_settings(start):
+    """The silent one may have the settings, and could not join those two."""
+    node = start(PEERS=URLS)
+    node.transport.facts, node.transport.down = {"b": UNUSED}, {"c"}
+    join_cluster()
+    assert not campaigns(node)
+    assert node.state.configuration.generation == GENERATION
+    node.clock.skipped += join.FOUNDING_PATIENCE_SECONDS
+    assert not campaigns(node)
+    assert node.state.configuration.generation == UNUSED["generation"]
+
+
+def test_join_may_be_replaced_by_peers_before_the_node_has_joined(start):
+    assert start(JOIN="http://x.test/raft", URL=URLS["a"]).state
+    node = start(PEERS=URLS)
+    node.transport.facts = {"b": IN_USE, "c": NO_LOG}
+    join_cluster()
+    join_cluster()
+    assert asked_to_join(node)
 
 
 def test_node_whose_database_was_wiped_founds_no_second_cluster_with_another_wiped_one(start):
@@ -254,6 +306,17 @@ def test_all_nodes_may_move_at_once(start):
         return node.state.configuration.by_id["a"].address == moved["a"]
 
     eventually(has_moved)
+
+
+@pytest.mark.parametrize(("members", "asks"), [("abc", True), ("bc", False)])
+def test_node_that_was_removed_while_it_moved_does_not_add_itself_again(start, members, asks):
+    node = start(PEERS=URLS)
+    elect(node)
+    node.receive(from_peer(node, append(node.state.current_term + 1)))
+    node = start(PEERS={**URLS, "a": "http://a.new.test/raft"})
+    node.transport.facts["b"] = {"role": "leader", "members": tuple(members)}
+    join_cluster()
+    assert bool(asked_to_join(node)) is asks
 
 
 def test_operator_may_choose_another_url_than_the_settings_name(start):
