@@ -65,22 +65,28 @@ def conclude(node: Node, before: Mapping[int, int], answers: Mapping[str, PeerAn
     """Compare with the hashes from before and after asking; note the begin and end of an alarm."""
     ours = {**before, **hashes_of(node)}
     known = node.journal.rings.disagreement()
+    generation = node.state.configuration.generation
     level = {
         node_id: all(ours[index] == theirs[index] for index in common)
         for node_id, answer in answers.items()
         if answer.facts is not None
+        and answer.facts.generation == generation
         and (theirs := answer.facts.hashes)
         and (common := {index for index in theirs.keys() & ours.keys() if index})
     }
     differing = sorted(node_id for node_id, is_equal in level.items() if not is_equal)
-    if differing and known not in differing:
+    # If several nodes differ and none agrees, this one is wrong.
+    is_wrong = not any(level.values()) and (len(differing) > 1 or known == node.node_id)
+    wrong = [node.node_id] if is_wrong else differing
+    level[node.node_id] = any(level.values())
+    if differing and known not in wrong:
         facts = {"node": node.node_id, "peer": differing[0]}
         logger.critical(
             "Node %s has applied other changes than this node. Run raft_verify on both.",
             differing[0],
             extra=facts,
         )
-        node.journal.note("disagreement", subject=differing[0], term=node.state.current_term)
+        node.journal.note("disagreement", subject=wrong[0], term=node.state.current_term)
     elif known and level.get(known):
         node.journal.note("agreement", subject=known, term=node.state.current_term)
 

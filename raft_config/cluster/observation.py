@@ -120,7 +120,10 @@ def observe(
     if is_leader_slow:
         up.add(str(leader_id))
     last_index = max(here.commit_index, leader.commit_index if leader else 0)
-    differing = _disagreeing(facts) | {here.disagreement}
+    ours = {
+        name: each for name, each in facts.items() if each.generation == configuration.generation
+    }
+    differing = _disagreeing(ours) | {here.disagreement}
     nodes = []
     for member in here.members:
         node_id = member.node_id

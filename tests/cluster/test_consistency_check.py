@@ -157,3 +157,17 @@ def test_follower_compares_nothing(raft_settings):
         assert made.transport.calls == []
     finally:
         made.close()
+
+
+def test_node_of_another_cluster_is_no_alarm(node):
+    index, own = node.storage.applied_hash()
+    conclude(node, {}, {"c": said("c", last_applied=index, values_hash=own + 1, generation="g")})
+    assert events() == []
+
+
+def test_leader_that_differs_from_all_others_is_the_one_that_is_wrong(node):
+    conclude(node, {}, answers(node, b=1, c=1))
+    conclude(node, {}, answers(node, b=1))
+    assert events() == [("disagreement", "a")]
+    conclude(node, {}, answers(node, b=0))
+    assert status.read().disagreement == ""
