@@ -11,6 +11,9 @@ without a login.
 from __future__ import annotations
 
 import logging
+import threading
+import time
+from collections.abc import Callable
 from dataclasses import dataclass
 from http import HTTPStatus
 from typing import TypeVar
@@ -29,6 +32,9 @@ logger = logging.getLogger("raft_config")
 
 OVERDUE_SECONDS = 10.0
 """A scheduled change may be this late: the driver ticks once a second, and elections take time."""
+
+QUIET_SECONDS = 10.0
+"""A problem has ended when it has not come back for this long."""
 
 AnyResponse = TypeVar("AnyResponse", bound=HttpResponse)
 
@@ -50,9 +56,9 @@ def check() -> Readiness:
     """Look into this node's own database, and whether it can be written; no other node is asked."""
     try:
         node = get_node()
-        state = node.storage.load()
-        if node.storage.write_fault():
+        if node.storage.write_fault():  # first: only this query has a limit for locks
             return Readiness(("database",))
+        state = node.storage.load() or node.first_state()
         halted = bool(node.storage.halted_by())
         is_overdue = any(
             apply_at < node.clock() - OVERDUE_SECONDS for apply_at, _ in node.storage.due_times(1)
@@ -61,10 +67,10 @@ def check() -> Readiness:
     except (DatabaseFailure, RaftConfigError):
         return Readiness(("database",))
     # A cluster of one elects itself when it is first used.
-    is_alone = state is None or state.configuration.voters == {node.node_id}
+    is_alone = state.configuration.voters == {node.node_id}
     found = {
-        "no leader": not is_alone and (state is None or state.leader_id is None),
-        "no member": state is not None and not state.configuration.members,
+        "no leader": not is_alone and state.leader_id is None,
+        "no member": not state.configuration.members,
         "halted": halted,
         "disagreement": differs,
     }
@@ -108,3 +114,34 @@ def log_quietly(request: HttpRequest, response: AnyResponse) -> AnyResponse:
         level="debug",
     )
     return response
+
+
+class OngoingProblems:
+    """Which problems last, so that each is logged when it begins and when it ends.
+
+    Peers, clients and the driver try again each second, and would repeat the same line.
+    """
+
+    def __init__(self, monotonic: Callable[[], float] = time.monotonic) -> None:
+        self._monotonic = monotonic
+        self._lock = threading.Lock()
+        self._last_seen: dict[str, float] = {}
+
+    def begins(self, problem: str) -> bool:
+        """Note that this problem was met; return whether it is a new one."""
+        with self._lock:
+            is_new = problem not in self._last_seen
+            self._last_seen[problem] = self._monotonic()
+            return is_new
+
+    def note_success(self) -> None:
+        """Note that an attempt succeeded, and log the problems that are over."""
+        if not self._last_seen:
+            return
+        with self._lock:
+            limit = self._monotonic() - QUIET_SECONDS
+            over = [problem for problem, at in self._last_seen.items() if at < limit]
+            for each in over:
+                del self._last_seen[each]
+        for each in over:
+            logger.warning("No longer a problem: %s.", each)

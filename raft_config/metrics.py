@@ -16,6 +16,7 @@ from http import HTTPStatus
 from typing import Any, Final
 
 from django.contrib.auth.decorators import login_not_required
+from django.db import Error as DatabaseFailure
 from django.http import HttpRequest, HttpResponse
 from django.views.decorators.cache import never_cache
 from django.views.decorators.http import require_safe
@@ -23,8 +24,11 @@ from django.views.decorators.http import require_safe
 from . import __version__
 from .cluster import status
 from .cluster.status import ClusterStatus
+from .conf import get_config
 from .core.state import Candidate, Follower, Leader, PreCandidate
+from .health import log_quietly
 from .node import instruments
+from .storage.write_faults import require_readable
 
 ROLES: Final = tuple(each.name for each in (Follower, PreCandidate, Candidate, Leader))
 
@@ -143,11 +147,17 @@ def registry() -> Any:
 @login_not_required  # Prometheus cannot log in; docs/monitoring.md says how to restrict access.
 @require_safe
 @never_cache
-def view(_request: HttpRequest) -> HttpResponse:
+def view(request: HttpRequest) -> HttpResponse:
     """Show all metrics in the format of Prometheus."""
     if not instruments.IS_AVAILABLE:
         text = "Metrics need a package: pip install prometheus-client\n"
         return HttpResponse(text, status=HTTPStatus.NOT_IMPLEMENTED, content_type="text/plain")
     from prometheus_client import CONTENT_TYPE_LATEST, generate_latest  # noqa: PLC0415
 
-    return HttpResponse(generate_latest(registry()), content_type=CONTENT_TYPE_LATEST)
+    try:
+        require_readable(get_config().database)
+        return HttpResponse(generate_latest(registry()), content_type=CONTENT_TYPE_LATEST)
+    except DatabaseFailure:
+        text = "The database of this node fails. Run manage.py raft_doctor.\n"
+        response = HttpResponse(text, "text/plain", status=HTTPStatus.SERVICE_UNAVAILABLE)
+        return log_quietly(request, response)

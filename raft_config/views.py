@@ -24,12 +24,13 @@ each of them is fixed here.
 from __future__ import annotations
 
 import logging
-import threading
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import asdict
 from typing import Any, Final
 
+from django.db import OperationalError
 from django.http import HttpRequest, HttpResponse
 from django.http.request import UnreadablePostError
 from rest_framework.exceptions import MethodNotAllowed
@@ -53,7 +54,7 @@ from .exceptions import (
     RemovedNodeError,
     UnknownNodeError,
 )
-from .health import log_quietly
+from .health import OngoingProblems, log_quietly
 from .node.node import Node, get_node
 from .storage import exempt_from_atomic_requests
 from .storage.write_faults import is_fault_of_database
@@ -65,8 +66,8 @@ logger = logging.getLogger("raft_config")
 
 READ_BYTES: Final = 1024 * 1024
 MAX_PROBLEM: Final = 500
-QUIET_SECONDS: Final = 10.0
-"""A problem has ended when it has not come back for this long."""
+MAX_HANGING: Final = 3
+"""One or two may only be waiting for a slow receiver of a signal."""
 
 POST_ONLY: Final = b'{"error": "MethodNotAllowed", "detail": "POST only."}'
 NO_DATABASE: Final = b'{"error": "DatabaseError", "detail": "The database of this node fails now."}'
@@ -76,36 +77,33 @@ Handler = Callable[[Node, Caller, bytes], bytes]
 """Makes the reply's body from a request's."""
 
 
-class OngoingProblems:
-    """Which problems last, so that each is logged when it begins and when it ends.
+class RunningRequests:
+    """Keeps requests that hang in a locked database from taking all threads of the web server.
 
-    Peers send several messages a second, and each of them would repeat the same line.
+    A peer gives up on each after RPC_TIMEOUT_SECONDS and sends the next one, but the thread here
+    keeps waiting. Soon no thread would be left for the site's pages, nor for `health/ready`.
     """
 
     def __init__(self, monotonic: Callable[[], float] = time.monotonic) -> None:
         self._monotonic = monotonic
-        self._lock = threading.Lock()
-        self._last_seen: dict[str, float] = {}
+        self._begun_at: dict[str, list[float]] = {each: [] for each in ("raft", "ping", "describe")}
+        """The kinds that nodes repeat by themselves, and that wait for no other node."""
 
-    def begins(self, problem: str) -> bool:
-        """Note that this problem was met; return whether it is a new one."""
-        with self._lock:
-            is_new = problem not in self._last_seen
-            self._last_seen[problem] = self._monotonic()
-            return is_new
-
-    def ended(self) -> list[str]:
-        """Note that a message was answered; return the problems that are over."""
-        if not self._last_seen:
-            return []
-        with self._lock:
-            limit = self._monotonic() - QUIET_SECONDS
-            over = [problem for problem, at in self._last_seen.items() if at < limit]
-            for each in over:
-                del self._last_seen[each]
-            return over
+    @contextmanager
+    def admit(self, kind: str) -> Iterator[None]:
+        """Raise OperationalError if several requests of this kind hang."""
+        running, now = self._begun_at.get(kind, []), self._monotonic()
+        limit = now - get_config().rpc_timeout_seconds
+        if sum(at < limit for at in running.copy()) >= MAX_HANGING:
+            raise OperationalError("earlier messages are still waiting; it may be locked")
+        running.append(now)
+        try:
+            yield
+        finally:
+            running.remove(now)
 
 
+running_requests = RunningRequests()
 problems = OngoingProblems()
 
 
@@ -161,10 +159,9 @@ class RpcView(APIView):
         self.caller = self.signer.verify_request("POST", request.path, request.headers, read_body)
         standby_driver.start()
         node, name = get_node(), self.handle.__name__.removeprefix("handle_")
-        with tracing.answering(name, node.node_id, request.headers):
+        with running_requests.admit(name), tracing.answering(name, node.node_id, request.headers):
             body = self.handle(node, self.caller, received[0])
-        for problem in problems.ended():
-            logger.warning("No longer a problem: %s.", problem)
+        problems.note_success()
         return self._reply(200, body)
 
     def handle_exception(self, exc: Exception) -> HttpResponse:  # type: ignore[override]  # as DRF

@@ -87,7 +87,18 @@ def test_raft_tick_ends_on_ctrl_c(node, monkeypatch):
     assert node.dispatcher._is_closed
 
 
-def test_raft_tick_ends_with_one_line_where_its_database_goes_away(node, monkeypatch):
+def test_raft_tick_goes_on_when_its_database_is_back(node, monkeypatch):
+    errors = [KeyboardInterrupt(), OperationalError("database or disk is full")]
+
+    def run_for(*_, **__):
+        raise errors.pop()
+
+    monkeypatch.setattr(Node, "run_for", run_for)
+    call_command("raft_tick")
+    assert errors == []
+
+
+def test_raft_tick_for_some_seconds_ends_with_one_line_without_a_database(node, monkeypatch):
     def run_for(*_, **__):
         raise OperationalError("connection refused\n\tIs the server running?")
 
@@ -95,7 +106,7 @@ def test_raft_tick_ends_with_one_line_where_its_database_goes_away(node, monkeyp
     with pytest.raises(
         CommandError, match=r"does not answer\. connection refused\. PostgreSQL"
     ) as refused:
-        call_command("raft_tick")
+        call_command("raft_tick", seconds=60)
     assert refused.value.returncode == 3
 
 

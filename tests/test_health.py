@@ -173,3 +173,15 @@ def test_check_of_django_health_check_names_the_problems(node, checked):
     status, text = checked()
     assert status == 500
     assert "no leader, halted" in text
+
+
+def test_node_with_peers_is_not_ready_before_its_first_start(node):
+    """With a wiped database it would show the defaults to every visitor."""
+    assert node.storage.load() is None
+    assert ready() == (503, ["no leader"])
+
+
+def test_metrics_without_a_database_are_no_server_error_to_django(node, monkeypatch, caplog):
+    monkeypatch.setattr(node.storage, "load", fail_with(OperationalError("down")))
+    assert Client().get("/raft/metrics/").status_code == 503
+    assert caplog.records == []

@@ -2,6 +2,7 @@
 
 import json
 import logging
+from contextlib import ExitStack
 from dataclasses import dataclass, field
 from types import SimpleNamespace
 
@@ -13,7 +14,7 @@ from django.urls import resolve, reverse
 from rest_framework.settings import api_settings
 from rest_framework.views import APIView
 
-from raft_config import views
+from raft_config import health, views
 from raft_config.core import messages
 from raft_config.core.configuration import Configuration, Member
 from raft_config.core.effects import Accepted
@@ -195,7 +196,7 @@ def test_any_member_forwards_a_new_node_to_the_leader(node):
 def test_forwarded_request_is_not_forwarded_again(node):
     node.error, node.leader = NotLeaderError("c", 3), False
     assert post("join", NEWCOMER, signer("a")).json()["leader_id"] == "c"
-    assert len(node.calls) == 1
+    assert node.calls == []
 
 
 def test_new_node_gets_an_error_while_there_is_no_leader(node):
@@ -514,6 +515,19 @@ def test_database_that_fails_is_a_signed_503_and_a_line_without_a_traceback(node
     assert "terminating connection" in logged.getMessage()
 
 
+def test_messages_that_hang_do_not_take_all_threads_of_the_web_server(node, monkeypatch):
+    now = [0.0]
+    monkeypatch.setattr(views, "running_requests", views.RunningRequests(lambda: now[0]))
+    with ExitStack() as hanging:
+        for _ in range(views.MAX_HANGING):
+            hanging.enter_context(views.running_requests.admit("raft"))
+        assert post("raft", vote()).status_code == 200
+        now[0] += 60.0
+        assert post("raft", vote()).status_code == 503
+        assert post("ping", {}).status_code == 200
+    assert post("raft", vote()).status_code == 200
+
+
 def test_lasting_problem_is_logged_when_it_begins_and_when_it_ends(node, monkeypatch, caplog):
     now = [0.0]
     monkeypatch.setattr(views, "problems", views.OngoingProblems(lambda: now[0]))
@@ -533,7 +547,7 @@ def test_lasting_problem_is_logged_when_it_begins_and_when_it_ends(node, monkeyp
     assert lines_after(1, None) == []  # it may come and go
     assert lines_after(1, away) == []
     ended = "No longer a problem: the database of this node fails."
-    assert lines_after(views.QUIET_SECONDS + 1, None) == [("raft_config", "WARNING", ended)]
+    assert lines_after(health.QUIET_SECONDS + 1, None) == [("raft_config", "WARNING", ended)]
     assert lines_after(1, None) == []
     assert len(lines_after(1, away)) == 1
 

@@ -31,16 +31,19 @@ from rest_framework.views import APIView
 
 from .. import permissions
 from ..exceptions import InvalidImportError
+from ..health import OngoingProblems, log_quietly
 from ..live import proposals, wait_until_applied
 from ..live.visitors import for_no_visitor
 from ..schema import Setting, declared
 from ..storage import exempt_from_atomic_requests
+from ..storage.write_faults import is_fault_of_database
 from . import etags, problems
 from .fields import StrictSerializer
 from .parsing import StrictJSONParser
 from .problems import Problem
 
 logger = logging.getLogger("raft_config")
+database_problems = OngoingProblems()
 
 INDEX_HEADER: Final = "X-Raft-Config-Index"
 """As in `middleware`; a client may send it as `at_least`."""
@@ -105,6 +108,7 @@ class SettingsView(APIView):
         self._handler = getattr(self, str(request.method).lower(), None)
         self.query = getattr(self._handler, "query", StrictSerializer).read(request.query_params)
         wait_until_fresh(self.query)
+        database_problems.note_success()
 
     @cached_property
     def body(self) -> dict[str, Any]:
@@ -208,7 +212,10 @@ class SettingsView(APIView):
 def answer_to(error: Exception, request: HttpRequest | Request) -> Response:
     """Answer an error. Only the log says what is wrong if the fault is ours."""
     problem = problems.problem_for(error)
-    if problem is None or problem.code == "database":
+    if is_fault_of_database(error):
+        if database_problems.begins("the API has no database"):
+            logger.warning("The API cannot answer, because the database fails: %s", error)
+    elif problem is None or problem.code == "database":
         logger.error("%s %r could not be answered", request.method, request.path, exc_info=error)
     if problem is None:
         detail = _("Something is wrong on this node; its log says what.")
@@ -221,6 +228,8 @@ def answer_to(error: Exception, request: HttpRequest | Request) -> Response:
     )
     response["Cache-Control"] = "no-store"
     response.exception = True
+    if problem.status_code > HTTPStatus.INTERNAL_SERVER_ERROR:  # no bug, and clients try again
+        log_quietly(request, response)
     return response
 
 

@@ -32,6 +32,7 @@ from rest_framework.exceptions import ValidationError
 from rest_framework.request import Request
 
 from ..live.cache import latest
+from ..storage.write_faults import is_fault_of_database
 from . import fields, serializers
 from .long_polling import (
     WAITERS,
@@ -102,9 +103,10 @@ class Events(WaitingView):
                     yield text
         except Problem:
             pass  # others took the last places in the meantime; the browser connects again
-        except Exception:
+        except Exception as error:
             # The status was sent long ago; the browser connects again.
-            logger.exception("A stream of changes broke off")
+            if not is_fault_of_database(error):
+                logger.exception("A stream of changes broke off")
 
     async def _events(self, index: int) -> AsyncIterator[str]:
         ends_at = time.monotonic() + MAX_STREAM_SECONDS

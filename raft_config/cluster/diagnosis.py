@@ -206,7 +206,7 @@ def _member(seen: Observation, each: MemberOverview, probes: Probes) -> Iterator
         yield from _comparison(seen.own, facts, subject)
         if each.node_id in probes.ways_back:
             yield _way_back(each.node_id, subject, probes.ways_back[each.node_id])
-    if not each.is_up and seen.leader_id:
+    if not each.is_up and seen.leader_id and not facts.write_fault:
         yield findings.NODE_NOT_HEARD(subject, leader=seen.leader_id, **names)
     yield from _condition(seen, facts, probes)
 

@@ -17,6 +17,7 @@ from ..exceptions import RaftConfigError
 from ..node.etcd.node import EtcdNode
 from ..node.etcd.status import endpoints_of
 from ..node.node import Node
+from ..storage.write_faults import require_readable
 from . import findings
 from .diagnosis import Probes, WayBack, diagnose
 from .driver_check import inspect_queue
@@ -29,6 +30,7 @@ from .survey import PeerAnswer, ask, begin_survey, collect, ping
 def examine_cluster(node: Node) -> list[Finding]:
     """Every finding, good ones included. The first one says whether settings can be changed."""
     try:
+        require_readable(node.config.database)
         return _examine(node)
     except DatabaseFailure as error:
         return [findings.database_finding(node.config, error)]

@@ -13,15 +13,20 @@ import logging
 import os
 import threading
 import time
+from functools import lru_cache
 
+from django.db import Error as DatabaseFailure
 from django.db import close_old_connections, connections
 
 from ..conf import ETCD, get_config
+from ..exceptions import RolledBackError
+from ..health import OngoingProblems
 from ..node.node import Node, get_node
 from ..storage.version_file import version_file_of
+from ..storage.write_faults import is_fault_of_database
 from .consistency_check import comparison
 from .join import join_cluster
-from .leadership import resume
+from .leadership import resume, resume_if_missed
 
 logger = logging.getLogger("raft_config")
 
@@ -32,8 +37,29 @@ LEADERLESS_SECONDS = 5.0
 """For how long a node whose driver has stopped stays drained although no other node leads."""
 
 
-def drive(node: Node, seconds: float, *, as_standby: bool = False) -> None:
-    """Drive the node for this time; what a driver does again and again."""
+def drive(node: Node, seconds: float) -> None:
+    """Drive the node for this time, or wait if its database fails; what a driver keeps doing."""
+    problems = _problems_of(node)
+    try:
+        drive_or_raise(node, seconds)
+    except (DatabaseFailure, RolledBackError) as error:
+        if problems.begins("this node is not driven"):
+            is_known = isinstance(error, RolledBackError) or is_fault_of_database(error)
+            text = "This node is not driven while its database fails: %s"
+            logger.warning(text, error, exc_info=None if is_known else error)
+        time.sleep(max(0.0, seconds))
+    else:
+        problems.note_success()
+
+
+@lru_cache(maxsize=1)
+def _problems_of(node: Node) -> OngoingProblems:
+    return OngoingProblems(node.monotonic)
+
+
+def drive_or_raise(node: Node, seconds: float, *, as_standby: bool = False) -> None:
+    """Drive the node for this time. Raises the errors of its database, and RolledBackError."""
+    resume_if_missed(node)
     join_cluster()
     comparison.run_if_due()
     node.run_for(seconds, as_standby=as_standby)
@@ -79,7 +105,7 @@ class StandbyDriver:
             due_in = node.due_in(node.state)
             if due_in > -patience:
                 return min(due_in, node.longest_sleep_seconds) + patience
-            drive(node, TAKEOVER_SECONDS, as_standby=True)
+            drive_or_raise(node, TAKEOVER_SECONDS, as_standby=True)
             self._end_drain_if_leaderless(node)
         finally:
             if not connections[node.config.database].settings_dict["OPTIONS"].get("pool"):

@@ -107,7 +107,8 @@ DATABASE_READ_ONLY: Final = error(
     noop("The database of node %(node)s is read-only, so this node cannot store any change."),
     noop(
         "SQLite: make the user of the node's processes the owner of the file, of the files beside "
-        "it and of their folder. PostgreSQL: connect to the primary server, not to a standby."
+        "it and of their folder. PostgreSQL: connect to the primary server, not to a standby, "
+        "as the role that owns the tables."
     ),
     stops_changes=True,
 )
@@ -132,8 +133,9 @@ DATABASE_LOCKED: Final = error(
     ),
     stops_changes=True,
 )
-"""SQLite says `database is locked`. A node waits for some seconds, then its changes fail. Do not
-delete the files beside a SQLite database (`-wal`, `-shm`): they contain the latest changes.
+"""SQLite says `database is locked`. A node waits for some seconds, then its changes fail. On
+PostgreSQL it waits until `lock_timeout`, which is off by default. Do not delete
+the files beside a SQLite database (`-wal`, `-shm`): they contain the latest changes.
 """
 DATABASE_AWAY: Final = error(
     "database-away",
@@ -390,8 +392,16 @@ OTHER_RELEASE: Final = warning(
     noop("Complete the upgrade on all nodes."),
 )
 """This is normal during a deploy."""
+PEERS_NOT_JOINED: Final = warning(
+    "peers-not-joined",
+    noop("PEERS names %(nodes)s, which this cluster does not have as members."),
+    noop("Start them. If they are running and do not join, run `raft_doctor` on them."),
+)
+"""This is normal while new nodes start. If it lasts, they may have a cluster of their own."""
 
-EXPECTED_DURING_A_DEPLOY: Final = frozenset({OTHER_SECRETS.code, OTHER_RELEASE.code})
+EXPECTED_DURING_A_DEPLOY: Final = frozenset(
+    {OTHER_SECRETS.code, OTHER_RELEASE.code, PEERS_NOT_JOINED.code}
+)
 """A cluster is healthy all the same: a deploy waits for that before it goes on to the next node."""
 
 # -- ways between nodes

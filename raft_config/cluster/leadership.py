@@ -4,16 +4,23 @@ from __future__ import annotations
 
 import logging
 import time
+from contextlib import suppress
+
+from django.db import Error as DatabaseFailure
 
 from ..core.effects import Refused, error_for
 from ..core.events import Drain, TransferLeadership
 from ..core.state import Leader
-from ..exceptions import UnavailableError, noop
+from ..exceptions import RolledBackError, UnavailableError, noop
 from ..node.node import Node
+from ..storage.version_file import version_file_of
 
 logger = logging.getLogger("raft_config")
 
 LOOK_SECONDS = 0.01
+
+_missed_resumes: dict[str, float] = {}
+"""When a driver started without its database, by alias. The children of a worker inherit it."""
 
 
 def transfer_to(node: Node, target: str) -> None:
@@ -69,12 +76,13 @@ def prepare_to_stop(node: Node) -> None:
     Without this the others would wait for an election timeout before they elect a new leader. If no
     other voter can take over, this node leads until its process ends.
     """
-    state = node.state
-    if state.configuration.voters == {node.node_id}:
-        return
-    if state.is_leader and not transfer_leadership(node):
-        return
-    node.process(Drain(drained=True))
+    with suppress(DatabaseFailure, RolledBackError):  # then it cannot lead anyway
+        state = node.state
+        if state.configuration.voters == {node.node_id}:
+            return
+        if state.is_leader and not transfer_leadership(node):
+            return
+        node.process(Drain(drained=True))
 
 
 def resume(node: Node) -> None:
@@ -83,5 +91,21 @@ def resume(node: Node) -> None:
     Otherwise a deploy that drains one node after the other, and forgets to end that, would leave a
     cluster in which no node may lead.
     """
+    try:
+        if node.state.drained:
+            node.process(Drain(drained=False))
+    except (DatabaseFailure, RolledBackError):  # after a reboot, the database may come later
+        _missed_resumes[node.config.database] = time.monotonic()
+
+
+def resume_if_missed(node: Node) -> None:
+    """End the drain that `resume` could not end. Raises the errors of the database."""
+    started_at = _missed_resumes.get(node.config.database)
+    if started_at is None:
+        return
     if node.state.drained:
-        node.process(Drain(drained=False))
+        # If another process has driven the node since, this is a later drain.
+        age = version_file_of(node.config).driver_age()
+        if age is None or time.monotonic() - age < started_at:
+            node.process(Drain(drained=False))
+    _missed_resumes.pop(node.config.database, None)

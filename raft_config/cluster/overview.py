@@ -13,13 +13,16 @@ from enum import Enum
 
 from django.db import Error as DatabaseFailure
 
+from ..conf import ETCD
+from ..conf.peers import new_peers
 from ..exceptions import RolledBackError
 from ..node.node import Node, get_node
+from ..storage.write_faults import require_readable
 from . import status
 from .diagnosis import diagnose
 from .facts import describe
 from .finding import Finding, Level
-from .findings import EXPECTED_DURING_A_DEPLOY
+from .findings import EXPECTED_DURING_A_DEPLOY, PEERS_NOT_JOINED
 from .observation import MemberOverview, Observation, observe
 from .status import ClusterStatus
 from .survey import PeerAnswer, recent_survey
@@ -73,6 +76,7 @@ class ClusterOverview:
 def read() -> ClusterOverview:
     """Ask all members, and combine the answers with what this node knows."""
     node = get_node()
+    require_readable(node.config.database)
     with suppress(RolledBackError, DatabaseFailure):  # the findings say so
         node.lead_if_alone()
     return overview_of(combine(node, recent_survey(node)))
@@ -88,6 +92,9 @@ def combine(node: Node, answers: Mapping[str, PeerAnswer]) -> Observation:
 def overview_of(seen: Observation) -> ClusterOverview:
     """The overview of an observation; a pure function."""
     summary, *others = diagnose(seen)
+    missing = new_peers(seen.config, seen.configuration)
+    if missing and seen.nodes and seen.config.engine != ETCD:  # raft_doctor has W036 instead
+        others.append(PEERS_NOT_JOINED("node", nodes=", ".join(missing)))
     return ClusterOverview(
         here=seen.here,
         nodes=seen.nodes,

@@ -9,13 +9,13 @@ from __future__ import annotations
 import secrets
 import shutil
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from enum import Enum
 from typing import Final
 
 from django.apps import apps
 from django.db import Error as DatabaseFailure
-from django.db import InterfaceError, OperationalError, connections, transaction
+from django.db import InterfaceError, OperationalError, ProgrammingError, connections, transaction
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.models import QuerySet
 
@@ -35,7 +35,7 @@ class WriteFault(str, Enum):
     """Why a database cannot be written now."""
 
     READ_ONLY = "read-only"
-    """Its files belong to another user, the disk is mounted read-only, or it is a standby."""
+    """Its files or tables belong to another user, the disk is read-only, or it is a standby."""
     FULL = "full"
     LOCKED = "locked"
     """Another program keeps it locked."""
@@ -55,6 +55,7 @@ _TEXTS: Final = {
 }
 _SQLSTATES: Final = {
     "25006": WriteFault.READ_ONLY,
+    "42501": WriteFault.READ_ONLY,
     "53100": WriteFault.FULL,
     "55P03": WriteFault.LOCKED,
     "42P01": WriteFault.NO_TABLES,
@@ -90,16 +91,13 @@ def find_fault(alias: str) -> tuple[WriteFault, str] | None:
             if free < ROOM_BYTES:
                 return WriteFault.FULL, f"its disk has {free} bytes left"
         with _impatient(connection), node_transaction(alias):
-            if connection.vendor == "postgresql":
-                with connection.cursor() as cursor:
-                    cursor.execute(f"SET LOCAL lock_timeout = {LOCK_MILLISECONDS}")
-            for model in apps.get_app_config("raft_config").get_models():
-                # No row has this key, but each column is named: a missing migration is found.
-                list(QuerySet(model, using=alias).filter(pk__isnull=True))
+            _read_each_table(alias)
             Node.objects.using(alias).select_for_update().values_list("pk").first()
             texts = [secrets.token_hex(MAX_COMMENT_CHARACTERS // 2) for _ in range(TRIAL_ROWS)]
+            # Not from PostgreSQL's sequence: it is not rolled back, and events are deleted by id.
             Event.objects.using(alias).bulk_create(
-                [Event(at=0.0, kind="trial", detail=each) for each in texts]
+                Event(pk=-number, at=0.0, kind="trial", detail=text)
+                for number, text in enumerate(texts, 1)
             )
             transaction.set_rollback(True, using=alias)
     except OSError as error:
@@ -107,6 +105,29 @@ def find_fault(alias: str) -> tuple[WriteFault, str] | None:
     except DatabaseFailure as error:
         return fault_of(error), str(error).partition("\n")[0]
     return None
+
+
+def require_readable(alias: str) -> None:
+    """Raise OperationalError after a second if another program has locked out even readers.
+
+    PostgreSQL would let them wait for ever, behind VACUUM FULL or a migration for example.
+    """
+    if connections[alias].vendor != "postgresql":
+        return
+    # A missing migration is left to `find_fault`.
+    with suppress(ProgrammingError), transaction.atomic(using=alias):
+        _read_each_table(alias)
+        transaction.set_rollback(True, using=alias)  # the limit must not outlive a savepoint
+
+
+def _read_each_table(alias: str) -> None:
+    connection = connections[alias]
+    if connection.vendor == "postgresql":
+        with connection.cursor() as cursor:
+            cursor.execute(f"SET LOCAL lock_timeout = {LOCK_MILLISECONDS}")
+    for model in apps.get_app_config("raft_config").get_models():
+        # No row has this key, but each column is named: a missing migration is found.
+        list(QuerySet(model, using=alias).filter(pk__isnull=True))
 
 
 @contextmanager

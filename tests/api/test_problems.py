@@ -81,6 +81,19 @@ def test_answer_of_the_cluster_has_a_status_and_says_whether_to_retry(api, faili
     assert response.headers["Cache-Control"] == "no-store"
 
 
+@pytest.mark.parametrize(
+    "error", [NotLeaderError(None, 7), OperationalError("locked")], ids=["leader", "database"]
+)
+def test_clients_that_try_again_cause_no_mails_to_admins(api, failing, caplog, error):
+    failing(error)
+    for _ in range(3):
+        assert api.patch("", BODY).status_code == 503
+    assert [each.levelname for each in caplog.records if each.levelno > logging.INFO] in (
+        [],
+        ["WARNING"],
+    )
+
+
 def test_node_that_is_cut_off_reads_what_it_has_and_changes_nothing(api, site):
     peers = {name: f"http://127.0.0.1:1/{name}" for name in "abc"}
     site.RAFT_CONFIG = {

@@ -1,12 +1,18 @@
 """Web processes drive the node while its driver does not, and give it back."""
 
+from unittest.mock import Mock
+
 import pytest
 from django.core.handlers.wsgi import WSGIHandler
+from django.db import DatabaseError, OperationalError
 
-from raft_config.cluster import prepare_to_stop, status
-from raft_config.cluster.driver import LEADERLESS_SECONDS, StandbyDriver
+from raft_config.cluster import leadership, prepare_to_stop, resume, status
+from raft_config.cluster.driver import LEADERLESS_SECONDS, StandbyDriver, drive
+from raft_config.core.events import Drain
+from raft_config.exceptions import RolledBackError
 
 from ..peers import append, elect, eventually, from_peer
+from ..storage.write_faults import read_only
 from .conftest import let_take_over
 
 
@@ -88,3 +94,41 @@ def test_node_drained_by_its_driver_campaigns_when_nobody_else_leads(
     assert node.state.drained
     node.clock.skipped += LEADERLESS_SECONDS
     eventually(lambda: standby.drive_if_overdue(node) and node.state.is_leader)
+
+
+# -- a database that fails
+
+
+@pytest.mark.parametrize(
+    "error",
+    [OperationalError("gone"), DatabaseError("malformed"), RolledBackError("a", 1, 2)],
+    ids=lambda each: type(each).__name__,
+)
+def test_driver_logs_a_failure_when_it_begins_and_when_it_ends(node, monkeypatch, caplog, error):
+    monkeypatch.setattr(node, "run_for", Mock(side_effect=[error] * 3 + [None] * 3))
+    for _ in range(6):
+        drive(node, 0.0)
+        node.clock.skipped += 6.0
+    assert caplog.messages == [
+        f"This node is not driven while its database fails: {error}",
+        "No longer a problem: this node is not driven.",
+    ]
+
+
+def test_driver_that_starts_before_its_database_ends_the_drain_later_and_once(node, monkeypatch):
+    prepare_to_stop(node)
+    with read_only():
+        resume(node)
+    inherited = leadership._missed_resumes.copy()
+    drive(node, 0.05)
+    assert not node.state.drained
+    node.process(Drain(drained=True))
+    monkeypatch.setattr(leadership, "_missed_resumes", inherited)  # a later child of the worker
+    drive(node, 0.05)
+    assert node.state.drained
+
+
+def test_driver_can_stop_while_its_database_fails(node):
+    assert node.state
+    with read_only():
+        prepare_to_stop(node)

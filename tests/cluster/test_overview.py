@@ -52,7 +52,9 @@ def composed(here=None, members="abc", leader="a", incarnations=None, **answers)
     known = incarnations or {}
     every = tuple(Member(each, incarnation=known.get(each, "")) for each in members)
     configuration = Configuration(every, generation=GENERATION)
-    return overview_of(observe(get_config(), own, {**everyone, **answers}, configuration))
+    return overview_of(
+        observe(replace(get_config(), peers={}), own, {**everyone, **answers}, configuration)
+    )
 
 
 def codes(found):
@@ -443,3 +445,13 @@ def test_clock_of_a_peer_is_compared_with_the_middle_of_the_way(node):
     node.transport.facts["b"] = {"clock_ms": facts("b")["clock_ms"] + 5000}
     offset = survey.recent_survey(node)["b"].offset_seconds
     assert offset == pytest.approx(5.0, abs=0.9)
+
+
+def test_node_of_another_cluster_is_not_called_damaged(node):
+    found = composed(c=said("c", generation="another", values_hash=7))
+    assert [each.code for each in found.findings] == ["other-cluster"]
+
+
+def test_node_that_cannot_write_is_no_reason_to_check_the_network(node):
+    found = composed(a=said("a", role="leader", up=("a", "b")), c=said("c", write_fault="full"))
+    assert [each.code for each in found.findings] == ["database-full"]

@@ -5,7 +5,7 @@ from django.test import override_settings
 
 from raft_config import config
 from raft_config.checks.database_online import check_peers_are_the_members
-from raft_config.cluster import join
+from raft_config.cluster import join, overview
 from raft_config.cluster.join import join_cluster
 from raft_config.conf import get_config
 from raft_config.exceptions import MembershipError
@@ -351,3 +351,11 @@ def test_system_check_tells_how_peers_and_the_members_differ(start):
     ]
     start(PEERS=URLS)
     assert [*check_peers_are_the_members(get_config())] == []
+
+
+def test_status_of_a_lone_node_names_the_peers_that_have_not_joined(start):
+    """They may have a cluster of their own, and this one looked healthy."""
+    lead_alone(start())
+    start(PEERS=URLS)
+    (found,) = overview.read().findings
+    assert (found.code, found.text[:16]) == ("peers-not-joined", "PEERS names b, c")

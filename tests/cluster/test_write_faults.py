@@ -13,7 +13,8 @@ from raft_config.cluster.findings import DATABASE_FAULTS
 from raft_config.storage.write_faults import WriteFault
 
 from ..cli.conftest import run
-from ..storage.write_faults import FAULTS, read_only
+from ..storage.helpers import IS_SQLITE
+from ..storage.write_faults import FAULTS, locked, read_only
 
 MOST_SECONDS = 6.0
 """For a loaded machine; each door waits for a lock for a second."""
@@ -43,3 +44,13 @@ def test_other_nodes_are_told(leader, peers):
         assert describe(leader).write_fault == WriteFault.READ_ONLY
     peers.facts["b"] = {"write_fault": "full"}
     assert "full" in run(command="raft_status").out
+
+
+@pytest.mark.skipif(IS_SQLITE, reason="its readers wait for nobody")
+def test_lock_that_keeps_readers_out_is_reported_too(leader):
+    """As that of VACUUM FULL or a migration."""
+    with locked("LOCK raft_config_node"):
+        assert Client().get("/raft/health/ready").status_code == 503
+        assert Client().get("/raft/metrics/").status_code == 503
+        assert "database-locked" in run(command="raft_doctor").out
+        assert "End that program" in run(command="raft_status").error

@@ -20,7 +20,13 @@ from django.test import override_settings
 
 from raft_config.models import Event, Node
 from raft_config.node.node import get_node
-from raft_config.storage.write_faults import WriteFault, fault_of, find_fault, is_fault_of_database
+from raft_config.storage.write_faults import (
+    WriteFault,
+    fault_of,
+    find_fault,
+    is_fault_of_database,
+    require_readable,
+)
 
 from ..lone import store
 from .helpers import as_on_postgresql
@@ -79,6 +85,7 @@ class PsycopgError(Exception):
         (OperationalError("database or disk is full"), None, WriteFault.FULL),
         (OperationalError("kein Platz"), "53100", WriteFault.FULL),
         (InternalError("nur lesend"), "25006", WriteFault.READ_ONLY),
+        (ProgrammingError("keine Berechtigung"), "42501", WriteFault.READ_ONLY),
         (OperationalError("no such table: raft_config_node"), None, WriteFault.NO_TABLES),
         (OperationalError("table raft_x has no column named y"), None, WriteFault.NO_TABLES),
         (ProgrammingError("keine solche Tabelle"), "42P01", WriteFault.NO_TABLES),
@@ -117,6 +124,16 @@ def test_disk_that_is_nearly_full_or_gone_is_known_before_the_trial(monkeypatch)
 
 @pytest.mark.usefixtures("_node")
 def test_trial_on_postgresql_waits_a_second_for_a_lock(monkeypatch):
+    require_readable("default")
     with as_on_postgresql(monkeypatch) as told:
         assert find_fault("default") is None
-    assert told == ["SET LOCAL lock_timeout = 1000"]
+        require_readable("default")
+    assert told == ["SET LOCAL lock_timeout = 1000"] * 2
+
+
+@pytest.mark.usefixtures("_node")
+def test_trial_uses_up_no_ids_of_events():
+    """Old events are deleted by their id, and PostgreSQL does not roll a sequence back."""
+    before = Event.objects.create(at=0.0, kind="leader")
+    find_fault("default")
+    assert Event.objects.create(at=0.0, kind="leader").pk == before.pk + 1

@@ -8,7 +8,6 @@ from contextlib import contextmanager
 import pytest
 from django.db import connection, transaction
 
-from raft_config.models import Node
 from raft_config.storage.write_faults import WriteFault
 
 from .helpers import IS_SQLITE
@@ -44,14 +43,14 @@ def full():
 
 
 @contextmanager
-def locked():
+def locked(statement="UPDATE raft_config_node SET halted_by = ''"):
     """By another program, in a transaction that does not end."""
     has_lock, may_end = threading.Event(), threading.Event()
 
     def hold():
         try:
             with transaction.atomic():
-                Node.objects.update(halted_by="")
+                execute(statement)
                 has_lock.set()
                 may_end.wait(30)
         finally:

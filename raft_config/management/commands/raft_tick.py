@@ -13,7 +13,7 @@ from django.db import close_old_connections
 from django.utils.translation import gettext as _
 
 from ...cluster import prepare_to_stop, resume
-from ...cluster.driver import drive
+from ...cluster.driver import drive, drive_or_raise
 from ...conf import get_config
 from ...conf.translation import localized_message
 from ...exceptions import RolledBackError, noop
@@ -37,11 +37,13 @@ class Command(TranslatedCommand):
         interval = get_config().tick_interval_seconds
         node = get_node()
         end = None if seconds is None else node.monotonic() + seconds
+        # A script that gives --seconds learns of a failure by the exit code.
+        run = drive if seconds is None else drive_or_raise
         try:
             resume(node)
             while not stop.is_set() and (end is None or node.monotonic() < end):
                 close_old_connections()
-                drive(node, interval)
+                run(node, interval)
         except KeyboardInterrupt:
             stop.set()
         except RolledBackError as error:
