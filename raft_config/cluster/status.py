@@ -93,6 +93,8 @@ def read() -> ClusterStatus:
     log_entries, log_bytes = storage.log.size()
     snapshot = storage.log.snapshot
     latest = [each for each in rings.samples(now) if each.ticks][-LATEST_SAMPLES:]
+    # An idle node stores samples once a minute, so a late one may long remain among the last.
+    latest = [each for each in latest if not each.late_ticks or now - each.at < DRIVER_SECONDS]
     lateness_seconds = max((each.lateness_seconds for each in latest), default=0.0)
     differing = rings.disagreement()
     return ClusterStatus(

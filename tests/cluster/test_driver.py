@@ -10,6 +10,7 @@ from raft_config.cluster import leadership, prepare_to_stop, resume, status
 from raft_config.cluster.driver import LEADERLESS_SECONDS, StandbyDriver, drive
 from raft_config.core.events import Drain
 from raft_config.exceptions import RolledBackError
+from raft_config.storage.ring_buffers import Measured
 
 from ..peers import append, elect, eventually, from_peer
 from ..storage.write_faults import read_only
@@ -132,3 +133,11 @@ def test_driver_can_stop_while_its_database_fails(node):
     assert node.state
     with read_only():
         prepare_to_stop(node)
+
+
+def test_driver_that_was_late_once_is_reported_for_half_a_minute_only(node):
+    """A deploy waits for that, and an idle node stores its next samples a minute later."""
+    node.journal.rings.measure((node.clock(), Measured(lateness_seconds=9, ticks=1, late_ticks=1)))
+    assert status.read().is_late
+    node.clock.skipped += status.DRIVER_SECONDS
+    assert not status.read().is_late

@@ -28,6 +28,7 @@ def test_status_tells_the_same_on_every_node_that_is_left() -> None:
 
 def told(nodes: Cluster, node_ids: str) -> set[tuple[int, str]]:
     ended = [nodes.manage(each, "raft_status", "--json") for each in node_ids]
+    print([json.loads(each.stdout)["warnings"] for each in ended])  # noqa: T201 - shown on failure
     return {(each.returncode, json.loads(each.stdout)["health"]) for each in ended}
 
 
