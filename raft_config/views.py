@@ -66,6 +66,8 @@ logger = logging.getLogger("raft_config")
 
 READ_BYTES: Final = 1024 * 1024
 MAX_PROBLEM: Final = 500
+HANGING_TIMEOUTS: Final = 4
+"""A request hangs after so many RPC timeouts. The first ones of a busy machine can exceed one."""
 MAX_HANGING: Final = 3
 """One or two may only be waiting for a slow receiver of a signal."""
 
@@ -93,7 +95,7 @@ class RunningRequests:
     def admit(self, kind: str) -> Iterator[None]:
         """Raise OperationalError if several requests of this kind hang."""
         running, now = self._begun_at.get(kind, []), self._monotonic()
-        limit = now - get_config().rpc_timeout_seconds
+        limit = now - HANGING_TIMEOUTS * get_config().rpc_timeout_seconds
         if sum(at < limit for at in running.copy()) >= MAX_HANGING:
             raise OperationalError("earlier messages are still waiting; it may be locked")
         running.append(now)

@@ -521,6 +521,7 @@ def test_messages_that_hang_do_not_take_all_threads_of_the_web_server(node, monk
     with ExitStack() as hanging:
         for _ in range(views.MAX_HANGING):
             hanging.enter_context(views.running_requests.admit("raft"))
+        now[0] += 2.0  # only slow
         assert post("raft", vote()).status_code == 200
         now[0] += 60.0
         assert post("raft", vote()).status_code == 503

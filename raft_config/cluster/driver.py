@@ -43,8 +43,9 @@ def drive(node: Node, seconds: float) -> None:
     try:
         drive_or_raise(node, seconds)
     except (DatabaseFailure, RolledBackError) as error:
-        if problems.begins("this node is not driven"):
-            is_known = isinstance(error, RolledBackError) or is_fault_of_database(error)
+        is_copy = isinstance(error, RolledBackError)
+        if problems.begins("the older copy" if is_copy else "this node is not driven"):
+            is_known = is_copy or is_fault_of_database(error)
             text = "This node is not driven while its database fails: %s"
             logger.warning(text, error, exc_info=None if is_known else error)
         time.sleep(max(0.0, seconds))

@@ -102,7 +102,7 @@ def test_node_drained_by_its_driver_campaigns_when_nobody_else_leads(
 
 @pytest.mark.parametrize(
     "error",
-    [OperationalError("gone"), DatabaseError("malformed"), RolledBackError("a", 1, 2)],
+    [OperationalError("gone"), DatabaseError("malformed")],
     ids=lambda each: type(each).__name__,
 )
 def test_driver_logs_a_failure_when_it_begins_and_when_it_ends(node, monkeypatch, caplog, error):
@@ -114,6 +114,16 @@ def test_driver_logs_a_failure_when_it_begins_and_when_it_ends(node, monkeypatch
         f"This node is not driven while its database fails: {error}",
         "No longer a problem: this node is not driven.",
     ]
+
+
+def test_database_that_comes_back_as_an_older_copy_is_one_more_line(node, monkeypatch, caplog):
+    errors = [OperationalError("gone"), *[RolledBackError("a", 1, 2)] * 3]
+    monkeypatch.setattr(node, "run_for", Mock(side_effect=errors))
+    for _ in errors:
+        drive(node, 0.0)
+    _, second = caplog.records
+    assert "older copy of itself" in second.message
+    assert second.exc_info is None
 
 
 def test_driver_that_starts_before_its_database_ends_the_drain_later_and_once(node, monkeypatch):
