@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from ..conf import ETCD, get_config
 from ..conf.translation import localized_message
@@ -266,10 +266,14 @@ def _wrong_database(seen: Observation, each: MemberOverview, facts: Facts) -> Fi
     subject, names = f"node {each.node_id}", {"node": each.node_id}
     if facts.is_rolled_back:
         return _older_copy(seen, facts)
+    if facts.is_newcomer and not facts.generation:  # it takes that of the cluster that adds it
+        facts = replace(facts, generation=seen.own.generation)
     if facts.generation != seen.own.generation:
         return _other_cluster(seen, each, facts)
     if not is_the_member(seen.configuration, facts):
         remedy, places = _rejoin(seen, each.node_id)
+        if facts.is_newcomer and remedy == findings.REJOIN:
+            remedy = findings.REMOVE_NEWCOMER
         return findings.DATABASE_REPLACED(subject, remedy=remedy, **places)
     leader = seen.leader
     if leader and not each.is_up and facts.commit_index > leader.last_log_index:

@@ -305,6 +305,10 @@ REJOIN: Final = noop(
     "On node %(leader)s: `manage.py raft_members remove %(node)s`. Then on node %(node)s: "
     "`manage.py raft_recover --join %(url)s`"
 )
+REMOVE_NEWCOMER: Final = noop(
+    "On node %(leader)s: `manage.py raft_members remove %(node)s`. Node %(node)s then joins by "
+    "itself, if its driver runs."
+)
 REJOIN_AFTER_RECOVERY: Final = noop(
     "On node %(own)s: `manage.py raft_recover --join %(url)s`. It backs up what the node has "
     "before it forgets it."

@@ -60,7 +60,8 @@ class Operator:
 
     def wrong(self, node_id: str) -> list[dict[str, str]]:
         found = self.nodes.agents[node_id].ask(doctor=True)["findings"]
-        return [each for each in found if each["level"] != "ok"]
+        # W036: the demo does not add the nodes that have JOIN to the others' PEERS.
+        return [each for each in found if each["level"] != "ok" and "W036" not in each["code"]]
 
     def advice(self, first: str) -> tuple[str, dict[str, str]] | None:
         """The worst finding that says what to type or where to look, if need be of another node."""
@@ -160,6 +161,28 @@ def test_lost_majority_loses_no_setting_of_the_survivor(nodes: Cluster, lost: st
     operator = Operator(nodes)
     operator.repair(*({*"abc"} - {*lost}))
     check(nodes, operator, "old")
+
+
+@pytest.mark.parametrize(("setting", "first"), [("PEERS", "c"), ("JOIN", "a")])
+def test_wiped_node_that_had_joined_later_comes_back(setting: str, first: str) -> None:
+    """Its driver asks to be added all the time, also while the operator does."""
+    with growing(1, room=3) as nodes:
+        assert "error" not in nodes.agents["a"].ask(set="old")
+        if setting == "JOIN":
+            nodes.grow_by(2)
+        else:
+            stop(nodes, "a")
+            nodes.name_in_peers(3)
+            start(nodes, *"abc")
+        wait_for(nodes.are_level)
+        stop(nodes, "c")
+        nodes.wipe("c")
+        start(nodes, "c")
+        operator = Operator(nodes)
+        operator.repair(first)
+        check(nodes, operator, "old")
+        # A node that has joined by itself must not be removed a second time.
+        assert "Remove it first" not in "".join(operator.did)
 
 
 # -- remedies that are no command
