@@ -198,12 +198,12 @@ def await_finding(nodes: Cluster, node_id: str, code: str) -> dict[str, str]:
 
 def test_overdue_change_of_a_single_node_is_made_once_its_driver_runs() -> None:
     with growing(1, room=2) as nodes:
-        nodes.kill("a", processes.RAFT)
+        nodes.kill("a")  # its web server would begin to drive it when raft_doctor calls
         nodes.do("a", "raft_config", "set", "SHOP_NAME=sale", "--apply-at", "+2s")
         remedy = await_finding(nodes, "a", "change-overdue")["remedy"]
         assert "start `raft_node` on node a" in remedy
         assert nodes.agents["a"].ask()["value"] != "sale"
-        nodes.start_one("a", processes.RAFT)
+        nodes.start("a")
         wait_for(lambda: nodes.agents["a"].ask()["value"] == "sale")
         wait_for(Operator(nodes).is_healthy)
 
