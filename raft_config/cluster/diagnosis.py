@@ -158,7 +158,9 @@ def _schedule(seen: Observation) -> Iterator[Finding]:
         return
     overdue = -here.next_change_in_seconds
     if overdue > (OVERDUE_SECONDS if here.is_driven else 0):
-        remedy = "" if here.is_driven else findings.OVERDUE_WITHOUT_DRIVER
+        # A driver that has just died still counts as running.
+        is_ticking = here.is_driven and (here.driver_age_seconds or 0.0) < OVERDUE_SECONDS
+        remedy = "" if is_ticking or seen.own.write_fault else findings.OVERDUE_WITHOUT_DRIVER
         node_id = here.node_id
         yield findings.CHANGE_OVERDUE("schedule", remedy=remedy, node=node_id, seconds=overdue)
     elif seen.is_alone and not here.is_driven:

@@ -133,6 +133,8 @@ def _driver_age(node: Node, now: float) -> float | None:
     """Since the driver was last seen on this machine, or by the database on another one."""
     here = version_file_of(node.config).driver_age()
     driven_at = node.journal.rings.last_driven(now)
+    if here is not None and driven_at is not None and driven_at <= now - here:
+        return here  # the last sample is of this machine's driver, whose age is known exactly
     anywhere = None if driven_at is None else max(0.0, now - driven_at - IDLE_SECONDS)
     return min((age for age in (here, anywhere) if age is not None), default=None)
 
