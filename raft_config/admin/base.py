@@ -34,8 +34,8 @@ from ..models import Change, Node, ScheduledChange, StoredValue
 from ..schema import declared, display
 from ..storage import exempt_from_atomic_requests
 from .csrf import View, is_trusted_post, keep_typed_text
-from .forms import Changes
-from .problems import PageError, Problem, logged_out, new_login
+from .forms import FormChanges
+from .problems import PageError, PageProblem, logged_out, new_login
 from .saving import saving, show_notices, trouble
 from .uploads import take_uploads
 
@@ -145,7 +145,7 @@ class PageAdmin(ShownAdmin):
         raise NotImplementedError
 
     def save(
-        self, request: HttpRequest, changes: Changes, effect: str = "", origin: str = "admin"
+        self, request: HttpRequest, changes: FormChanges, effect: str = "", origin: str = "admin"
     ) -> None:
         """Propose the changes. The next page says so, with a link to undo. Raises as `propose`."""
         user, names = username_of(request.user), changes.names
@@ -183,7 +183,7 @@ class PageAdmin(ShownAdmin):
         template: str,
         title: str,
         *,
-        problem: Problem | None = None,
+        problem: PageProblem | None = None,
         **context: Any,
     ) -> HttpResponse:
         """A page in the admin's frame; its status is the problem's."""

@@ -28,9 +28,9 @@ from ..live.cache import latest
 from ..schema import Conditional, SchemaError, Setting
 from .base import PageAdmin
 from .csrf import is_trusted_post
-from .forms import CHOICE, VALUE, Changes, SettingsForm, Shown
+from .forms import CHOICE, VALUE, FormChanges, SettingsForm, Shown
 from .outlook import ASKS_FOR_EFFECT, Outlook, plain_text, quoted
-from .problems import Problem, changed_by_others, outdated, problem_of, visible_errors
+from .problems import PageProblem, changed_by_others, outdated, problem_of, visible_errors
 from .setting_details import (
     Fact,
     Step,
@@ -105,7 +105,7 @@ class Editor:
             return self._conflict(form) if form.is_undecided else self._edit(form)
         return self._act(form, self._changes(form))
 
-    def _changes(self, form: SettingsForm) -> Changes:
+    def _changes(self, form: SettingsForm) -> FormChanges:
         changes, name = form.changes(), self.target.own_page
         if changes.expires_at and changes.reset:
             # A reset cannot expire, but the default as a value can.
@@ -118,7 +118,7 @@ class Editor:
             return self._for_present_value(replace(changes, expected={name: form.seen[name].index}))
         return changes
 
-    def _for_present_value(self, times: Changes) -> Changes:
+    def _for_present_value(self, times: FormChanges) -> FormChanges:
         """What times without a new value mean on a setting's own page; maybe no change at all."""
         name = self.target.own_page
         setting, value = self.editable[name], self.stored.get(name)
@@ -160,7 +160,7 @@ class Editor:
     def _all(self) -> Iterable[Setting[Any]]:
         return self.target.settings.values()
 
-    def _act(self, form: SettingsForm, changes: Changes) -> HttpResponseBase:
+    def _act(self, form: SettingsForm, changes: FormChanges) -> HttpResponseBase:
         if not changes.names and not form.conflicting and (problem := _unused_input(changes)):
             return self._edit(form, problem)
         if not changes.names:
@@ -178,7 +178,7 @@ class Editor:
 
     # -- the pages
 
-    def _edit(self, form: SettingsForm, problem: Problem | None = None) -> HttpResponseBase:
+    def _edit(self, form: SettingsForm, problem: PageProblem | None = None) -> HttpResponseBase:
         rows = [Row.of(fact, form) for fact in facts(self.target.settings, self.stored)]
         if problem is None and form.errors:
             problem = problem_of(ValidationError([]))
@@ -194,7 +194,7 @@ class Editor:
             own_page=self.target.own_page,
         )
 
-    def _preview(self, form: SettingsForm, changes: Changes) -> HttpResponseBase:
+    def _preview(self, form: SettingsForm, changes: FormChanges) -> HttpResponseBase:
         try:
             outlook = Outlook.of(changes, self.stored)
         except ValidationError as error:
@@ -244,7 +244,7 @@ class Editor:
             asked_before=asked_before,
         )
 
-    def _step(self, name: str, seen: Shown, changes: Changes) -> Step:
+    def _step(self, name: str, seen: Shown, changes: FormChanges) -> Step:
         """From what a page had shown of a setting to what it would be."""
         setting = self.editable[name]
         is_set = name in changes.values
@@ -266,7 +266,7 @@ class Editor:
         self,
         template: str,
         form: SettingsForm,
-        problem: Problem | None,
+        problem: PageProblem | None,
         title: str = "",
         **context: Any,
     ) -> HttpResponseBase:
@@ -283,7 +283,7 @@ class Editor:
 
     # -- saving
 
-    def _save(self, form: SettingsForm, changes: Changes) -> HttpResponseBase:
+    def _save(self, form: SettingsForm, changes: FormChanges) -> HttpResponseBase:
         try:
             effect = self._effect(form, Outlook.of(changes, self.stored))
             self.page.save(self.request, changes, effect)
@@ -312,7 +312,7 @@ class Editor:
                 form.add_error(None, f"{name}: {text}" if name else text)
 
 
-def _unused_input(changes: Changes) -> Problem | None:
+def _unused_input(changes: FormChanges) -> PageProblem | None:
     """What was typed beside the settings, while no setting was changed."""
     if changes.apply_at or changes.expires_at:
         advice = _(
@@ -323,6 +323,6 @@ def _unused_input(changes: Changes) -> Problem | None:
         advice = _("A comment is stored with a change. Change a setting too.")
     else:
         return None
-    return Problem(
+    return PageProblem(
         _("Nothing was saved, because no setting was changed."), "", advice, HTTPStatus.OK
     )

@@ -37,7 +37,7 @@ MAX_STEPS = 20
 
 
 @dataclass(frozen=True, slots=True)
-class Entry:
+class HistoryEntry:
     """What one entry changed, as far as this user may see it."""
 
     index: int
@@ -100,16 +100,18 @@ class HistoryAdmin(VisibleAdmin):
 
     def _entries(
         self, request: HttpRequest, found: Iterable[history.Change], ends: Mapping[int, str]
-    ) -> list[Entry | ScheduleEntry]:
+    ) -> list[HistoryEntry | ScheduleEntry]:
         changeable = permissions.changeable(request.user)
-        entries: list[Entry | ScheduleEntry] = []
+        entries: list[HistoryEntry | ScheduleEntry] = []
         for index, changes in groupby(found, key=lambda change: change.index):
             each = list(changes)
             steps = [step_of(change.name, change.old, change.new) for change in each[:MAX_STEPS]]
             can_change = any(change.name in changeable for change in each)
             more = max(0, len(each) - MAX_STEPS)
             entries.append(
-                Entry(index, author_of(each[0].note), steps, can_change, more, ends.get(index, ""))
+                HistoryEntry(
+                    index, author_of(each[0].note), steps, can_change, more, ends.get(index, "")
+                )
             )
         return entries
 

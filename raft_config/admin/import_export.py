@@ -23,7 +23,7 @@ from ..live.revert import RevertPlan
 from ..schema import declared, present_names
 from .base import VisibleAdmin
 from .plan_review import PlanReview
-from .problems import Problem
+from .problems import PageProblem
 
 MAX_BYTES: Final = 2_000_000
 """The page that shows the changes sends the text back, and Django takes 2.5 MB in one form."""
@@ -86,7 +86,7 @@ class FilesAdmin(VisibleAdmin):
             return self._ask(request, form, _unreadable(error))
 
     def _ask(
-        self, request: HttpRequest, form: ImportForm, problem: Problem | None = None
+        self, request: HttpRequest, form: ImportForm, problem: PageProblem | None = None
     ) -> HttpResponseBase:
         return self.render(request, "import", _("Import settings"), problem=problem, form=form)
 
@@ -121,13 +121,13 @@ def _plan(text: str, name: str, *, prune: bool, user: Any) -> RevertPlan:
     )
 
 
-def _too_large(size: int) -> Problem:
+def _too_large(size: int) -> PageProblem:
     headline = _("The file has %(size)s. This page takes up to %(limit)s.")
     facts = {"size": filesizeformat(size), "limit": filesizeformat(MAX_BYTES)}
     advice = _("Import it on the command line: `manage.py raft_config import FILE`")
-    return Problem(headline % facts, "", advice, HTTPStatus.REQUEST_ENTITY_TOO_LARGE)
+    return PageProblem(headline % facts, "", advice, HTTPStatus.REQUEST_ENTITY_TOO_LARGE)
 
 
-def _unreadable(error: CommandError) -> Problem:
+def _unreadable(error: CommandError) -> PageProblem:
     advice = _("Correct the file, and choose it again.")
-    return Problem(_("Nothing was stored."), localized_message(error), advice, HTTPStatus.OK)
+    return PageProblem(_("Nothing was stored."), localized_message(error), advice, HTTPStatus.OK)

@@ -32,13 +32,13 @@ from ..live.command_builder import username_of
 from ..node.node import get_node
 from .base import PageAdmin
 from .csrf import is_trusted_post
-from .problems import Problem
+from .problems import PageProblem
 
 logger = logging.getLogger("raft_config")
 
 
 @dataclass(frozen=True, slots=True)
-class Action:
+class OperationLabels:
     """An operation as the pages call it."""
 
     name: str
@@ -55,13 +55,13 @@ class Action:
 ACTIONS: Final = {
     each.name.replace("_", "-"): each
     for each in (
-        Action(
+        OperationLabels(
             "transfer",
             gettext_lazy("Transfer leadership"),
             gettext_lazy("Transfer"),
             gettext_lazy("Leadership was transferred."),
         ),
-        Action(
+        OperationLabels(
             "add",
             gettext_lazy("Add a learner"),
             gettext_lazy("Add it"),
@@ -69,39 +69,39 @@ ACTIONS: Final = {
             ("node_id", "address"),
             promote=False,
         ),
-        Action(
+        OperationLabels(
             "promote",
             gettext_lazy("Make a learner a voter"),
             gettext_lazy("Promote"),
             gettext_lazy("Node %(node)s is a voter now."),
         ),
-        Action(
+        OperationLabels(
             "remove",
             gettext_lazy("Remove a node"),
             gettext_lazy("Remove it"),
             gettext_lazy("Node %(node)s was removed."),
             is_grave=True,
         ),
-        Action(
+        OperationLabels(
             "set_url",
             gettext_lazy("Change an address"),
             gettext_lazy("Change it"),
             gettext_lazy("The address of node %(node)s was changed."),
             ("address",),
         ),
-        Action(
+        OperationLabels(
             "snapshot",
             gettext_lazy("Take a snapshot"),
             gettext_lazy("Take it"),
             gettext_lazy("Node %(node)s has taken a snapshot."),
         ),
-        Action(
+        OperationLabels(
             "drain",
             gettext_lazy("Drain a node"),
             gettext_lazy("Drain it"),
             gettext_lazy("Node %(node)s is drained: it does not lead."),
         ),
-        Action(
+        OperationLabels(
             "undrain",
             gettext_lazy("End a drain"),
             gettext_lazy("Let it lead again"),
@@ -121,7 +121,7 @@ class OperatingAdmin(PageAdmin):
         ]
         return [*super().get_urls(), *routes]
 
-    def _guarded(self, action: Action) -> Callable[..., HttpResponseBase]:
+    def _guarded(self, action: OperationLabels) -> Callable[..., HttpResponseBase]:
         def view(request: HttpRequest) -> HttpResponseBase:
             if not permissions.operates(request.user):
                 raise PermissionDenied
@@ -129,7 +129,7 @@ class OperatingAdmin(PageAdmin):
 
         return view
 
-    def operate(self, request: HttpRequest, action: Action) -> HttpResponseBase:
+    def operate(self, request: HttpRequest, action: OperationLabels) -> HttpResponseBase:
         """Show what it would do; on POST, do it."""
         given = request.GET
         operation = Operation(
@@ -150,7 +150,7 @@ class OperatingAdmin(PageAdmin):
             return confirm(None, problem_of(error))
 
     def _perform(
-        self, request: HttpRequest, action: Action, operation: Operation
+        self, request: HttpRequest, action: OperationLabels, operation: Operation
     ) -> HttpResponseBase:
         try:
             done = cluster.perform(operation)
@@ -166,10 +166,10 @@ class OperatingAdmin(PageAdmin):
     def _confirm(
         self,
         request: HttpRequest,
-        action: Action,
+        action: OperationLabels,
         operation: Operation,
         plan: OperationPlan | None,
-        problem: Problem | None = None,
+        problem: PageProblem | None = None,
     ) -> HttpResponseBase:
         context: dict[str, Any] = {
             "action": action,
@@ -180,13 +180,15 @@ class OperatingAdmin(PageAdmin):
         return self.render(request, "operate", str(action.title), problem=problem, **context)
 
 
-def problem_of(error: RaftConfigError | DatabaseFailure) -> Problem:
+def problem_of(error: RaftConfigError | DatabaseFailure) -> PageProblem:
     """Why the operation failed, or may have failed."""
     if isinstance(error, (MembershipError, InvalidCommandError)):
-        return Problem(_("Nothing was changed."), localized_message(error), "", HTTPStatus.CONFLICT)
+        return PageProblem(
+            _("Nothing was changed."), localized_message(error), "", HTTPStatus.CONFLICT
+        )
     advice = _("Look at the cluster page; an operation that was done already may be repeated.")
     headline = _("This could not be done, or it is not known whether it was.")
-    return Problem(headline, localized_message(error), advice, HTTPStatus.SERVICE_UNAVAILABLE)
+    return PageProblem(headline, localized_message(error), advice, HTTPStatus.SERVICE_UNAVAILABLE)
 
 
 def _audit(operation: Operation, text: str) -> None:

@@ -22,7 +22,7 @@ from ..live.forecast import Forecast, forecast
 from ..node.node import get_node
 from ..schema import declared, display, display_text
 from ..state_machine import Note, Scheduled, Value, has_conditions
-from .forms import Changes
+from .forms import FormChanges
 from .setting_details import in_words, moment
 
 ASKS_FOR_EFFECT: Final = "_effect"
@@ -59,7 +59,7 @@ class Outlook:
         """The texts that the change will find when it is made."""
 
     @classmethod
-    def of(cls, changes: Changes, stored: Mapping[str, Value]) -> Outlook:
+    def of(cls, changes: FormChanges, stored: Mapping[str, Value]) -> Outlook:
         """Raises ValidationError or CommandError for values that a save would refuse."""
         texts = encoded(with_conditions(changes.values)[0], changes.reset)
         both = {**dict.fromkeys(changes.reset), **texts}

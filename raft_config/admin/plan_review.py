@@ -23,9 +23,9 @@ from ..exceptions import ConflictError, RaftConfigError
 from ..live.revert import RevertPlan
 from ..models import StoredValue
 from .csrf import is_trusted_post
-from .forms import Changes, CommentForm
+from .forms import CommentForm, FormChanges
 from .outlook import Outlook
-from .problems import Problem, bad_request, error_page_if_forgotten, problem_of, visible_errors
+from .problems import PageProblem, bad_request, error_page_if_forgotten, problem_of, visible_errors
 from .setting_details import coming_step, stored_values
 
 if TYPE_CHECKING:
@@ -102,7 +102,7 @@ class PlanReview:
         form: CommentForm,
         plan: RevertPlan,
         left_out: list[LeftOut],
-        problem: Problem | None = None,
+        problem: PageProblem | None = None,
     ) -> HttpResponseBase:
         stored = stored_values()
         steps = [
@@ -134,7 +134,7 @@ class PlanReview:
     ) -> HttpResponseBase:
         request_id = form.request_id(self.comment, sorted(plan.expected.items()))
         comment = form.cleaned_data["comment"]
-        changes = Changes(plan.values, plan.reset, plan.expected, request_id, comment)
+        changes = FormChanges(plan.values, plan.reset, plan.expected, request_id, comment)
         try:
             self.page.save(self.request, changes, origin=self.origin)
         except ConflictError:
@@ -145,17 +145,17 @@ class PlanReview:
             return self._show(form, plan, left_out, problem_of(error))
         return HttpResponseRedirect(self.page.entry(StoredValue).url("changelist"))
 
-    def _invalid(self, error: ValidationError) -> Problem:
+    def _invalid(self, error: ValidationError) -> PageProblem:
         detail = " ".join(
             f"{name}: {text}" if name else text
             for name, text in visible_errors(error, self.request.user)
         )
         advice = _("These values are not valid today. Change the settings by hand.")
-        return Problem(_("Nothing was stored."), detail, advice, HTTPStatus.OK)
+        return PageProblem(_("Nothing was stored."), detail, advice, HTTPStatus.OK)
 
 
-def _changed_meanwhile() -> Problem:
-    return Problem(
+def _changed_meanwhile() -> PageProblem:
+    return PageProblem(
         _("Nothing was stored."),
         _("Somebody has changed one of these settings since you opened this page."),
         _("Below is what would be changed now. Check it, and press the button again."),

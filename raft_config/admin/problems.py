@@ -17,7 +17,7 @@ from ..permissions import viewable
 
 
 @dataclass(frozen=True, slots=True)
-class Problem:
+class PageProblem:
     """A message at the top of a page."""
 
     headline: str
@@ -31,36 +31,36 @@ class Problem:
 class PageError(Exception):
     """A page cannot be shown; the problem is shown instead."""
 
-    def __init__(self, problem: Problem) -> None:
+    def __init__(self, problem: PageProblem) -> None:
         super().__init__(problem.headline)
         self.problem = problem
 
 
-def problem_of(error: Exception) -> Problem:
+def problem_of(error: Exception) -> PageProblem:
     """The message for an error of `propose`. The page keeps what was typed."""
     nothing_stored = _("Nothing was stored.")
     kept = _("What you typed is still below.")
     if isinstance(error, ValidationError):
         correct = _("Please correct what is marked below.")
-        return Problem(nothing_stored, "", correct, HTTPStatus.OK)
+        return PageProblem(nothing_stored, "", correct, HTTPStatus.OK)
     if isinstance(error, OutcomeUnknownError):
-        return Problem(
+        return PageProblem(
             _("It is not known yet whether this was stored."),
             "",  # the error speaks of a request id, which the page sends by itself
             _("Press the button again without changing anything: it will not take effect twice."),
             HTTPStatus.SERVICE_UNAVAILABLE,
         )
     if isinstance(error, ConflictError):
-        return Problem(nothing_stored, localized_message(error), kept, HTTPStatus.CONFLICT)
+        return PageProblem(nothing_stored, localized_message(error), kept, HTTPStatus.CONFLICT)
     if isinstance(error, CommandError):
-        return Problem(nothing_stored, localized_message(error), kept, HTTPStatus.OK)
+        return PageProblem(nothing_stored, localized_message(error), kept, HTTPStatus.OK)
     status = HTTPStatus.SERVICE_UNAVAILABLE
-    return Problem(nothing_stored, localized_message(error), kept, status, is_of_cluster=True)
+    return PageProblem(nothing_stored, localized_message(error), kept, status, is_of_cluster=True)
 
 
-def outdated() -> Problem:
+def outdated() -> PageProblem:
     """The hidden fields of the page are wrong: it is of another release, or was made by hand."""
-    return Problem(
+    return PageProblem(
         _("Nothing was stored."),
         _("This page is out of date."),
         _("Check what is below, and save again."),
@@ -68,9 +68,9 @@ def outdated() -> Problem:
     )
 
 
-def changed_by_others(names: Iterable[str]) -> Problem:
+def changed_by_others(names: Iterable[str]) -> PageProblem:
     """Two people changed the same settings; the page asks which value to keep."""
-    return Problem(
+    return PageProblem(
         _("Nothing was stored."),
         _("Somebody else has changed %s in the meantime.") % ", ".join(names),
         _("Choose which value to keep."),
@@ -78,9 +78,9 @@ def changed_by_others(names: Iterable[str]) -> Problem:
     )
 
 
-def logged_out() -> Problem:
+def logged_out() -> PageProblem:
     """A form was sent after the session had ended."""
-    return Problem(
+    return PageProblem(
         _("Nothing was stored, because your session has ended."),
         "",
         _("Log in again, in the new tab that the link opens. Then come back and press “Continue”."),
@@ -88,9 +88,9 @@ def logged_out() -> Problem:
     )
 
 
-def new_login() -> Problem:
+def new_login() -> PageProblem:
     """A form was sent that had been opened before the last login."""
-    return Problem(
+    return PageProblem(
         _("Nothing was stored yet, because you have logged in since you opened this page."),
         "",
         _("What you typed is still here. Check it, and press the button again."),
@@ -101,12 +101,12 @@ def new_login() -> Problem:
 def not_found(detail: str) -> PageError:
     """The page for something that does not exist, or that this user may not see."""
     advice = _("Go back to the list, and look for it there.")
-    return PageError(Problem(_("There is no such page."), detail, advice, HTTPStatus.NOT_FOUND))
+    return PageError(PageProblem(_("There is no such page."), detail, advice, HTTPStatus.NOT_FOUND))
 
 
-def bad_request(advice: str) -> Problem:
+def bad_request(advice: str) -> PageProblem:
     """The message for a URL that no page links to."""
-    return Problem(_("This cannot be shown."), "", advice, HTTPStatus.BAD_REQUEST)
+    return PageProblem(_("This cannot be shown."), "", advice, HTTPStatus.BAD_REQUEST)
 
 
 @contextmanager
@@ -122,7 +122,7 @@ def error_page_if_forgotten() -> Iterator[None]:
             "oldest": error.oldest_index,
             "newest": error.newest_index,
         }
-        raise PageError(Problem(headline, "", advice, status)) from error
+        raise PageError(PageProblem(headline, "", advice, status)) from error
 
 
 def visible_errors(error: ValidationError, user: Any) -> Iterator[tuple[str, str]]:

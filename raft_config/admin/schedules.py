@@ -22,7 +22,7 @@ from .csrf import is_trusted_post
 from .forms import CommentForm
 from .history import visible_names
 from .outlook import missing_driver
-from .problems import PageError, Problem, bad_request, not_found, problem_of
+from .problems import PageError, PageProblem, bad_request, not_found, problem_of
 from .saving import saving
 from .setting_details import (
     Author,
@@ -136,7 +136,7 @@ class ScheduledAdmin(VisibleAdmin):
         request: HttpRequest,
         form: CommentForm,
         plan: PlannedChange,
-        problem: Problem | None = None,
+        problem: PageProblem | None = None,
     ) -> HttpResponseBase:
         return self.render(
             request,

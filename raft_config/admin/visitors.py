@@ -22,9 +22,9 @@ from ..live.visitors import attribute_names
 from ..schema import Conditional, Setting, declared, display
 from .base import PageAdmin
 from .csrf import is_trusted_post
-from .forms import Changes, WhenForm, field_of
+from .forms import FormChanges, WhenForm, field_of
 from .outlook import ASKS_FOR_EFFECT, Outlook, plain_text
-from .problems import Problem, not_found, problem_of
+from .problems import PageProblem, not_found, problem_of
 from .setting_details import stored_values
 
 CONDITION: Final = "if-"
@@ -35,7 +35,7 @@ NEW_ROWS: Final = 3
 
 
 @dataclass(frozen=True, slots=True)
-class Case:
+class ConditionRow:
     """One row: for whom, and the value."""
 
     condition: forms.BoundField
@@ -75,10 +75,11 @@ class ConditionsForm(WhenForm):
         self.initial[key] = value
 
     @property
-    def cases(self) -> list[Case]:
+    def cases(self) -> list[ConditionRow]:
         """The rows."""
         return [
-            Case(self[f"{CONDITION}{number}"], self[f"{VALUE}{number}"]) for number in self.numbers
+            ConditionRow(self[f"{CONDITION}{number}"], self[f"{VALUE}{number}"])
+            for number in self.numbers
         ]
 
     @property
@@ -102,7 +103,7 @@ class ConditionsForm(WhenForm):
                 self.add_error(condition, _("For whom is this value? Enter a condition."))
         return super().clean() or self.cleaned_data
 
-    def changes(self) -> Changes:
+    def changes(self) -> FormChanges:
         """What was typed; only after is_valid()."""
         found = self.cleaned_data
         pairs = [
@@ -113,7 +114,7 @@ class ConditionsForm(WhenForm):
         value, index = Conditional(found[ELSE], pairs), found["index"]
         times = found["apply_at"], found["expires_at"]
         request_id = self.request_id(self.setting.to_json(value), index, *map(str, times))
-        return Changes(
+        return FormChanges(
             {self.name: value}, (), {self.name: index}, request_id, found["comment"], *times
         )
 
@@ -184,7 +185,7 @@ class VisitorsPage:
             return self._show(form, problem_of(error))
         return HttpResponseRedirect(self.request.get_full_path())
 
-    def _show(self, form: ConditionsForm, problem: Problem | None = None) -> HttpResponseBase:
+    def _show(self, form: ConditionsForm, problem: PageProblem | None = None) -> HttpResponseBase:
         asked = VisitorForm(self.request.GET if "user" in self.request.GET else None)
         return self.page.render(
             self.request,

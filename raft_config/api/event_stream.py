@@ -52,7 +52,7 @@ MAX_STREAM_SECONDS: Final = 300.0
 CONTENT_TYPE: Final = "text/event-stream; charset=utf-8"
 
 
-class Events(WaitingView):
+class EventsView(WaitingView):
     """Changes as they happen."""
 
     @operation(
@@ -133,7 +133,7 @@ class Events(WaitingView):
 
 def _changes(found: NewChanges) -> Iterator[str]:
     for index, changes in groupby(found.changes, key=lambda change: change.index):
-        data = serializers.Changes({"index": index, "changes": [*changes]}).data
+        data = serializers.ChangesSerializer({"index": index, "changes": [*changes]}).data
         yield _event(index, "change", data)
 
 

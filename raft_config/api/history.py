@@ -23,11 +23,14 @@ from .problems import Problem, invalid
 DEFAULT_PAGE = 50
 
 
-class History(SettingsView):
+class HistoryView(SettingsView):
     """The changes of the settings that the user may see."""
 
     @operation(
-        "history", serializers.History, query=serializers.HistoryQuery, header="If-None-Match"
+        "history",
+        serializers.HistorySerializer,
+        query=serializers.HistoryQuery,
+        header="If-None-Match",
     )
     def get(self, _request: Request) -> Response:
         """List changes, newest first. `next` is the `before` of the following page."""
@@ -51,15 +54,15 @@ class History(SettingsView):
             "changes": found,
             "next": found[-1].index if len(found) >= limit else None,
         }
-        return self.shown(serializers.History(data).data, index)
+        return self.shown(serializers.HistorySerializer(data).data, index)
 
 
-class Difference(SettingsView):
+class DifferenceView(SettingsView):
     """What differs between two points of the history."""
 
     @operation(
         "diff",
-        serializers.Differences,
+        serializers.DifferencesSerializer,
         410,
         query=serializers.DifferenceQuery,
         header="If-None-Match",
@@ -74,10 +77,10 @@ class Difference(SettingsView):
             if self.shows(name)
         ]
         data = {"from_index": first, "to_index": second, "changes": changes}
-        return self.shown(serializers.Differences(data).data, index)
+        return self.shown(serializers.DifferencesSerializer(data).data, index)
 
 
-class GoBack(SettingsView):
+class GoBackView(SettingsView):
     """Plans a revert or a restore, and proposes it unless `dry_run` asks for the plan only."""
 
     def plan(self, index: int, asked: Mapping[str, Any]) -> RevertPlan:
@@ -100,7 +103,7 @@ class GoBack(SettingsView):
             for name in sorted(seen)
         ]
         overtaken = [name for name in plan.changed_since if name in seen]
-        rows = serializers.Changed(changes, many=True).data
+        rows = serializers.ChangedSerializer(changes, many=True).data
         return Response({"dry_run": True, "changes": rows, "overtaken": overtaken})
 
     def _propose(self, request: Request, plan: RevertPlan, options: Mapping[str, Any]) -> Response:
@@ -121,10 +124,12 @@ class GoBack(SettingsView):
         )
 
 
-class Revert(GoBack):
+class RevertView(GoBackView):
     """Undoes the changes of one entry."""
 
-    @operation("revert", serializers.Reverted, 410, body=serializers.RevertRequest)
+    @operation(
+        "revert", serializers.RevertedSerializer, 410, body=serializers.RevertRequestSerializer
+    )
     def post(self, request: Request) -> Response:
         """Undo the changes of the entry at `index`.
 
@@ -137,10 +142,12 @@ class Revert(GoBack):
         return replace(plan, changed_since=()) if asked.get("force", False) else plan
 
 
-class Restore(GoBack):
+class RestoreView(GoBackView):
     """Brings the settings back to how they were."""
 
-    @operation("restore", serializers.Reverted, 410, body=serializers.RestoreRequest)
+    @operation(
+        "restore", serializers.RevertedSerializer, 410, body=serializers.RestoreRequestSerializer
+    )
     def post(self, request: Request) -> Response:
         """Bring all settings, or `names`, back to how they were after the entry at `index`.
 
@@ -156,11 +163,14 @@ class Restore(GoBack):
         return plan.only(asked["names"])
 
 
-class Schedules(SettingsView):
+class SchedulesView(SettingsView):
     """The scheduled changes."""
 
     @operation(
-        "schedules", serializers.Schedules, query=serializers.ReadQuery, header="If-None-Match"
+        "schedules",
+        serializers.SchedulesSerializer,
+        query=serializers.ReadQuery,
+        header="If-None-Match",
     )
     def get(self, _request: Request) -> Response:
         """List the scheduled changes of settings that the user may see, the next one first."""
@@ -170,14 +180,16 @@ class Schedules(SettingsView):
             for each in history.scheduled()
             if any(self.shows(name) for name in each.values)
         ]
-        data = serializers.Schedules({"index": index, "schedules": rows}).data
+        data = serializers.SchedulesSerializer({"index": index, "schedules": rows}).data
         return self.shown(data, index)
 
 
-class Schedule(SettingsView):
+class ScheduleView(SettingsView):
     """One scheduled change."""
 
-    @operation("cancel", serializers.Written, 404, query=serializers.RequestNote)
+    @operation(
+        "cancel", serializers.WrittenSerializer, 404, query=serializers.RequestNoteSerializer
+    )
     def delete(self, request: Request, schedule_id: int) -> Response:
         """Cancel the scheduled change. The user must be allowed to change every setting in it."""
         return writes.once(lambda: self._cancel(request, schedule_id), self.query)

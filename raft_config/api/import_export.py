@@ -18,10 +18,12 @@ from .base import SettingsView
 from .openapi import operation
 
 
-class Export(SettingsView):
+class ExportView(SettingsView):
     """The settings that are set, as a file."""
 
-    @operation("export", serializers.File, query=serializers.ExportQuery, header="If-None-Match")
+    @operation(
+        "export", serializers.FileSerializer, query=serializers.ExportQuery, header="If-None-Match"
+    )
     def get(self, _request: Request) -> Response:
         """Export what is set of the settings that the user may see."""
         data = import_export.export(self.names_asked_for())
@@ -30,12 +32,17 @@ class Export(SettingsView):
         return response
 
 
-class Import(SettingsView):
+class ImportView(SettingsView):
     """Settings from a file."""
 
     parser_classes = (parsing.FileParser,)
 
-    @operation("import", serializers.Imported, query=serializers.ImportQuery, body=serializers.File)
+    @operation(
+        "import",
+        serializers.ImportedSerializer,
+        query=serializers.ImportQuery,
+        body=serializers.FileSerializer,
+    )
     def post(self, request: Request) -> Response:
         """Set what the file says as one entry; with `prune`, reset what is set and not in it."""
         file = import_export.settings_in(request.data)
@@ -56,7 +63,7 @@ class Import(SettingsView):
             "from_environment": plan.from_environment,
         }
         if self.query.get("dry_run", False):
-            changes = serializers.Changed(_changes(plan.values, reset), many=True).data
+            changes = serializers.ChangedSerializer(_changes(plan.values, reset), many=True).data
             return Response({"dry_run": True, "changes": changes, **about})
         if not (plan.values or reset):
             index = latest().version

@@ -71,21 +71,33 @@ _SETTING: Final = {
 }
 _CHANGE: Final = {"index": 57, "name": "MAX_ITEMS", "old": None, "new": {"value": 30}, **_CHANGED}
 EXAMPLES: Final[Mapping[Any, Any]] = {
-    serializers.Setting: _SETTING,
-    serializers.SettingsList: {"index": 57, "settings": [_SETTING]},
-    serializers.PublicSettings: {"settings": {"MAX_ITEMS": 30}},
-    serializers.History: {"index": 57, "oldest_index": 0, "changes": [_CHANGE], "next": None},
-    serializers.Changes: {"index": 57, "changes": [_CHANGE]},
-    serializers.Update: {
+    serializers.SettingSerializer: _SETTING,
+    serializers.SettingsListSerializer: {"index": 57, "settings": [_SETTING]},
+    serializers.PublicSettingsSerializer: {"settings": {"MAX_ITEMS": 30}},
+    serializers.HistorySerializer: {
+        "index": 57,
+        "oldest_index": 0,
+        "changes": [_CHANGE],
+        "next": None,
+    },
+    serializers.ChangesSerializer: {"index": 57, "changes": [_CHANGE]},
+    serializers.UpdateSerializer: {
         "values": {"MAX_ITEMS": 30},
         "reset": ["BANNER"],
         "expected": {"MAX_ITEMS": 57},
         "comment": "Sale",
     },
-    serializers.SetOne: {"value": 30, "expected": 57, "comment": "Sale"},
-    serializers.RevertRequest: {"index": 57, "dry_run": True},
-    serializers.RestoreRequest: {"index": 40, "names": ["MAX_ITEMS"], "comment": "As before"},
-    serializers.File: {"format": 1, "settings": {"MAX_ITEMS": {"type": "int", "value": 30}}},
+    serializers.SetOneSerializer: {"value": 30, "expected": 57, "comment": "Sale"},
+    serializers.RevertRequestSerializer: {"index": 57, "dry_run": True},
+    serializers.RestoreRequestSerializer: {
+        "index": 40,
+        "names": ["MAX_ITEMS"],
+        "comment": "As before",
+    },
+    serializers.FileSerializer: {
+        "format": 1,
+        "settings": {"MAX_ITEMS": {"type": "int", "value": 30}},
+    },
 }
 
 
@@ -108,14 +120,14 @@ def operation(
         text, statuses = HEADERS.get(header, ("", ()))
         usual = READ if handler.__name__ == "get" else (*WRITE, *(BODY if body else ()))
         responses: dict[Any, Any] = {(200, media_type): answer}
-        if body and issubclass(body, serializers.RequestSchedule):
-            responses[202, media_type] = serializers.Scheduled
+        if body and issubclass(body, serializers.RequestScheduleSerializer):
+            responses[202, media_type] = serializers.ScheduledSerializer
         for status in sorted({*usual, *problems, *statuses}):
             if status == HTTPStatus.NOT_MODIFIED:
                 responses[status] = utils.OpenApiResponse(description=MEANINGS[status])
                 continue
             responses[status, "application/problem+json"] = utils.OpenApiResponse(
-                serializers.Problem, description=MEANINGS[status]
+                serializers.ProblemSerializer, description=MEANINGS[status]
             )
         decorated: Handler = utils.extend_schema(
             operation_id=f"raft_config_{name}",
@@ -146,4 +158,5 @@ def operation(
 if utils is not None:
     # A project may have a serializer called Setting itself.
     for shape in serializers.ALL:
-        utils.extend_schema_serializer(component_name=f"RaftConfig{shape.__name__}")(shape)
+        component = shape.__name__.removesuffix("Serializer")
+        utils.extend_schema_serializer(component_name=f"RaftConfig{component}")(shape)

@@ -26,7 +26,7 @@ MAX_PAGE: Final = 500
 MAX_TIMEOUT_SECONDS: Final = 60
 
 
-class Case(StrictSerializer):
+class CaseSerializer(StrictSerializer):
     """The value for those visitors for whom a condition holds."""
 
     value = s.JSONField(allow_null=True)
@@ -37,11 +37,11 @@ class Case(StrictSerializer):
         return {"if": condition, **super().get_fields()}
 
 
-class SetValue(s.Serializer[Any]):
+class SetValueSerializer(s.Serializer[Any]):
     """What was set; null where nothing was, so that the default was in force."""
 
     value = s.JSONField(allow_null=True)
-    when = Case(many=True, required=False)
+    when = CaseSerializer(many=True, required=False)
 
     def get_attribute(self, instance: Any) -> Any:
         """Read the stored text of a change."""
@@ -51,7 +51,7 @@ class SetValue(s.Serializer[Any]):
 class SetValues(s.DictField):
     """Stored texts by name."""
 
-    child = SetValue(allow_null=True)
+    child = SetValueSerializer(allow_null=True)
 
     def get_attribute(self, instance: Any) -> Any:
         texts: Mapping[str, str | None] = super().get_attribute(instance) or {}
@@ -154,7 +154,7 @@ class VisitorQuery(ReadQuery):
         return {**super().get_fields(), "with": known}
 
 
-class RequestNote(StrictSerializer):
+class RequestNoteSerializer(StrictSerializer):
     """What any change may say, in a query or a body."""
 
     comment = Text("Why, for the history.", max_length=MAX_COMMENT_CHARACTERS)
@@ -165,11 +165,11 @@ class RequestNote(StrictSerializer):
     )
 
 
-class ResetQuery(RequestNote):
+class ResetQuery(RequestNoteSerializer):
     expected = Number("The index that last set it, 0 for none: else 409.")
 
 
-class ImportQuery(RequestNote):
+class ImportQuery(RequestNoteSerializer):
     dry_run = s.BooleanField(required=False, help_text="Answer what would change; change nothing.")
     prune = s.BooleanField(required=False, help_text="Reset what is set here and not in the file.")
 
@@ -177,15 +177,15 @@ class ImportQuery(RequestNote):
 # -- bodies
 
 
-class RequestSchedule(RequestNote):
+class RequestScheduleSerializer(RequestNoteSerializer):
     apply_at = Instant(required=False)
     expires_at = Instant(required=False)
 
 
-class Update(RequestSchedule):
+class UpdateSerializer(RequestScheduleSerializer):
     values = s.DictField(child=s.JSONField(allow_null=True), required=False)
     when = s.DictField(
-        child=Case(many=True),
+        child=CaseSerializer(many=True),
         required=False,
         help_text="Values for some visitors, by name. They replace the conditions that there are.",
     )
@@ -193,19 +193,21 @@ class Update(RequestSchedule):
     expected = s.DictField(child=Index(), required=False)
 
 
-class SetOne(RequestSchedule):
+class SetOneSerializer(RequestScheduleSerializer):
     value = s.JSONField(allow_null=True)
-    when = Case(many=True, required=False, help_text="Replaces the conditions that there are.")
+    when = CaseSerializer(
+        many=True, required=False, help_text="Replaces the conditions that there are."
+    )
     expected = Index(required=False)
 
 
-class RevertRequest(RequestNote):
+class RevertRequestSerializer(RequestNoteSerializer):
     index = Index()
     dry_run = Flag(required=False)
     force = Flag(required=False)
 
 
-class RestoreRequest(RequestNote):
+class RestoreRequestSerializer(RequestNoteSerializer):
     index = Index()
     dry_run = Flag(required=False)
     names = s.ListField(child=Text(), required=False)
@@ -214,7 +216,7 @@ class RestoreRequest(RequestNote):
 # -- answers
 
 
-class Problem(s.Serializer[Any]):
+class ProblemSerializer(s.Serializer[Any]):
     """RFC 9457. Which of the last fields there are depends on `code`."""
 
     type = s.CharField()
@@ -235,7 +237,7 @@ class Problem(s.Serializer[Any]):
     newest_index = s.IntegerField(required=False)
 
 
-class Note(s.Serializer[Any]):
+class NoteSerializer(s.Serializer[Any]):
     changed_at = Instant(source="note.changed_at")
     user = s.CharField(source="note.user")
     origin = s.CharField(source="note.origin")
@@ -243,21 +245,21 @@ class Note(s.Serializer[Any]):
     comment = s.CharField(source="note.comment")
 
 
-class Indexed(s.Serializer[Any]):
+class IndexedSerializer(s.Serializer[Any]):
     index = s.IntegerField()
 
 
-class LastChange(Indexed, Note):
+class LastChangeSerializer(IndexedSerializer, NoteSerializer):
     pass
 
 
-class Setting(s.Serializer[Any]):
+class SettingSerializer(s.Serializer[Any]):
     name = s.CharField()
     type = s.CharField(source="setting.kind_name")
     group = s.CharField(source="setting.group")
     help_text = s.CharField(source="setting.help_text")  # type: ignore[assignment]
     value = s.JSONField(allow_null=True, help_text="For everybody.")
-    when = Case(
+    when = CaseSerializer(
         many=True,
         required=False,
         help_text="For some visitors; the first condition that holds decides.",
@@ -269,10 +271,10 @@ class Setting(s.Serializer[Any]):
     is_secret = s.BooleanField(source="setting.is_secret")
     is_public = s.BooleanField(source="setting.public")
     can_change = s.BooleanField()
-    last_change = LastChange(allow_null=True)
+    last_change = LastChangeSerializer(allow_null=True)
 
 
-class Explanation(s.Serializer[Any]):
+class ExplanationSerializer(s.Serializer[Any]):
     name = s.CharField()
     value = s.JSONField(allow_null=True)
     source = s.ChoiceField(["default", "cluster", "environment"])  # type: ignore[assignment]
@@ -280,15 +282,15 @@ class Explanation(s.Serializer[Any]):
     reason = s.CharField(help_text="The same for people.")
 
 
-class SettingsList(Indexed):
-    settings = Setting(many=True)
+class SettingsListSerializer(IndexedSerializer):
+    settings = SettingSerializer(many=True)
 
 
-class PublicSettings(s.Serializer[Any]):
+class PublicSettingsSerializer(s.Serializer[Any]):
     settings = s.DictField(child=s.JSONField(allow_null=True))
 
 
-class Meta(s.Serializer[Any]):
+class MetaSerializer(s.Serializer[Any]):
     cluster_id = s.CharField()
     node_id = s.CharField()
     index = s.IntegerField()
@@ -297,11 +299,11 @@ class Meta(s.Serializer[Any]):
     age_seconds = s.FloatField(allow_null=True)
 
 
-class Written(Indexed):
+class WrittenSerializer(IndexedSerializer):
     request_id = s.CharField(allow_null=True)
 
 
-class Scheduled(Written):
+class ScheduledSerializer(WrittenSerializer):
     schedule_id = s.IntegerField()
 
 
@@ -319,41 +321,41 @@ class Difference(NamedTuple):
         return cls(name, None if stored is None else stored.text, new)
 
 
-class Changed(s.Serializer[Any]):
+class ChangedSerializer(s.Serializer[Any]):
     """A `Difference`, or a record of the history."""
 
     name = s.CharField()
-    old = SetValue(allow_null=True)
-    new = SetValue(allow_null=True)
+    old = SetValueSerializer(allow_null=True)
+    new = SetValueSerializer(allow_null=True)
 
 
-class Change(Indexed, Changed, Note):
+class ChangeSerializer(IndexedSerializer, ChangedSerializer, NoteSerializer):
     pass
 
 
-class History(Indexed):
+class HistorySerializer(IndexedSerializer):
     oldest_index = s.IntegerField()
-    changes = Change(many=True)
+    changes = ChangeSerializer(many=True)
     next = s.IntegerField(allow_null=True)
 
 
-class Differences(s.Serializer[Any]):
+class DifferencesSerializer(s.Serializer[Any]):
     from_index = s.IntegerField()
     to_index = s.IntegerField()
-    changes = Changed(many=True)
+    changes = ChangedSerializer(many=True)
 
 
-class Reverted(s.Serializer[Any]):
+class RevertedSerializer(s.Serializer[Any]):
     """The plan if `dry_run` is true, else what was written."""
 
     dry_run = s.BooleanField(required=False)
-    changes = Changed(many=True, required=False)
+    changes = ChangedSerializer(many=True, required=False)
     overtaken = s.ListField(child=s.CharField(), required=False)
     index = s.IntegerField(required=False)
     request_id = s.CharField(required=False, allow_null=True)
 
 
-class Schedule(s.Serializer[Any]):
+class ScheduleSerializer(s.Serializer[Any]):
     schedule_id = s.IntegerField()
     apply_at = Instant()
     expires_at = Instant(allow_null=True)
@@ -361,15 +363,15 @@ class Schedule(s.Serializer[Any]):
     values = SetValues()
 
 
-class ScheduleWithNote(Schedule, Note):
+class ScheduleWithNoteSerializer(ScheduleSerializer, NoteSerializer):
     pass
 
 
-class Schedules(Indexed):
-    schedules = ScheduleWithNote(many=True)
+class SchedulesSerializer(IndexedSerializer):
+    schedules = ScheduleWithNoteSerializer(many=True)
 
 
-class StoredValue(s.Serializer[Any]):
+class StoredValueSerializer(s.Serializer[Any]):
     type = s.CharField()
     value = s.JSONField(allow_null=True)
 
@@ -382,21 +384,21 @@ class StoredValue(s.Serializer[Any]):
         return {"if": conditions, **super().get_fields()}
 
 
-class File(s.Serializer[Any]):
+class FileSerializer(s.Serializer[Any]):
     """Written and checked by `live.import_export`."""
 
     format = s.IntegerField()
     cluster_id = s.CharField(required=False)
     index = s.IntegerField(required=False)
     secrets = s.BooleanField(required=False)
-    settings = s.DictField(child=StoredValue())
+    settings = s.DictField(child=StoredValueSerializer())
 
 
-class Imported(s.Serializer[Any]):
+class ImportedSerializer(s.Serializer[Any]):
     """The plan if `dry_run` is true, else what was written."""
 
     dry_run = s.BooleanField(required=False)
-    changes = Changed(many=True, required=False)
+    changes = ChangedSerializer(many=True, required=False)
     unchanged = s.ListField(child=s.CharField())
     unknown = s.ListField(child=s.CharField())
     from_environment = s.ListField(child=s.CharField())
@@ -404,8 +406,8 @@ class Imported(s.Serializer[Any]):
     request_id = s.CharField(required=False, allow_null=True)
 
 
-class Changes(Indexed):
-    changes = Change(many=True)
+class ChangesSerializer(IndexedSerializer):
+    changes = ChangeSerializer(many=True)
 
 
 ALL: Final = [each for each in globals().values() if isinstance(each, s.SerializerMetaclass)]

@@ -45,11 +45,14 @@ def _row(request: Request, name: str, loaded: Loaded, last: Record | None) -> di
     }
 
 
-class SettingsList(SettingsView):
+class SettingsListView(SettingsView):
     """All settings that the user may see."""
 
     @operation(
-        "list", serializers.SettingsList, query=serializers.ListQuery, header="If-None-Match"
+        "list",
+        serializers.SettingsListSerializer,
+        query=serializers.ListQuery,
+        header="If-None-Match",
     )
     def get(self, request: Request) -> Response:
         """List the settings, all of one version."""
@@ -57,7 +60,7 @@ class SettingsList(SettingsView):
             chosen = self._chosen(loaded)
             last = history.latest(chosen)
             rows = [_row(request, name, loaded, last.get(name)) for name in chosen]
-            found = serializers.SettingsList({"index": loaded.version, "settings": rows})
+            found = serializers.SettingsListSerializer({"index": loaded.version, "settings": rows})
             return self.shown(found.data, loaded.version)
 
     def _chosen(self, loaded: Loaded) -> dict[str, Setting]:
@@ -71,7 +74,12 @@ class SettingsList(SettingsView):
             and (changed is None or changed == bool(loaded.index_of(name)))
         }
 
-    @operation("update", serializers.Written, body=serializers.Update, header="If-Match")
+    @operation(
+        "update",
+        serializers.WrittenSerializer,
+        body=serializers.UpdateSerializer,
+        header="If-Match",
+    )
     def patch(self, request: Request) -> Response:
         """Set several settings and reset others, in one entry: all of it or nothing."""
         found = self.body
@@ -90,21 +98,31 @@ class SettingsList(SettingsView):
         return writes.once(submit, found)
 
 
-class SettingDetail(SettingsView):
+class SettingDetailView(SettingsView):
     """One setting."""
 
     @operation(
-        "retrieve", serializers.Setting, 404, query=serializers.ReadQuery, header="If-None-Match"
+        "retrieve",
+        serializers.SettingSerializer,
+        404,
+        query=serializers.ReadQuery,
+        header="If-None-Match",
     )
     def get(self, request: Request, name: str) -> Response:
         """Show the setting. Its ETag has the index that set it, 0 where it is not set."""
         self.require_known(name)
         with pinned(newest=True) as loaded:
             row = _row(request, name, loaded, history.latest([name]).get(name))
-            data = serializers.Setting(row).data
+            data = serializers.SettingSerializer(row).data
             return self.shown(data, loaded.version, of_index=row["index"])
 
-    @operation("set", serializers.Written, 404, body=serializers.SetOne, header="If-Match")
+    @operation(
+        "set",
+        serializers.WrittenSerializer,
+        404,
+        body=serializers.SetOneSerializer,
+        header="If-Match",
+    )
     def put(self, request: Request, name: str) -> Response:
         """Set the setting."""
         self.require_known(name)
@@ -116,12 +134,20 @@ class SettingDetail(SettingsView):
         values = writes.with_conditions(values, when)
         return writes.submit(request, values, options=found, **expecting)
 
-    @operation("partial_set", serializers.Written, 404, body=serializers.SetOne, header="If-Match")
+    @operation(
+        "partial_set",
+        serializers.WrittenSerializer,
+        404,
+        body=serializers.SetOneSerializer,
+        header="If-Match",
+    )
     def patch(self, request: Request, name: str) -> Response:
         """Set the setting, like PUT."""
         return self.put(request, name)
 
-    @operation("reset", serializers.Written, 404, query=serializers.ResetQuery, header="If-Match")
+    @operation(
+        "reset", serializers.WrittenSerializer, 404, query=serializers.ResetQuery, header="If-Match"
+    )
     def delete(self, request: Request, name: str) -> Response:
         """Reset the setting to its declared default, also if that changes later."""
         self.require_known(name)
@@ -131,10 +157,10 @@ class SettingDetail(SettingsView):
         return writes.submit(request, {}, reset=(name,), options=found, **expecting)
 
 
-class Explain(SettingsView):
+class ExplainView(SettingsView):
     """Which value a visitor gets, and why."""
 
-    @operation("explain", serializers.Explanation, 404, query=serializers.VisitorQuery)
+    @operation("explain", serializers.ExplanationSerializer, 404, query=serializers.VisitorQuery)
     def get(self, _request: Request, name: str) -> Response:
         """Explain the value to users who may change the setting: it depends on other users."""
         self.require_known(name)
@@ -154,7 +180,7 @@ class AnybodyMaySeePublicSettings(BasePermission):
     """Allows everybody: only settings that are declared public are shown."""
 
 
-class PublicSettings(SettingsView):
+class PublicSettingsView(SettingsView):
     """The settings declared `public=True`, for front ends: without a login.
 
     Those with conditions have the value for the visitor, so that a browser gets what a template of
@@ -173,7 +199,7 @@ class PublicSettings(SettingsView):
             visitor.keep_user()
         return nullcontext()
 
-    @operation("public", serializers.PublicSettings, header="If-None-Match")
+    @operation("public", serializers.PublicSettingsSerializer, header="If-None-Match")
     def get(self, request: Request) -> Response:
         """Show the values of the public settings."""
         public = {name: setting for name, setting in declared().items() if setting.public}
@@ -194,10 +220,10 @@ class PublicSettings(SettingsView):
         return response
 
 
-class Meta(SettingsView):
+class MetaView(SettingsView):
     """How current this node is."""
 
-    @operation("meta", serializers.Meta, query=serializers.ReadQuery)
+    @operation("meta", serializers.MetaSerializer, query=serializers.ReadQuery)
     def get(self, _request: Request) -> Response:
         """Show what this node has applied, and which leader it knows."""
         meta = config.meta

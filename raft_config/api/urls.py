@@ -6,25 +6,25 @@ A setting whose name is one of the words below is reached through the list: `?na
 from django.urls import path
 
 from . import history, import_export, settings
-from .event_stream import Events
-from .watch import Watch
+from .event_stream import EventsView
+from .watch import WatchView
 
 app_name = "raft_config_api"
 
 urlpatterns = [
-    path("", settings.SettingsList.as_view(), name="list"),
-    path("public/", settings.PublicSettings.as_view(), name="public"),
-    path("meta/", settings.Meta.as_view(), name="meta"),
-    path("history/", history.History.as_view(), name="history"),
-    path("diff/", history.Difference.as_view(), name="diff"),
-    path("revert/", history.Revert.as_view(), name="revert"),
-    path("restore/", history.Restore.as_view(), name="restore"),
-    path("schedules/", history.Schedules.as_view(), name="schedules"),
-    path("schedules/<int:schedule_id>/", history.Schedule.as_view(), name="schedule"),
-    path("export/", import_export.Export.as_view(), name="export"),
-    path("import/", import_export.Import.as_view(), name="import"),
-    path("watch/", Watch.as_view(), name="watch"),
-    path("events/", Events.as_view(), name="events"),
-    path("<str:name>/explain/", settings.Explain.as_view(), name="explain"),
-    path("<str:name>/", settings.SettingDetail.as_view(), name="detail"),
+    path("", settings.SettingsListView.as_view(), name="list"),
+    path("public/", settings.PublicSettingsView.as_view(), name="public"),
+    path("meta/", settings.MetaView.as_view(), name="meta"),
+    path("history/", history.HistoryView.as_view(), name="history"),
+    path("diff/", history.DifferenceView.as_view(), name="diff"),
+    path("revert/", history.RevertView.as_view(), name="revert"),
+    path("restore/", history.RestoreView.as_view(), name="restore"),
+    path("schedules/", history.SchedulesView.as_view(), name="schedules"),
+    path("schedules/<int:schedule_id>/", history.ScheduleView.as_view(), name="schedule"),
+    path("export/", import_export.ExportView.as_view(), name="export"),
+    path("import/", import_export.ImportView.as_view(), name="import"),
+    path("watch/", WatchView.as_view(), name="watch"),
+    path("events/", EventsView.as_view(), name="events"),
+    path("<str:name>/explain/", settings.ExplainView.as_view(), name="explain"),
+    path("<str:name>/", settings.SettingDetailView.as_view(), name="detail"),
 ]

@@ -30,10 +30,10 @@ DEFAULT_TIMEOUT_SECONDS: Final = 20
 """Less than the 30 s after which common servers and proxies give up."""
 
 
-class Watch(WaitingView):
+class WatchView(WaitingView):
     """Changes after an index, as soon as there are some."""
 
-    @operation("watch", serializers.Changes, 410, query=serializers.LongPollQuery)
+    @operation("watch", serializers.ChangesSerializer, 410, query=serializers.LongPollQuery)
     async def get(self, _request: Request) -> HttpResponseBase:
         """Wait for changes of the settings that the user may see."""
         if "index" not in self.query:
@@ -51,7 +51,7 @@ class Watch(WaitingView):
 
 
 def _answer(found: NewChanges) -> Response:
-    response = Response(serializers.Changes(found).data)
+    response = Response(serializers.ChangesSerializer(found).data)
     response[INDEX_HEADER] = str(found.index)
     response["Cache-Control"] = "no-store"
     return response

@@ -40,7 +40,7 @@ class ReadRound:
         self.is_deposed = False
         """Another node is in a later term, so this round can never be confirmed."""
         self.known_saves = 0
-        """The highest count of our durable saves that a peer knows: see `require_memory`."""
+        """The highest count of our durable saves that a peer knows: see `require_known_saves`."""
         self._confirmed_by = {state.node_id}
         self._asked = set[str]()
 
@@ -82,7 +82,7 @@ class ReadRound:
         else:
             self._confirmed_by.add(envelope.sender)
 
-    def require_memory(self, load: Callable[[], NodeState]) -> None:
+    def require_known_saves(self, load: Callable[[], NodeState]) -> None:
         """Raise RolledBackError if our database is an older copy, which may lack what was written.
 
         A peer may know of saves that we have made since the round began. So the count is compared

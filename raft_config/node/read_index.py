@@ -66,7 +66,7 @@ class LinearizableReads:
                 self._ask(shared, self._retry_seconds)
         if not shared.round.is_confirmed:
             raise NotLeaderError(None, shared.round.state.current_term)
-        shared.round.require_memory(self._load)
+        shared.round.require_known_saves(self._load)
         return shared.round.index
 
     def without_answers(self, replies: Sequence[Envelope]) -> list[Envelope]:

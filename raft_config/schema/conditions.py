@@ -68,7 +68,7 @@ _CLAUSE: Final = re.compile(
 )
 
 
-class Visitor(Protocol):
+class VisitorFacts(Protocol):
     """For whom a setting is read."""
 
     @property
@@ -95,7 +95,7 @@ class Clause:
         operands = ", ".join(map(_quoted, self.operands))
         return f"{self.attribute} {self.operator} {operands}"
 
-    def holds(self, visitor: Visitor) -> bool:
+    def holds(self, visitor: VisitorFacts) -> bool:
         """Whether it is so for this visitor; not for a share, which `Conditional` decides."""
         found = visitor.attribute(self.attribute)
         if not self.operands:
@@ -139,7 +139,7 @@ class Condition:
         """The clauses beside the share."""
         return tuple(each for each in self.clauses if each.attribute != SHARE)
 
-    def is_meant_for(self, visitor: Visitor) -> bool:
+    def is_meant_for(self, visitor: VisitorFacts) -> bool:
         """Whether all of it is so for this visitor, apart from the share."""
         return all(clause.holds(visitor) for clause in self.comparisons)
 
@@ -212,7 +212,7 @@ class Conditional:
         cases = [f"{text}: {write(value)}" for text, value in self.cases]
         return "; ".join([*cases, _("else: %s") % write(self.value)])
 
-    def case_for(self, visitor: Visitor, salt: str) -> tuple[str, Any]:
+    def case_for(self, visitor: VisitorFacts, salt: str) -> tuple[str, Any]:
         """The condition that decides, and its value; "" if none holds. `salt`: see `_place_of`."""
         taken = 0.0
         for text, value in self.cases:
@@ -226,7 +226,7 @@ class Conditional:
                 return text, value
         return "", self.value
 
-    def share_for(self, visitor: Visitor) -> str:
+    def share_for(self, visitor: VisitorFacts) -> str:
         """The condition that would decide if this visitor, who is not known, were in its share."""
         for text, _value in self.cases:
             condition = parse_condition(text)

@@ -54,7 +54,7 @@ from .http_signatures import (
     REPLY,
     REQUEST,
     Claims,
-    Kind,
+    SignatureForm,
     digest_of,
     mac,
     read_claims,
@@ -202,7 +202,7 @@ class Signer:
         return caller
 
     def _sign(
-        self, kind: Kind, bound: tuple[str, str], receiver: str, body: bytes
+        self, kind: SignatureForm, bound: tuple[str, str], receiver: str, body: bytes
     ) -> dict[str, str]:
         _require_id(receiver)
         envelope = (digest_of(body), self.cluster_id, self.node_id, receiver)
@@ -213,7 +213,7 @@ class Signer:
             "Signature": mac(self._keys[self.key_id], kind.base((*bound, *envelope), params)),
         }
 
-    def _prove(self, kind: Kind, bound: tuple[str, str], claims: Claims) -> Caller:
+    def _prove(self, kind: SignatureForm, bound: tuple[str, str], claims: Claims) -> Caller:
         key = self._keys.get(claims.key_id)
         if key is None:
             _refuse(

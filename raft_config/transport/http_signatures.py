@@ -35,7 +35,7 @@ _SIGNATURE: Final = re.compile(r"raft=:[A-Za-z0-9+/]{43}=:")
 ENVELOPE: Final = ("Content-Digest", "Raft-Cluster", "Raft-Sender", "Raft-Receiver")
 
 
-class Kind:
+class SignatureForm:
     """What one kind of message signs, in the only form that is accepted for it."""
 
     def __init__(self, tag: str, *bound: str) -> None:
@@ -57,9 +57,9 @@ class Kind:
         return "\n".join(f"{component}: {value}" for component, value in pairs).encode("ascii")
 
 
-REQUEST: Final = Kind("raft-request", '"@method"', '"@path"')
+REQUEST: Final = SignatureForm("raft-request", '"@method"', '"@path"')
 # The request's signature covers its nonce, so no two are equal, and a reply answers only one.
-REPLY: Final = Kind("raft-reply", '"@status"', '"signature";req')
+REPLY: Final = SignatureForm("raft-reply", '"@status"', '"signature";req')
 
 
 @dataclass(frozen=True)
@@ -81,7 +81,7 @@ class Claims:
         return self.digest, self.cluster_id, self.sender, self.receiver
 
 
-def read_claims(kind: Kind, headers: Mapping[str, str]) -> Claims:
+def read_claims(kind: SignatureForm, headers: Mapping[str, str]) -> Claims:
     """What a message claims of itself. Raises AuthenticationError for any other form."""
     given = {name.lower(): value for name, value in headers.items()}
     inputs = _match(given, "Signature-Input", kind.pattern)

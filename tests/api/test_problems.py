@@ -16,7 +16,7 @@ from rest_framework.throttling import BaseThrottle
 
 from raft_config.api import parsing
 from raft_config.api.problems import Problem
-from raft_config.api.settings import PublicSettings, SettingsList
+from raft_config.api.settings import PublicSettingsView, SettingsListView
 from raft_config.exceptions import (
     EntryLostError,
     HistoryUnavailableError,
@@ -284,16 +284,18 @@ class Wrong(BaseAuthentication):
 
 
 def test_further_permission_of_the_project_counts(api, monkeypatch):
-    monkeypatch.setattr(SettingsList, "permission_classes", [Refusing])
+    monkeypatch.setattr(SettingsListView, "permission_classes", [Refusing])
     assert problem(api.get(), 403, "permission_denied")["detail"] == "Not on Sundays."
 
 
 def test_permission_of_the_project_does_not_replace_ours(logged_in, monkeypatch):
-    monkeypatch.setattr(SettingsList, "permission_classes", [])
+    monkeypatch.setattr(SettingsListView, "permission_classes", [])
     problem(logged_in().get(), 403, "permission_denied")
 
 
-@pytest.mark.parametrize(("view", "path"), [(SettingsList, ""), (PublicSettings, "public/")])
+@pytest.mark.parametrize(
+    ("view", "path"), [(SettingsListView, ""), (PublicSettingsView, "public/")]
+)
 def test_throttle_of_the_project_counts(api, monkeypatch, view, path):
     monkeypatch.setattr(view, "throttle_classes", [Slow])
     response = api.get(path)
@@ -302,14 +304,14 @@ def test_throttle_of_the_project_counts(api, monkeypatch, view, path):
 
 
 def test_authentication_of_the_project_counts(nobody, monkeypatch):
-    monkeypatch.setattr(SettingsList, "authentication_classes", [Wrong])
+    monkeypatch.setattr(SettingsListView, "authentication_classes", [Wrong])
     response = nobody.get()
     assert problem(response, 401, "authentication_failed")["detail"] == "The token is wrong."
     assert response.headers["WWW-Authenticate"] == "Token"
 
 
 def test_password_lets_a_program_in(nobody, django_user_model, monkeypatch):
-    monkeypatch.setattr(SettingsList, "authentication_classes", [BasicAuthentication])
+    monkeypatch.setattr(SettingsListView, "authentication_classes", [BasicAuthentication])
     django_user_model.objects.create_superuser("robot", password="x")
     assert nobody.get().status_code == 401
     login = base64.b64encode(b"robot:x").decode()

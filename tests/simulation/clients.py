@@ -253,7 +253,7 @@ class Clients:
 
     def _remembers(self, sim: SimNode, read: ReadRound) -> bool:
         try:
-            read.require_memory(lambda: sim.node.state)
+            read.require_known_saves(lambda: sim.node.state)
         except RolledBackError:
             return False
         return True

@@ -8,15 +8,15 @@ fields    what they are made of
 
 from .comment import CommentForm
 from .fields import Shown, field_of, value_of
-from .settings import CHOICE, RESET, VALUE, Changes, SettingsForm
+from .settings import CHOICE, RESET, VALUE, FormChanges, SettingsForm
 from .when import WhenForm
 
 __all__ = [
     "CHOICE",
     "RESET",
     "VALUE",
-    "Changes",
     "CommentForm",
+    "FormChanges",
     "SettingsForm",
     "Shown",
     "WhenForm",

@@ -58,7 +58,7 @@ def _shown_of(found: Any) -> Shown:
     return Shown(index, text)
 
 
-class SecretField(forms.CharField):
+class SecretEditorField(forms.CharField):
     """Takes a secret and never shows one: left empty, it keeps what is stored."""
 
     def __init__(self, setting: Setting[Any]) -> None:
@@ -81,7 +81,7 @@ class SecretField(forms.CharField):
 
 def field_of(name: str, setting: Setting[Any], value: Any) -> forms.Field:
     """What edits the setting, and shows the value unless it is a secret."""
-    found = SecretField(setting) if setting.is_secret else setting.formfield()
+    found = SecretEditorField(setting) if setting.is_secret else setting.formfield()
     found.label = name
     if isinstance(found.widget, forms.EmailInput):
         # Chromium sends the domain of type="email" in Punycode, also if nobody touched it.

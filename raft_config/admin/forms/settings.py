@@ -38,7 +38,7 @@ NOT_TYPED: Final = frozenset({"csrfmiddlewaretoken", "nonce", "shown", "conflict
 
 
 @dataclass(frozen=True, slots=True)
-class Changes:
+class FormChanges:
     """What one save proposes, all or nothing."""
 
     values: Mapping[str, Any] = field(default_factory=dict)
@@ -144,7 +144,7 @@ class SettingsForm(WhenForm):
         """Whether a choice between theirs and yours is missing."""
         return any(CHOICE + name in self.errors for name in self.conflicting)
 
-    def changes(self) -> Changes:
+    def changes(self) -> FormChanges:
         """What was changed by hand; only after is_valid()."""
         reset = tuple(name for name in self.seen if self._is_reset(name))
         values = {
@@ -154,7 +154,7 @@ class SettingsForm(WhenForm):
         apply_at = self.cleaned_data["apply_at"]
         expires_at = self.cleaned_data["expires_at"]
         content = [(name, self.settings[name].to_json(values[name])) for name in sorted(values)]
-        return Changes(
+        return FormChanges(
             values,
             reset,
             expected,
@@ -166,7 +166,7 @@ class SettingsForm(WhenForm):
             expires_at,
         )
 
-    def wishes(self) -> Changes:
+    def wishes(self) -> FormChanges:
         """What was changed as if every conflict were decided for yours; for display only."""
         reset = tuple(name for name in self.seen if self.cleaned_data.get(RESET + name))
         values = {
@@ -175,7 +175,7 @@ class SettingsForm(WhenForm):
             if name not in reset and VALUE + name in self.cleaned_data
             if name in self.conflicting or name in self.typed_names
         }
-        return Changes(values, reset)
+        return FormChanges(values, reset)
 
     def _is_reset(self, name: str) -> bool:
         return bool(self.cleaned_data.get(RESET + name)) and not self._is_given_up(name)

@@ -13,7 +13,7 @@ _TO_THE_START: Final = "\r"
 _CLEAR_THE_REST: Final = "\x1b[K"
 
 
-class Progress:
+class ProgressLine:
     """Work in several steps. A step may also report how far it is."""
 
     def __init__(self, err: OutputWrapper, steps: int) -> None:
@@ -54,9 +54,9 @@ class Progress:
 
 
 @contextmanager
-def progress_on(err: OutputWrapper, steps: int = 1) -> Iterator[Progress]:
+def progress_on(err: OutputWrapper, steps: int = 1) -> Iterator[ProgressLine]:
     """Show a bar while the work takes place."""
-    progress = Progress(err, steps)
+    progress = ProgressLine(err, steps)
     try:
         yield progress
         progress.fill()

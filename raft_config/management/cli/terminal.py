@@ -42,7 +42,7 @@ from ...live.file_formats import MAX_FILE_BYTES, too_large
 from ...schema import MASK, Conditional, Setting, declared
 from ...schema.files import StoredFile
 from ...storage import stored_version
-from .progress import Progress, progress_on
+from .progress import ProgressLine, progress_on
 
 
 class Exit(enum.IntEnum):
@@ -100,7 +100,7 @@ class Terminal:
         encoding = getattr(self.out, "encoding", None) or "utf-8"
         return codecs.lookup(encoding).name.startswith("utf")
 
-    def progress(self, steps: int = 1) -> AbstractContextManager[Progress]:
+    def progress(self, steps: int = 1) -> AbstractContextManager[ProgressLine]:
         """A progress bar for people who wait; scripts do not get it."""
         return progress_on(self.err, steps)
 

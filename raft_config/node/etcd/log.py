@@ -55,7 +55,7 @@ class LogIdentity:
 
 
 @dataclass(frozen=True, slots=True)
-class Snapshot:
+class EtcdSnapshot:
     """All that was applied through an index."""
 
     index: int
@@ -67,7 +67,7 @@ class Snapshot:
 class MovedLog:
     """The end of a log that was moved to another engine: every node continues from here."""
 
-    snapshot: Snapshot
+    snapshot: EtcdSnapshot
     generation: str
     """The generation of the cluster that continues."""
     members: tuple[str, ...]
@@ -80,7 +80,7 @@ class LogPage:
 
     identity: LogIdentity
     tail: int
-    snapshot: Snapshot
+    snapshot: EtcdSnapshot
     entries: tuple[tuple[int, bytes], ...]
     """Consecutive entries with their indexes; the earlier ones are trimmed."""
     has_ended: bool
@@ -110,7 +110,7 @@ class EtcdLog:
         return LogPage(
             _life(life[0][1]),
             self._tail,
-            Snapshot(**json.loads(snapshot[0][1])),
+            EtcdSnapshot(**json.loads(snapshot[0][1])),
             tuple(each for place, each in enumerate(numbered) if each[0] == numbered[0][0] + place),
             has_ended=bool(whose) and whose[0][1] == MOVED,
         )
@@ -122,11 +122,11 @@ class EtcdLog:
         self._tail = int(tail)
         return self._tail
 
-    def chunk(self, snapshot: Snapshot, offset: int, place: str = "chunk/") -> bytes:
+    def chunk(self, snapshot: EtcdSnapshot, offset: int, place: str = "chunk/") -> bytes:
         """The chunk at `offset`; b"" if another snapshot has replaced this one."""
         return self._value(place + _chunk_key(snapshot.digest, offset)) or b""
 
-    def snapshot_data(self, snapshot: Snapshot, place: str = "chunk/") -> bytes:
+    def snapshot_data(self, snapshot: EtcdSnapshot, place: str = "chunk/") -> bytes:
         """The whole snapshot. Raises UnavailableError if another one is replacing it now."""
         data = b""
         while len(data) < snapshot.size_bytes and (chunk := self.chunk(snapshot, len(data), place)):
@@ -140,7 +140,7 @@ class EtcdLog:
         if (found := self._value("moved")) is None:
             return None
         content = json.loads(found)
-        snapshot = Snapshot(**content["snapshot"])
+        snapshot = EtcdSnapshot(**content["snapshot"])
         return MovedLog(snapshot, content["generation"], tuple(content["members"]))
 
     def published_hash(self) -> tuple[int, int]:
@@ -242,13 +242,13 @@ class EtcdLog:
         ends = [self._put("moved", _dumped(content)), self._put("generation", MOVED)]
         return bool(self._txn(conditions, ends).get("succeeded"))
 
-    def _store_chunks(self, index: int, data: bytes, place: str = "chunk/") -> Snapshot:
+    def _store_chunks(self, index: int, data: bytes, place: str = "chunk/") -> EtcdSnapshot:
         digest = digest_of(data)
         for offset in range(0, len(data), CHUNK_BYTES):
             value = data[offset:][:CHUNK_BYTES]
             key = self._encoded(place + _chunk_key(digest, offset))
             self.client.request("kv/put", {"key": key, "value": encoded(value)})
-        return Snapshot(index, len(data), digest)
+        return EtcdSnapshot(index, len(data), digest)
 
     def _require(self, found: Sequence[tuple[str, bytes]], generation: str) -> None:
         if not found:
