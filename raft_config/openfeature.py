@@ -18,7 +18,6 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, Final, cast
 
-from django.db import Error as DatabaseFailure
 from django.db import connections
 from openfeature.evaluation_context import EvaluationContext
 from openfeature.event import ProviderEventDetails
@@ -151,8 +150,9 @@ class RaftConfigProvider(AbstractProvider):
         is_ready = latest().is_complete
         self._stopped.set()
         self._stopped = threading.Event()
-        watch = partial(self._watch_status, self._stopped, was_ready=is_ready)
-        threading.Thread(target=watch, name="raft-openfeature", daemon=True).start()
+        if _has_cluster() or not is_ready:
+            watch = partial(self._watch_status, self._stopped, was_ready=is_ready)
+            threading.Thread(target=watch, name="raft-openfeature", daemon=True).start()
         if not is_ready:
             raise ProviderNotReadyError("The settings of this node cannot be read yet.")
 
@@ -182,12 +182,15 @@ class RaftConfigProvider(AbstractProvider):
             was_ready = is_ready
 
 
+def _has_cluster() -> bool:
+    return has_peers() or get_config().engine == ETCD
+
+
 def _is_current() -> bool:
     """Whether the values can be read, and changes of the cluster reach them."""
-    is_alone = not has_peers() and get_config().engine != ETCD
     try:
-        return latest().is_complete and (is_alone or config.meta.leader_id is not None)
-    except DatabaseFailure:
+        return latest().is_complete and (not _has_cluster() or config.meta.leader_id is not None)
+    except Exception:  # noqa: BLE001 - the thread has to outlive any failure; the status shows it
         return False
     finally:
         connections.close_all()
