@@ -20,7 +20,6 @@ from celery import Task, shared_task
 from celery.schedules import schedule
 from celery.signals import celeryd_after_setup, worker_shutting_down
 from django.apps import apps
-from django.db import Error as DatabaseFailure
 from django.db import close_old_connections, connections
 
 from .cluster import prepare_to_stop, resume
@@ -29,7 +28,6 @@ from .conf import get_config
 from .core.events import TakeSnapshot
 from .exceptions import NotLeaderError, UnavailableError
 from .node.node import get_node
-from .storage.write_faults import is_fault_of_database
 
 logger = logging.getLogger("raft_config")
 
@@ -99,10 +97,6 @@ def tick() -> None:
         while not _drive.ends(node.monotonic()):
             close_old_connections()
             drive(node, min(interval, _drive.until - node.monotonic()))
-    except DatabaseFailure as error:  # the next beat tries again
-        if not is_fault_of_database(error):
-            raise
-        logger.warning("This node is not driven while its database fails: %s", error)
     finally:
         _drive.is_running = False
 

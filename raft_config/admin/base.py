@@ -27,6 +27,7 @@ from django.views.decorators.debug import sensitive_post_parameters, sensitive_v
 from .. import permissions
 from ..cluster.finding import Finding
 from ..conf import get_config
+from ..health import log_quietly
 from ..live import proposals
 from ..live.cache import latest
 from ..live.command_builder import username_of
@@ -105,7 +106,8 @@ class PageAdmin(ShownAdmin):
             try:
                 return view(request, **captured)
             except PageError as error:
-                return self.render(request, "problem", _("Not possible"), problem=error.problem)
+                page = self.render(request, "problem", _("Not possible"), problem=error.problem)
+                return log_quietly(request, page)
 
         for_users = self.admin_site.admin_view(csrf_exempt(guarded))
 

@@ -7,8 +7,10 @@ itself.
 
 from __future__ import annotations
 
+from http import HTTPStatus
 from typing import Any
 
+from django.db import Error as DatabaseFailure
 from django.http import HttpRequest, HttpResponseBase
 from django.template.response import TemplateResponse
 from django.urls import URLPattern
@@ -16,12 +18,25 @@ from django.utils.translation import gettext as _
 
 from .. import permissions
 from ..cluster import overview
+from ..cluster.findings import database_finding
+from ..conf import get_config
 from ..models import AnsweredRequest, LogEntry, Member, Snapshot
 from ..node.node import get_node
 from . import charts, event_text, plain_words
 from .operations import OperatingAdmin
 from .outlook import plain_text
+from .problems import PageError, PageProblem
 from .setting_details import moment
+
+
+def _overview() -> overview.ClusterOverview:
+    """Raises PageError if the node's own tables cannot be read."""
+    try:
+        return overview.read()
+    except DatabaseFailure as error:
+        finding = database_finding(get_config(), error)
+        problem = PageProblem(finding.text, "", finding.remedy, HTTPStatus.SERVICE_UNAVAILABLE)
+        raise PageError(problem) from error
 
 
 class ClusterAdmin(OperatingAdmin):
@@ -55,13 +70,13 @@ class ClusterAdmin(OperatingAdmin):
 
     def banner(self, _request: HttpRequest) -> HttpResponseBase:
         """The first line of the other pages, if a node is down or nothing can be changed."""
-        found = overview.read()
+        found = _overview()
         is_well = all(each.is_up for each in found.nodes) and not found.summary.stops_changes
         return plain_text("" if is_well else plain_words.headline(found))
 
     def _context(self, request: HttpRequest) -> dict[str, Any]:
         node = get_node()
-        found = overview.read()
+        found = _overview()
         if node.storage.write_fault() is None:  # otherwise it would wait for the lock
             node.journal.flush(is_asked=True)
         rings, now = node.journal.rings, node.clock()

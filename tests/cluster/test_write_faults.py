@@ -47,10 +47,12 @@ def test_other_nodes_are_told(leader, peers):
 
 
 @pytest.mark.skipif(IS_SQLITE, reason="its readers wait for nobody")
-def test_lock_that_keeps_readers_out_is_reported_too(leader):
+def test_lock_that_keeps_readers_out_is_reported_too(leader, admin_client):
     """As that of VACUUM FULL or a migration."""
     with locked("LOCK raft_config_node"):
         assert Client().get("/raft/health/ready").status_code == 503
         assert Client().get("/raft/metrics/").status_code == 503
         assert "database-locked" in run(command="raft_doctor").out
         assert "End that program" in run(command="raft_status").error
+        page = admin_client.get(reverse("admin:raft_config_node_changelist"))
+        assert (page.status_code, "End that program" in page.text) == (503, True)
