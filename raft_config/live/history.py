@@ -13,8 +13,8 @@ from collections.abc import Collection, Mapping
 from datetime import datetime
 from typing import Any
 
-from django.db.models import Exists, Max, OuterRef, Q, QuerySet, Value
-from django.db.models.functions import Coalesce
+from django.db.models import Exists, Max, OuterRef, Q, QuerySet, TextField, Value
+from django.db.models.functions import Coalesce, Concat, StrIndex, Substr
 
 from ..conf import get_config
 from ..exceptions import HistoryUnavailableError
@@ -76,14 +76,22 @@ def changes(
         rows = rows.filter(user__istartswith=user_prefix)
     if text:
         stored = json.dumps(text, ensure_ascii=False)[1:-1]  # as it is written in a stored value
-        in_value = Q(old_text__icontains=stored) | Q(new_text__icontains=stored)
-        rows = rows.filter(
+        in_value = Q(old__icontains=stored) | Q(new__icontains=stored)
+        rows = rows.alias(old=_without_type("old_text"), new=_without_type("new_text")).filter(
             Q(name__icontains=text)
             | Q(comment__icontains=text)
             | Q(in_value, name__in=searched_values)
         )
     last_index = rows.order_by("-index").values("index")[limit - 1 : limit]
     return _found(rows.filter(index__gte=Coalesce(last_index, 0)))
+
+
+def _without_type(column: str) -> Concat:
+    """A stored text without `"type":"text","value":`, which a search would find in every one."""
+    begin, end = (StrIndex(column, Value(each)) for each in ('"type":', '"value":'))
+    return Concat(
+        Substr(column, 1, begin), Substr(column, end + len('"value":')), output_field=TextField()
+    )
 
 
 def latest(names: Collection[str] | None = None) -> dict[str, Change]:

@@ -34,6 +34,7 @@ from .cache import latest
 from .file_formats import decode_text, from_text, read_settings
 from .files import with_contents
 from .settings_file import EXPORT_FORMAT, GivenValue, SettingsFile, settings_in
+from .visitors import check_attributes
 
 __all__ = [
     "ImportPlan",
@@ -185,6 +186,7 @@ def _check_together(values: Mapping[str, Any], reset: Iterable[str]) -> None:
     if not (values or defaults):
         return
     try:
+        check_attributes(values)
         clean_together({**defaults, **values}, lambda: latest().values)
     except ValidationError as error:
         raise InvalidImportError(

@@ -14,6 +14,7 @@ from django.utils import timezone, translation
 from django.utils.functional import SimpleLazyObject
 
 from raft_config import Conditional, config
+from raft_config.exceptions import InvalidImportError
 from raft_config.live import history, import_export, proposals
 from raft_config.live.revert import plan_revert
 from raft_config.live.visitors import VISITOR_COOKIE
@@ -304,3 +305,20 @@ def test_command_line_sets_shows_and_explains_conditions():
     unknown = "(no condition holds, but “10 %” depends on who the visitor is)"
     assert f"CHECKOUT = false  {unknown}" in run("explain", "CHECKOUT").out
     assert run("set", "CHECKOUT", "off", "--for-everybody").lines[0] == "CHECKOUT = false"
+
+
+@pytest.mark.usefixtures("site")
+def test_preview_of_an_import_names_an_unknown_attribute():
+    config.CHECKOUT = Conditional(value=False, when={"staff": True})
+    exported = import_export.export()
+    exported["settings"]["CHECKOUT"]["if"] = [["stuff", True]]
+    with pytest.raises(InvalidImportError, match="mean 'staff'"):
+        import_export.plan_import(exported)
+
+
+@pytest.mark.usefixtures("site")
+def test_history_is_searched_in_values_and_conditions_but_not_in_their_stored_form():
+    config.BANNER = Conditional("Welcome", {"staff": "Hoi"})
+    words = ("welcome", "staff", "hoi", "type", "text", "value")
+    found = [each for each in words if history.changes(text=each, searched_values=["BANNER"])]
+    assert found == ["welcome", "staff", "hoi"]
