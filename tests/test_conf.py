@@ -193,7 +193,7 @@ def test_an_unknown_key_is_refused_with_the_nearest_one(key, nearest):
 
 
 def test_a_key_like_no_other_is_refused_with_all_that_there_are():
-    assert "Known are: " in refusal(ZZZZZZ=1)
+    assert "Choose from: " in refusal(ZZZZZZ=1)
 
 
 def test_raft_config_must_be_a_dict(settings):

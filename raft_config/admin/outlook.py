@@ -29,7 +29,7 @@ ASKS_FOR_EFFECT: Final = "_effect"
 """In a form that a script sends while somebody types, to get the sentence beside Save."""
 
 NEW: Final = "new"
-"""Stands for each new value in the forecast. It is no JSON, so no stored text equals it."""
+"""Stands for each new value in the forecast. It is not valid JSON, so no stored text equals it."""
 
 MAX_QUOTED: Final = 120
 

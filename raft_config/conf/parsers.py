@@ -54,7 +54,7 @@ def did_you_mean(name: str, known: Mapping[str, object] | tuple[str, ...]) -> st
         return "None is known yet."
     if len(known) > MAX_LISTED:
         return f"None of the {len(known)} known names is like it."
-    return f"Known are: {', '.join(sorted(known))}."
+    return f"Choose from: {', '.join(sorted(known))}."
 
 
 def identifier(value: object) -> str:

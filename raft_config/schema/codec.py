@@ -373,7 +373,7 @@ class Codec(Generic[T]):
         try:
             return convert(value)
         except _CONVERSION_ERRORS as error:
-            raise SchemaError(noop("is no %(kind)s"), kind=self.kind_name) from error
+            raise SchemaError(noop("is not a valid %(kind)s"), kind=self.kind_name) from error
 
     @contextmanager
     def _hidden(self, value: object) -> Iterator[None]:

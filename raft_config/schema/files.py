@@ -143,7 +143,9 @@ def file_of(given: Any) -> StoredFile:
         try:
             return load_file(parse_json(given))
         except SchemaError as error:
-            raise ValidationError(_("This is not what the page carried."), "invalid") from error
+            raise ValidationError(
+                _("The form was damaged. Enter the value again."), "invalid"
+            ) from error
     size = given.stat().st_size if isinstance(given, Path) else given.size
     _check_size(size)
     content = given.read_bytes() if isinstance(given, Path) else given.open("rb").read()
@@ -237,9 +239,9 @@ def load_file(raw: Any) -> StoredFile:
         name, content_type = require_text(raw["name"]), require_text(raw["content_type"])
         size, digest = require_integer(raw["size"]), require_text(raw["digest"])
     except (LookupError, TypeError) as error:
-        raise SchemaError(noop("is no file")) from error
+        raise SchemaError(noop("is not a file")) from error
     if not re.fullmatch(r"[0-9a-f]{64}", digest) or not 0 < size <= MAX_FILE_BYTES:
-        raise SchemaError(noop("is no file"))
+        raise SchemaError(noop("is not a file"))
     return StoredFile(name, content_type, size, digest)
 
 

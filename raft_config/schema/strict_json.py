@@ -120,7 +120,7 @@ def parse_json(text: str) -> Any:
         found = _DECODER.decode(text)
     # Not JSON, or an integer of thousands of digits; no text at all; nested too deep.
     except (ValueError, TypeError, RecursionError) as error:
-        raise SchemaError(noop("is no JSON")) from error
+        raise SchemaError(noop("is not valid JSON")) from error
     require_json(found)
     return found
 

@@ -75,7 +75,7 @@ def test_a_path_with_a_line_break_makes_no_line_in_the_log(site, admin_client, m
     def fail(*_args, **_options):
         raise DatabaseError("it is gone")
 
-    monkeypatch.setattr("raft_config.api.settings.SettingDetail.require_known", fail)
+    monkeypatch.setattr("raft_config.api.settings.SettingDetailView.require_known", fail)
     with caplog.at_level(logging.ERROR):
         assert admin_client.get(FORGED).status_code == 503
     (message,) = [each.getMessage() for each in caplog.records if each.name == "raft_config"]

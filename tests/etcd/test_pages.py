@@ -104,7 +104,8 @@ def test_status_and_health_are_those_of_a_node_that_follows(etcd_node):
     assert "etcd keeps the log" in found
 
 
-def test_backup_is_taken_and_restored_by_raft_alone(etcd_node, tmp_path):
+def test_backup_is_taken_and_restored_by_raft_alone(etcd_node, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)  # where --replace keeps what the node had
     config.set("LIMIT", 20)
     output_of("raft_backup", str(tmp_path / "backup"))
     with pytest.raises(CommandError, match="with ENGINE 'raft' first"):

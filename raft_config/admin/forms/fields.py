@@ -36,7 +36,7 @@ class ShownField(forms.Field):
             found = parse_json(value or "{}")
             return {name: _shown_of(each) for name, each in found.items()}
         except (SchemaError, AttributeError, TypeError, ValueError) as error:
-            raise ValidationError(_("This is not what the page carried.")) from error
+            raise ValidationError(_("The form was damaged. Enter the value again.")) from error
 
     def prepare_value(self, value: Any) -> str:
         return value if isinstance(value, str) else dump_shown(value or {})
