@@ -277,6 +277,14 @@ def test_user_who_may_not_use_the_file_has_one_of_his_own(tmp_path, monkeypatch)
     assert [each.name for each in tmp_path.iterdir()] == [f"saves.{os.geteuid()}"]
 
 
+def test_file_is_mapped_once_while_nothing_replaces_it(tmp_path, monkeypatch):
+    found = detector_of(tmp_path / "saves")
+    found.record("life", 5)
+    monkeypatch.setattr(rollback_detection, "map_words", lambda *_: pytest.fail("mapped again"))
+    found._check_at = 0.0  # as after a second
+    assert found.saves("life") == 5
+
+
 def test_count_outlives_a_cleaner_of_temporary_files(tmp_path):
     path = tmp_path / "saves"
     found = detector_of(path)

@@ -51,6 +51,12 @@ def test_publishing_changes_the_token_of_every_process():
     assert other.token() == one.token() != before
 
 
+def test_new_process_publishes_a_version_that_another_one_has_missed():
+    one, other = two_processes()
+    one.publish_if_missed(7)
+    assert other.version() == 7
+
+
 def test_every_thread_names_the_memory_of_the_file():
     """Also while another one is about to map it."""
     one, other = two_processes()
