@@ -224,3 +224,15 @@ def test_database_that_another_program_locks_is_named_and_recovers_by_itself(
         program.execute("ROLLBACK")
     wait_for(Operator(nodes).is_healthy)
     assert "error" not in nodes.agents["a"].ask(set="new")
+
+
+def test_node_with_another_secret_is_named_and_catches_up_with_the_right_one(
+    nodes: Cluster,
+) -> None:
+    operator = Operator(nodes)
+    nodes.give_secrets("c", "a secret that no other node has ever been given")
+    assert "error" not in nodes.agents["a"].ask(set="new", timeout=60)
+    wait_for(lambda: any("the same secret" in each["text"] for each in operator.wrong("a")))
+    nodes.give_secrets("c")
+    wait_for(operator.is_healthy)
+    check(nodes, operator, "new")

@@ -32,9 +32,15 @@ def redis(tmp_path: Path) -> Iterator[Redis]:
 
 
 @pytest.fixture
-def nodes(redis: Redis) -> Iterator[Nodes]:
+def nodes(redis: Redis, monkeypatch: pytest.MonkeyPatch) -> Iterator[Nodes]:
+    # For the doctor: unlike most projects, the demo imports its Celery app only in the worker.
+    monkeypatch.setenv("CELERY_BROKER_URL", redis.url)
     with running(3, broker_url=redis.url) as found:
         yield found
+
+
+def findings_of(nodes: Nodes, node_id: str) -> set[str]:
+    return {each["code"] for each in nodes.agents[node_id].ask(doctor=True)["findings"]}
 
 
 def test_cluster_outlives_its_broker(nodes: Nodes, redis: Redis) -> None:
@@ -46,7 +52,9 @@ def test_cluster_outlives_its_broker(nodes: Nodes, redis: Redis) -> None:
     nodes.kill(leader)
     survivor = next(each for each in nodes.agents if each != leader)
     assert "error" not in nodes.agents[survivor].ask(set="after an election", timeout=60)
+    assert "broker-down" in findings_of(nodes, survivor)
     redis.start()
+    wait_for(lambda: "broker-down" not in findings_of(nodes, survivor))
     nodes.start(leader)
     wait_for(nodes.are_level)
     assert {agent.ask()["value"] for agent in nodes.agents.values()} == {"after an election"}
