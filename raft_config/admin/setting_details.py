@@ -148,10 +148,8 @@ class Fact:
     def cases(self) -> str:
         """The first conditions with their values, each on a line."""
         cases = self.conditional.cases if self.conditional else ()
-        line = _("For %(visitors)s: %(value)s")
         lines = [
-            line
-            % {"visitors": parse_condition(text).in_words, "value": display(self.setting, value)}
+            parse_condition(text).in_words(display(self.setting, value))
             for text, value in cases[:MAX_NAMED]
         ]
         lines = [each if len(each) <= MAX_LINE else f"{each[:MAX_LINE]}…" for each in lines]

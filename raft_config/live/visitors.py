@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import logging
 import uuid
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, suppress
 from contextvars import ContextVar
 from typing import Any, Final, TypeVar
@@ -18,9 +18,10 @@ from typing import Any, Final, TypeVar
 from django.apps import apps
 from django.core.exceptions import ImproperlyConfigured, SynchronousOnlyOperation, ValidationError
 from django.db import DEFAULT_DB_ALIAS
+from django.db.models import QuerySet
 from django.http import HttpRequest
 from django.http.request import split_domain_port
-from django.utils.functional import Promise, cached_property
+from django.utils.functional import cached_property
 from django.utils.translation import get_language
 from django.utils.translation import gettext_lazy as _
 
@@ -177,7 +178,7 @@ def lower_names(attributes: Mapping[str, Any]) -> dict[str, Any]:
 def _evaluated(attribute: Any) -> Any:
     """The value of an attribute that the project gave as a function, or as a query."""
     found = attribute() if callable(attribute) else attribute
-    return list(found) if isinstance(found, Iterable) and not isinstance(found, _TEXTS) else found
+    return list(found) if isinstance(found, QuerySet) else found
 
 
 def _languages(language: str) -> list[str]:
@@ -191,8 +192,6 @@ def _groups(user: Any) -> list[str]:
         return []
     return _query(lambda: list(user.groups.values_list("name", flat=True)))
 
-
-_TEXTS: Final = (str, bytes, Promise)
 
 USER_ATTRIBUTES: Final[Mapping[str, Callable[[Any], Any]]] = {
     "user": lambda user: None if user is None else user.get_username(),

@@ -120,13 +120,15 @@ class Condition:
     def __str__(self) -> str:
         return " and ".join(map(str, self.clauses))
 
-    @property
-    def in_words(self) -> str:
-        """As it may be typed too, but with what the share is of."""
-        return " and ".join(
+    def in_words(self, value: str) -> str:
+        """With its value: “For 10 % of visitors: on”, “If country is CH: on”."""
+        visitors = " and ".join(
             _("%s of visitors") % each if each.attribute == SHARE else str(each)
             for each in self.clauses
         )
+        if self.clauses[0].operator:
+            return _("If %(condition)s: %(value)s") % {"condition": visitors, "value": value}
+        return _("For %(visitors)s: %(value)s") % {"visitors": visitors, "value": value}
 
     @cached_property
     def share(self) -> float | None:
@@ -198,9 +200,7 @@ class Conditional:
         if not self.cases:
             return write(self.value)
         sentences = [
-            _("For %(visitors)s: %(value)s.")
-            % {"visitors": parse_condition(text).in_words, "value": write(value)}
-            for text, value in self.cases
+            f"{parse_condition(text).in_words(write(value))}." for text, value in self.cases
         ]
         sentences.append(_("Else: %s.") % write(self.value))
         return " ".join(_TWO_ENDS.sub(r"\1", each) for each in sentences)

@@ -51,7 +51,7 @@ def test_environment_hides_what_the_cluster_has(editor, settings, monkeypatch):
 
 def test_value_that_is_a_sentence_ends_with_one_full_stop():
     greetings = Conditional("Hello!", {"language is de": "Guten Tag.", "staff": "Hi"})
-    expected = "For language is de: Guten Tag. For staff: Hi. Else: Hello!"
+    expected = "If language is de: Guten Tag. For staff: Hi. Else: Hello!"
     assert greetings.in_words(str) == expected
 
 

@@ -222,7 +222,7 @@ def test_schedule_carries_the_conditions_and_its_end_brings_back_those_before():
     config.set("CHECKOUT", Conditional(value=False, when={"staff": True}), expires_at=tomorrow)
     assert config.context(country="CH").CHECKOUT is False
     (end,) = history.scheduled()
-    assert display_text("CHECKOUT", end.values["CHECKOUT"]) == "For country is CH: on. Else: off."
+    assert display_text("CHECKOUT", end.values["CHECKOUT"]) == "If country is CH: on. Else: off."
 
 
 @pytest.mark.usefixtures("site")
