@@ -55,7 +55,7 @@ def test_newcomer_asks_the_member_it_was_told_with_its_address_and_incarnation(n
 
 
 def test_driver_and_operator_who_join_at_once_name_the_same_database(node):
-    """The members accept only the first one that they are told."""
+    """The members accept only the database that asks first."""
     join_cluster()
     join_again(node, URLS["b"])
     asked = [payload for _, _, name, payload in node.transport.calls if name == "join"]
