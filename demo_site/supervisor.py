@@ -162,6 +162,12 @@ class Supervisor:
         ]
         leader = self.cluster.node(leader_id)
         processes.manage(self.cluster, [leader], words, lambda: self.stopping)
+        # The command waits only for the leader. The others learn of the commit a moment later.
+        deadline = time.monotonic() + LEADER_SECONDS
+        while not self.stopping and time.monotonic() < deadline:
+            if all(each.get("changed") for each in self._statuses().values()):
+                return
+            time.sleep(LOOK_SECONDS)
 
     def _statuses(self) -> dict[str, Mapping[str, Any]]:
         return {node.node_id: self._status(node) for node in self.cluster.nodes}

@@ -99,9 +99,10 @@ class Demo:
         except (requests.RequestException, ValueError):
             return {}
 
-    def shows(self, node_id, text):
+    def shows(self, node_id, text, language="en"):
+        headers = {"Accept-Language": language}
         with suppress(requests.RequestException):
-            return text in requests.get(self.url(node_id), timeout=2).text
+            return text in requests.get(self.url(node_id), headers=headers, timeout=30).text
         return False
 
     def save(self, node_id, **values):

@@ -182,9 +182,9 @@ def test_ctrl_c_while_the_nodes_are_prepared_starts_none_of_them(demo):
 @pytest.mark.skipif(not Path("/proc/self/environ").exists(), reason="looks for processes in /proc")
 def test_edit_kill_the_leader_edit_again_and_the_killed_node_catches_up(demo):
     demo.wait_until_ready()
-    for language, banner in (("de", "Jeden Morgen frisches Brot."), ("en", "Fresh bread every")):
-        page = requests.get(demo.url("a"), headers={"Accept-Language": language}, timeout=30).text
-        assert banner in page
+    demo.wait_for("German banner", lambda: demo.shows("a", "Jeden Morgen frisches Brot.", "de"))
+    page = requests.get(demo.url("a"), timeout=30).text
+    assert "Fresh bread every" in page
     logo = re.search('<img src="([^"]+)"', page)[1]
     assert "<svg" in requests.get(urljoin(demo.url("a"), logo), timeout=30).text
 
