@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from contextlib import closing
 from typing import Any, Protocol
 
-from benchmarks.nodes import MeasuredCluster
+from benchmarks.nodes import MeasuredCluster, wait_for
 from demo_site.cluster import Node
 
 POSTGRES = "tests.e2e.postgres_settings"
@@ -91,3 +91,19 @@ def check_invariants(nodes: Nodes, node_ids: Iterable[str]) -> None:
 def _content(nodes: Nodes, node_id: str, table: str, names: str) -> tuple[tuple, ...]:
     query = f"select {names} from raft_config_{table} order by {names}"  # noqa: S608 - our names
     return tuple(tuple(row) for row in rows(nodes, node_id, query))
+
+
+def terms(nodes):
+    return {each: rows(nodes, each, "select current_term from raft_config_node") for each in "abc"}
+
+
+def ticks(nodes):
+    """How often each node was driven by a driver, not by its web processes."""
+    query = "select coalesce(sum(ticks), 0) from raft_config_sample"
+    return [rows(nodes, each, query)[0][0] for each in "abc"]
+
+
+def wait_for_ticks(nodes):
+    """Wait until all workers drive their nodes. An idle node stores its count each minute."""
+    before = ticks(nodes)
+    wait_for(lambda: all(a < b for a, b in zip(before, ticks(nodes), strict=True)), 180)

@@ -10,7 +10,7 @@ from celery import Celery
 
 from benchmarks.nodes import running, wait_for
 from demo_site import processes
-from tests.e2e.databases import rows
+from tests.e2e.databases import terms, wait_for_ticks
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long]
 
@@ -71,22 +71,6 @@ def keep_busy(nodes, tasks_per_node):
             name = "tests.node.busy_site.celery.long_task"
             app.send_task(name, (number, BUSY_SECONDS), queue=f"raft.{node.node_id}")
     wait_for(lambda: all(each.exists() for each in begun))
-
-
-def terms(nodes):
-    return {each: rows(nodes, each, "select current_term from raft_config_node") for each in "abc"}
-
-
-def ticks(nodes):
-    """How often each node was driven by a driver, not by its web processes."""
-    query = "select coalesce(sum(ticks), 0) from raft_config_sample"
-    return [rows(nodes, each, query)[0][0] for each in "abc"]
-
-
-def wait_for_ticks(nodes):
-    """Wait until all workers drive their nodes."""
-    before = ticks(nodes)
-    wait_for(lambda: all(a < b for a, b in zip(before, ticks(nodes), strict=True)))
 
 
 @pytest.mark.parametrize("name", WORKERS)
