@@ -10,9 +10,12 @@ schedules            changes that wait for their time
 cluster, operations  the cluster as this node sees it, and what an operator does to it
 raft_tables          the tables of Raft, read-only
 
-Shared by all: base, problems, saving, uploads, csrf. What they show of settings: setting_row,
-setting_details, differences, filters, outlook, schedule_history. Of the cluster: plain_words,
-event_text, charts. Who may see and change which setting is decided in `raft_config.permissions`.
+All pages use `base` (routes, rendering, saving and the "Saved" message), `problems`,
+`unanswered_saves`, `uploads` and `csrf`. Settings are displayed by `setting_row`,
+`setting_details`, `differences`, `filters`, `outlook` and `schedule_history`; the cluster by
+`headlines`, `event_text` and `charts`.
+
+Who may see and change which setting is decided in `raft_config.permissions`.
 The text of an error, such as a conflict, is in `raft_config.exceptions`; `problems` adds advice.
 
 The pages are imported with the URLs of the admin, because most processes never show one.

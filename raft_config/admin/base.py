@@ -37,7 +37,7 @@ from ..storage import exempt_from_atomic_requests
 from .csrf import View, is_trusted_post, keep_typed_text
 from .forms import FormChanges
 from .problems import PageError, PageProblem, logged_out, new_login
-from .saving import saving, show_notices, trouble
+from .unanswered_saves import saving, show_notices, trouble
 from .uploads import take_uploads
 
 # Generic for the type checker alone: Django's own class is not.

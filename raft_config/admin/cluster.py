@@ -1,6 +1,6 @@
 """The cluster page: what this node knows at once, what the others say within a second.
 
-`cluster.overview` finds it out, `plain_words` says it first, `charts` draws it, and `event_text`
+`cluster.overview` finds it out, `headlines` says it first, `charts` draws it, and `event_text`
 puts events and entries into sentences. Here they become a page, and the part of it that refreshes
 itself.
 """
@@ -22,7 +22,7 @@ from ..cluster.findings import database_finding
 from ..conf import get_config
 from ..models import AnsweredRequest, LogEntry, Member, Snapshot
 from ..node.node import get_node
-from . import charts, event_text, plain_words
+from . import charts, event_text, headlines
 from .operations import OperatingAdmin
 from .outlook import plain_text
 from .problems import PageError, PageProblem
@@ -72,7 +72,7 @@ class ClusterAdmin(OperatingAdmin):
         """The first line of the other pages, if a node is down or nothing can be changed."""
         found = _overview()
         is_well = all(each.is_up for each in found.nodes) and not found.summary.stops_changes
-        return plain_text("" if is_well else plain_words.headline(found))
+        return plain_text("" if is_well else headlines.headline(found))
 
     def _context(self, request: HttpRequest) -> dict[str, Any]:
         node = get_node()
@@ -85,10 +85,10 @@ class ClusterAdmin(OperatingAdmin):
         drawing = charts.draw(found)
         return {
             "cluster": found,
-            "headline": plain_words.headline(found),
-            "warnings": [plain_words.with_commands(each) for each in found.warnings],
+            "headline": headlines.headline(found),
+            "warnings": [headlines.with_commands(each) for each in found.warnings],
             "nodes": [
-                (spot, plain_words.whether_to_stop(found, spot.seen)) for spot in drawing.spots
+                (spot, headlines.whether_to_stop(found, spot.seen)) for spot in drawing.spots
             ],
             "drawing": drawing,
             "graphs": charts.graphs(rings.samples(now), now),

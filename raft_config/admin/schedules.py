@@ -23,7 +23,6 @@ from .forms import CommentForm
 from .history import visible_names
 from .outlook import missing_driver
 from .problems import PageError, PageProblem, bad_request, not_found, problem_of
-from .saving import saving
 from .setting_details import (
     Author,
     Step,
@@ -34,6 +33,7 @@ from .setting_details import (
     moment,
     stored_values,
 )
+from .unanswered_saves import saving
 
 logger = logging.getLogger("raft_config")
 

@@ -161,11 +161,12 @@ def _receive_response(context: StepContext, envelope: Envelope) -> None:
         become_follower(context, message.term)
     elif isinstance(message, _VOTES) and is_outdated(context.state, envelope):
         return  # the voter may have an older copy of its database, and have voted twice
-    elif message.term == context.state.current_term:  # else: late, such as a vote of an old term
+    elif message.term == context.state.current_term:
         _note_identity(context, envelope)
         _RESPONSES[type(message)](context, envelope.sender, message)
     elif isinstance(message, PreVoteResponse):  # a voter in an older term may grant it
         election.handle_pre_vote_response(context, envelope.sender, message)
+    # Any other response is from an earlier term, such as a late vote, and is dropped (§5.1).
 
 
 def _note_identity(context: StepContext, envelope: Envelope) -> None:

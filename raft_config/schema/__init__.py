@@ -13,7 +13,7 @@ That gives three rules:
 - **A secret stays hidden.** It is encrypted in the log, masked wherever values are shown, and left
   out of error messages.
 
-Read in this order:
+To add a type of setting, start in `kinds`. Otherwise read in this order:
 
     setting        `Setting`, as a project declares it
     codec          its values: validate, write, encode for the log, decode

@@ -3,6 +3,8 @@
 Django reads a text by the visitor's language and time zone. A setting has one value for everybody,
 so `setting_field` makes any field read by the one parser of its type (`text`), and by the time zone
 of the site. Below are the fields that Django does not have.
+
+The types of settings themselves are in `kinds`: add a new one there.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from raft_config.admin import charts, plain_words
+from raft_config.admin import charts, headlines
 from raft_config.cluster import Facts, overview, status, survey
 from raft_config.cluster.observation import observe
 from raft_config.cluster.overview import Health, overview_of
@@ -113,14 +113,14 @@ def test_operator_is_told_in_plain_words_what_may_be_switched_off(
     node, members, down, says, advice
 ):
     found = composed(members=members, **dict.fromkeys(down, DOWN))
-    assert plain_words.headline(found) == says
-    assert [plain_words.whether_to_stop(found, each) for each in found.nodes] == advice
+    assert headlines.headline(found) == says
+    assert [headlines.whether_to_stop(found, each) for each in found.nodes] == advice
 
 
 def test_nodes_that_disagree_are_not_said_to_agree(node):
     found = composed()
     nodes = (*found.nodes[:2], replace(found.nodes[2], disagrees=True))
-    assert plain_words.headline(replace(found, nodes=nodes)).startswith("3 of 3 nodes are up.")
+    assert headlines.headline(replace(found, nodes=nodes)).startswith("3 of 3 nodes are up.")
 
 
 def test_voters_that_are_up_without_a_leader_can_change_nothing(node):
