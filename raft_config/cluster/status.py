@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from ..core.configuration import Member
-from ..core.state import NOT_HEARD, Follower, Leader, NodeState
+from ..core.state import UNKNOWN_VERSION, Follower, Leader, NodeState
 from ..node.journal import IDLE_SECONDS
 from ..node.node import Node, get_node
 from ..storage.ring_buffers import SAMPLE_SECONDS
@@ -147,7 +147,9 @@ def _member_status(member: Member, state: NodeState, now: float, timeout: float)
         match_index, is_up = state.last_log_index, True
     elif isinstance(state.role, Leader) and member.node_id in state.role.progress:
         progress = state.role.progress[member.node_id]
-        if progress.version != NOT_HEARD:  # until then a new leader assumes that it stores nothing
+        if (
+            progress.version != UNKNOWN_VERSION
+        ):  # until then a new leader assumes that it stores nothing
             match_index = progress.match_index
         last_contact = max(0.0, now - progress.contact_at)
         is_up = last_contact < timeout

@@ -19,7 +19,7 @@ from __future__ import annotations
 
 from ..exceptions import RolledBackError
 from .messages import Envelope, Rejection
-from .state import NOT_HEARD, Leader, NodeState
+from .state import UNKNOWN_VERSION, Leader, NodeState
 from .step_context import StepContext
 
 MAX_TERM_JUMP = 1 << 32
@@ -47,7 +47,7 @@ def is_known_database(state: NodeState, envelope: Envelope) -> bool:
         return False
     role = state.role
     progress = role.progress.get(envelope.sender) if isinstance(role, Leader) else None
-    if progress is None or progress.version == NOT_HEARD:
+    if progress is None or progress.version == UNKNOWN_VERSION:
         return True
     return progress.incarnation == envelope.sender_incarnation
 

@@ -17,7 +17,7 @@ from .configuration import Configuration, Member
 from .effects import Accepted, Refusal, Refused
 from .events import AddLearner, ChangeAddress, MembershipChange, Promote, Remove
 from .log import Entry
-from .state import NOT_HEARD, Leader, NodeState, Progress
+from .state import UNKNOWN_VERSION, Leader, NodeState, Progress
 from .step_context import StepContext
 
 
@@ -50,7 +50,7 @@ def _identity_of(state: NodeState, role: Leader, member: Member) -> tuple[str, i
     if member.node_id == state.node_id:
         return state.incarnation, state.version
     progress = role.progress[member.node_id]
-    if progress.version == NOT_HEARD:
+    if progress.version == UNKNOWN_VERSION:
         return member.incarnation, member.version
     return progress.incarnation, progress.version
 

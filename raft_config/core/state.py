@@ -17,7 +17,7 @@ from .log import SnapshotMeta
 PROTOCOL_VERSION = 2
 """The protocol version that this release speaks. Since 2, messages have `Envelope.saves`."""
 
-NOT_HEARD = 0
+UNKNOWN_VERSION = 0
 """Used in place of a protocol version until the peer has answered in this term."""
 
 
@@ -43,7 +43,7 @@ class Progress:
     """The commit_index that was last sent to it."""
     incarnation: str = ""
     """The database that answered first in this term; answers by any other do not count."""
-    version: int = NOT_HEARD
+    version: int = UNKNOWN_VERSION
     """The protocol version it speaks."""
     snapshot: SnapshotTransfer | None = None
 
@@ -54,7 +54,7 @@ class Transfer:
 
     target: str
     deadline: float
-    told_deadline: float = 0.0
+    retry_deadline: float = 0.0
     """Until then the leader waits for the target's election before it asks again."""
 
 

@@ -50,9 +50,9 @@ def continue_transfer(context: StepContext) -> None:
 
 def _request_election(context: StepContext, role: Leader, transfer: Transfer) -> None:
     retry = context.settings.append_retry_seconds
-    if not context.is_running(transfer.told_deadline, retry):
+    if not context.is_running(transfer.retry_deadline, retry):
         context.send(transfer.target, TimeoutNow(context.state.current_term))
-        transfer = replace(transfer, told_deadline=context.now + retry)
+        transfer = replace(transfer, retry_deadline=context.now + retry)
         context.set_role(replace(role, transfer=transfer))
 
 

@@ -18,7 +18,7 @@ from django.db import Error as DatabaseFailure
 from ..core import effects
 from ..core.configuration import Configuration
 from ..core.effects import Effect
-from ..core.state import NOT_HEARD, Leader, NodeState
+from ..core.state import UNKNOWN_VERSION, Leader, NodeState
 from ..exceptions import CommandError, ConflictError
 from ..storage.ring_buffers import SAMPLE_SECONDS, Measured, Rings
 from . import instruments
@@ -195,6 +195,6 @@ def lag_of(state: NodeState) -> int:
     """How many entries are missing here; as leader, on the slowest peer that has answered."""
     if isinstance(state.role, Leader):
         peers = state.role.progress.values()
-        known = [each.match_index for each in peers if each.version != NOT_HEARD]
+        known = [each.match_index for each in peers if each.version != UNKNOWN_VERSION]
         return state.last_log_index - min(known, default=state.last_log_index)
     return state.commit_index - state.last_applied

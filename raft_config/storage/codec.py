@@ -157,14 +157,25 @@ def _leader_content(role: Leader) -> Columns:
     return _content(
         role,
         progress={peer: _progress_content(each) for peer, each in role.progress.items()},
-        transfer=_content(role.transfer) if role.transfer else None,
+        transfer=_transfer_content(role.transfer) if role.transfer else None,
     )
 
 
 def _leader_from(found: Columns) -> Leader:
     progress = {peer: _progress_from(each) for peer, each in found["progress"].items()}
-    transfer = Transfer(**found["transfer"]) if found["transfer"] else None
+    transfer = _transfer_from(found["transfer"]) if found["transfer"] else None
     return Leader(**found | {"progress": progress, "transfer": transfer})
+
+
+def _transfer_content(transfer: Transfer) -> Columns:
+    content = _content(transfer)
+    content["told_deadline"] = content.pop("retry_deadline")  # the key that 0.1.0 stored
+    return content
+
+
+def _transfer_from(found: Columns) -> Transfer:
+    found["retry_deadline"] = found.pop("told_deadline")
+    return Transfer(**found)
 
 
 def _progress_content(progress: Progress) -> Columns:

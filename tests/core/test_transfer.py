@@ -38,7 +38,7 @@ def test_target_that_has_everything_is_told_to_campaign_at_once():
     node = boss()
     effects = node.step(TransferLeadership("b"))
     assert send("b", TimeoutNow(2)) in effects
-    assert node.role.transfer == Transfer("b", NOW + TIMEOUT, told_deadline=NOW + RETRY)
+    assert node.role.transfer == Transfer("b", NOW + TIMEOUT, retry_deadline=NOW + RETRY)
 
 
 def test_target_that_lacks_entries_is_first_brought_up_to_date():

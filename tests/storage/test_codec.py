@@ -178,3 +178,13 @@ class SaveAndLoad(TransactionTestCase):
         for member in after.configuration.members:
             if before.configuration.by_id.get(member.node_id) != member:
                 assert rows[member.node_id].incarnation == member.incarnation
+
+
+def test_transfer_is_stored_with_the_keys_of_the_first_release():
+    role = Leader(1, 2.0, transfer=Transfer("b", 3.0, retry_deadline=4.0))
+    text = (
+        '{"first_index":1,"heartbeat_deadline":2.0,"progress":{},'
+        '"transfer":{"target":"b","deadline":3.0,"told_deadline":4.0}}'
+    )
+    assert encode_role(role) == text
+    assert codec.decode_role("leader", text) == role
