@@ -106,13 +106,17 @@ def to_text(data: Mapping[str, Any], *, ascii_only: bool = False) -> str:
 
 
 def plan_import(
-    data: object, *, prune: bool = False, heard: ProgressListener = ignore_progress
+    data: object,
+    *,
+    prune: bool = False,
+    on_progress: ProgressListener = ignore_progress,
+    heard: ProgressListener | None = None,
 ) -> ImportPlan:
     """What importing `data` would change here. Raises InvalidImportError, for all that is wrong.
 
     `data` is what `read_settings` returned, or the content of a JSON file. `prune` resets what is
-    set here and not in the file; secrets only if the file has secrets. `heard` is called with the
-    number of checked values, and of all.
+    set here and not in the file; secrets only if the file has secrets. `on_progress` is called with
+    the number of values checked so far, and the total. `heard` is its former name.
     """
     settings = declared()
     file = data if isinstance(data, SettingsFile) else settings_in(data)
@@ -122,7 +126,7 @@ def plan_import(
     wanted = {name: given[name] for name in settings if name in given and name not in fixed}
     values: dict[str, Any] = {}
     unchanged: list[str] = []
-    for name, value in _read(wanted, settings, heard).items():
+    for name, value in _read(wanted, settings, heard or on_progress).items():
         if _is_stored(settings[name], value, stored.get(name)):
             unchanged.append(name)
         else:
@@ -148,13 +152,13 @@ def plan_import(
 
 
 def _read(
-    given: Mapping[str, GivenValue], settings: Mapping[str, Setting], heard: ProgressListener
+    given: Mapping[str, GivenValue], settings: Mapping[str, Setting], on_progress: ProgressListener
 ) -> dict[str, Any]:
     """The values, validated like any that is typed in."""
     values: dict[str, Any] = {}
     problems: dict[str, str] = {}
     for count, (name, value) in enumerate(given.items()):
-        heard(count, len(given))
+        on_progress(count, len(given))
         try:
             values[name] = value.read_as(settings[name])
         except (SchemaError, ValidationError) as error:

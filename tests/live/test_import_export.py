@@ -221,3 +221,11 @@ def test_values_that_do_not_fit_together_are_refused_before_anything_is_proposed
     with pytest.raises(InvalidImportError, match="imported: Bad luck"):
         import_export.plan_import(file_of(MAX_ITEMS=("int", 13)))
     assert import_export.plan_import(file_of(MAX_ITEMS=("int", 60))).values == {"MAX_ITEMS": 60}
+
+
+@pytest.mark.parametrize("argument", ["on_progress", "heard"])
+def test_progress_is_reported_under_both_names_of_the_argument(argument):
+    calls = []
+    listener = {argument: lambda done, total: calls.append((done, total))}
+    import_export.plan_import({"SITE_NAME": "Store", "MAX_ITEMS": 30}, **listener)
+    assert calls == [(0, 2), (1, 2)]

@@ -124,7 +124,7 @@ def _import(terminal: Terminal, options: Namespace) -> Exit:
     file = import_export.read_settings(read_input(options.file), options.file)
     with terminal.progress() as progress:
         progress.step(_("Checking every value ..."))
-        plan = import_export.plan_import(file, prune=options.prune, heard=progress.part)
+        plan = import_export.plan_import(file, prune=options.prune, on_progress=progress.part)
     return write_plan(
         terminal,
         options,
