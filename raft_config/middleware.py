@@ -87,10 +87,10 @@ def settings_for_visitor(request: HttpRequest) -> Iterator[Finish]:
     """Let settings with conditions have the value for the visitor who sent the request."""
     visitor = Visitor(request)
     with visiting(visitor):
-        yield lambda response: _recognisable(visitor, request, response)
+        yield lambda response: _with_visitor_cookie(visitor, request, response)
 
 
-def _recognisable(visitor: Visitor, request: HttpRequest, response: Any) -> HttpResponseBase:
+def _with_visitor_cookie(visitor: Visitor, request: HttpRequest, response: Any) -> HttpResponseBase:
     """The response. If a share has asked who this is, caches must know, and a cookie says it."""
     if visitor.was_identified:
         patch_vary_headers(response, ["Cookie"])

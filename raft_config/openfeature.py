@@ -28,7 +28,7 @@ from openfeature.provider import AbstractProvider, Metadata
 from .conf import ETCD, did_you_mean, get_config, has_peers
 from .live import config
 from .live.cache import current, latest, state
-from .live.visitors import Visitor, lower_names, present
+from .live.visitors import Visitor, current_visitor, lower_names
 from .live.watcher import watcher
 from .schema import Conditional, Setting, declared, own
 from .schema.conditions import parse_condition
@@ -65,7 +65,7 @@ class _FlagVisitor(Visitor):
 def _decide(
     name: str, conditional: Conditional, context: EvaluationContext
 ) -> tuple[Any, str, Reason]:
-    condition, value = _FlagVisitor(context, present.get()).decide(name, conditional)
+    condition, value = _FlagVisitor(context, current_visitor.get()).decide(name, conditional)
     if not condition:
         return own(value), FOR_EVERYBODY, Reason.DEFAULT
     is_share = parse_condition(condition).share is not None

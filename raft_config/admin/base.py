@@ -37,7 +37,7 @@ from ..storage import exempt_from_atomic_requests
 from .csrf import View, is_trusted_post, keep_typed_text
 from .forms import FormChanges
 from .problems import PageError, PageProblem, logged_out, new_login
-from .unanswered_saves import saving, show_notices, trouble
+from .unanswered_saves import cluster_problem, saving, show_notices
 from .uploads import take_uploads
 
 # Generic for the type checker alone: Django's own class is not.
@@ -57,7 +57,7 @@ class Tab(NamedTuple):
     is_here: bool
 
 
-class ShownAdmin(ModelAdmin):
+class ReadOnlyAdmin(ModelAdmin):
     """A read-only table."""
 
     actions = None
@@ -69,9 +69,9 @@ class ShownAdmin(ModelAdmin):
         full = f"{self.admin_site.name}:{self.opts.app_label}_{self.opts.model_name}_{name}"
         return reverse(full, kwargs=captured, current_app=self.admin_site.name)
 
-    def entry(self, model: type[Model]) -> ShownAdmin:
+    def entry(self, model: type[Model]) -> ReadOnlyAdmin:
         """Another entry, whose pages these ones lead to."""
-        return cast(ShownAdmin, self.admin_site.get_model_admin(model))
+        return cast(ReadOnlyAdmin, self.admin_site.get_model_admin(model))
 
     def lookup_allowed(self, lookup: str, value: Any, request: HttpRequest | None = None) -> bool:
         """None. Filters on a command or value would let a user guess a secret, letter by letter."""
@@ -90,7 +90,7 @@ class ShownAdmin(ModelAdmin):
         return False
 
 
-class PageAdmin(ShownAdmin):
+class PageAdmin(ReadOnlyAdmin):
     """An entry of the admin's index that leads to pages of ours."""
 
     def get_urls(self) -> list[URLPattern]:
@@ -212,7 +212,7 @@ class PageAdmin(ShownAdmin):
 
     def attention(self) -> Finding | None:
         """What the first line of the page warns of."""
-        return trouble()
+        return cluster_problem()
 
     def _tabs(self, request: HttpRequest) -> list[Tab]:
         """The entries that this user may see."""
@@ -241,7 +241,7 @@ class PageAdmin(ShownAdmin):
         return above if is_above else above[:-1]
 
 
-class VisibleAdmin(PageAdmin):
+class SettingsPageAdmin(PageAdmin):
     """Pages about settings, for users who may see at least one."""
 
     def has_view_permission(self, request: HttpRequest, obj: Model | None = None) -> bool:

@@ -87,14 +87,14 @@ class Drawing:
         return f"0 {top:.0f} {WIDTH} {bottom - top:.0f}"
 
 
-def draw(picture: ClusterOverview) -> Drawing:
+def draw(overview: ClusterOverview) -> Drawing:
     """Draw the nodes in a ring, in the order of their ids, so that each keeps its place."""
-    count = len(picture.nodes)
+    count = len(overview.nodes)
     spots = tuple(
-        _spot(seen, place, count, is_leader=seen.node_id == picture.leader_id)
-        for place, seen in enumerate(picture.nodes)
+        _spot(seen, place, count, is_leader=seen.node_id == overview.leader_id)
+        for place, seen in enumerate(overview.nodes)
     )
-    leader = next((each for each in spots if each.seen.node_id == picture.leader_id), None)
+    leader = next((each for each in spots if each.seen.node_id == overview.leader_id), None)
     links = [_link(leader, each) for each in spots if leader is not None and each is not leader]
     description = "; ".join(f"{each.seen.node_id}: {each.role}, {each.detail}" for each in spots)
     return Drawing(spots, tuple(links), description)

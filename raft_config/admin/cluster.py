@@ -45,7 +45,7 @@ class ClusterAdmin(OperatingAdmin):
     def get_urls(self) -> list[URLPattern]:
         return [
             *super().get_urls(),
-            self.route("picture/", self.picture, "picture"),
+            self.route("picture/", self.live_fragment, "picture"),
             self.route("attention/", self.banner, "attention"),
         ]
 
@@ -61,7 +61,7 @@ class ClusterAdmin(OperatingAdmin):
         context = self._context(request)
         return self.render(request, "cluster", _("Cluster"), tables=tables, **context)
 
-    def picture(self, request: HttpRequest) -> HttpResponseBase:
+    def live_fragment(self, request: HttpRequest) -> HttpResponseBase:
         """The part of the page that refreshes itself."""
         context = {"opts": self.opts, **self._context(request)}
         response = TemplateResponse(request, "raft_config/admin/_cluster.html", context)

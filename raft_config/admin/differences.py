@@ -33,8 +33,8 @@ class Part(NamedTuple):
 def difference(old: str, new: str) -> list[Part]:
     """Both values in one text; a whole replacement where marks would only confuse."""
     whole = [Part(OLD, old), Part(NEW, new)]
-    has_picture = isinstance(old, SafeString) or isinstance(new, SafeString)
-    if old == new or has_picture or max(len(old), len(new)) <= SHORT_CHARACTERS:
+    has_file = isinstance(old, SafeString) or isinstance(new, SafeString)
+    if old == new or has_file or max(len(old), len(new)) <= SHORT_CHARACTERS:
         return whole
     objects = _object(old), _object(new)
     if None not in objects:

@@ -32,9 +32,9 @@ from .forms import CHOICE, VALUE, FormChanges, SettingsForm, Shown
 from .outlook import ASKS_FOR_EFFECT, Outlook, plain_text, quoted
 from .problems import PageProblem, changed_by_others, outdated, problem_of, visible_errors
 from .setting_details import (
-    Fact,
+    SettingDetails,
     Step,
-    facts,
+    details_of,
     named,
     past_changes,
     present_value,
@@ -64,7 +64,7 @@ class Target:
 class Conflict:
     """One setting that two people changed."""
 
-    fact: Fact
+    details: SettingDetails
     theirs: Step
     yours: Step
     choice: forms.BoundField
@@ -179,7 +179,7 @@ class Editor:
     # -- the pages
 
     def _edit(self, form: SettingsForm, problem: PageProblem | None = None) -> HttpResponseBase:
-        rows = [Row.of(fact, form) for fact in facts(self.target.settings, self.stored)]
+        rows = [Row.of(details, form) for details in details_of(self.target.settings, self.stored)]
         if problem is None and form.errors:
             problem = problem_of(ValidationError([]))
         pages = self.target.pages
@@ -225,13 +225,15 @@ class Editor:
 
     def _conflict(self, form: SettingsForm, *, asked_before: bool = True) -> HttpResponseBase:
         """Ask for a choice; what else was typed is carried along."""
-        wanted = form.wishes()
+        wanted = form.own_changes()
         among = {name: self.editable[name] for name in form.conflicting}
         conflicts = []
-        for fact in facts(among, self.stored):
-            yours = self._step(fact.name, form.conflicting[fact.name], wanted)
-            theirs = replace(yours, new=fact.visitors or fact.value, new_is_default=not fact.set_at)
-            conflicts.append(Conflict(fact, theirs, yours, form[CHOICE + fact.name]))
+        for details in details_of(among, self.stored):
+            yours = self._step(details.name, form.conflicting[details.name], wanted)
+            theirs = replace(
+                yours, new=details.visitors or details.value, new_is_default=not details.set_at
+            )
+            conflicts.append(Conflict(details, theirs, yours, form[CHOICE + details.name]))
         others = [name for name in wanted.names if name not in among]
         return self._render(
             "conflict",

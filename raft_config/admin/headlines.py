@@ -17,7 +17,7 @@ from ..cluster.findings import NO_SPARE_VOTER, QUORUM
 from ..cluster.observation import MemberOverview
 from ..cluster.overview import ClusterOverview
 
-WELL: Final = {QUORUM.code, NO_SPARE_VOTER.code}
+HAS_QUORUM: Final = {QUORUM.code, NO_SPARE_VOTER.code}
 
 
 def spare_voters(found: ClusterOverview) -> int:
@@ -28,7 +28,7 @@ def spare_voters(found: ClusterOverview) -> int:
 
 def headline(found: ClusterOverview) -> str:
     """The condition of the cluster in one or two short sentences."""
-    if found.summary.code not in WELL:
+    if found.summary.code not in HAS_QUORUM:
         return found.headline
     count, up = len(found.nodes), sum(each.is_up for each in found.nodes)
     if up == count and not any(each.disagrees for each in found.nodes):
@@ -50,7 +50,7 @@ def whether_to_stop(found: ClusterOverview, seen: MemberOverview) -> str:
         return ""
     if not seen.member.is_voter:
         return _("Yes")
-    if found.summary.code not in WELL or not spare_voters(found):
+    if found.summary.code not in HAS_QUORUM or not spare_voters(found):
         return _("No, too few would be left.")
     return _("Yes, another one will lead.") if seen.node_id == found.leader_id else _("Yes")
 

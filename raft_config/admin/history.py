@@ -24,7 +24,7 @@ from ..live import history
 from ..live.revert import RevertPlan, plan_restore, plan_revert
 from ..schema.strict_json import MAX_INTEGER
 from ..storage import stored_version
-from .base import VisibleAdmin
+from .base import SettingsPageAdmin
 from .filters import DiffForm, HistoryForm
 from .plan_review import PlanReview
 from .problems import bad_request, error_page_if_forgotten, not_found
@@ -62,7 +62,7 @@ def _changes_at(index: int, visible: Collection[str] | None) -> list[history.Cha
     return history.changes(names=visible, after_index=index - 1, before_index=index + 1)
 
 
-class HistoryAdmin(VisibleAdmin):
+class HistoryAdmin(SettingsPageAdmin):
     """The history of the settings that the user may see."""
 
     def get_urls(self) -> list[URLPattern]:

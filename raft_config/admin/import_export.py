@@ -21,7 +21,7 @@ from ..live import import_export
 from ..live.file_formats import settings_in_text
 from ..live.revert import RevertPlan
 from ..schema import declared, present_names
-from .base import VisibleAdmin
+from .base import SettingsPageAdmin
 from .plan_review import PlanReview
 from .problems import PageProblem
 
@@ -41,7 +41,7 @@ class ImportForm(forms.Form):
     )
 
 
-class FilesAdmin(VisibleAdmin):
+class FilesAdmin(SettingsPageAdmin):
     """The pages beside the list that read and write files."""
 
     def export(self, request: HttpRequest) -> HttpResponseBase:

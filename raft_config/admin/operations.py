@@ -48,7 +48,7 @@ class OperationLabels:
     """Says only what was done: how many nodes are up, the page below it knows better."""
     asks: tuple[str, ...] = ()
     """What has to be typed: node_id, address."""
-    is_grave: bool = False
+    is_destructive: bool = False
     promote: bool = True
 
 
@@ -80,7 +80,7 @@ ACTIONS: Final = {
             gettext_lazy("Remove a node"),
             gettext_lazy("Remove it"),
             gettext_lazy("Node %(node)s was removed."),
-            is_grave=True,
+            is_destructive=True,
         ),
         OperationLabels(
             "set_url",
@@ -147,7 +147,7 @@ class OperatingAdmin(PageAdmin):
         try:
             return confirm(cluster.plan(operation))
         except (RaftConfigError, DatabaseFailure) as error:
-            return confirm(None, problem_of(error))
+            return confirm(None, _operation_problem(error))
 
     def _perform(
         self, request: HttpRequest, action: OperationLabels, operation: Operation
@@ -158,7 +158,7 @@ class OperatingAdmin(PageAdmin):
             text = _("Failed: %s") % error
             _audit(operation, text)
             cluster.note_event(get_node(), operation, text)
-            return self._confirm(request, action, operation, None, problem_of(error))
+            return self._confirm(request, action, operation, None, _operation_problem(error))
         _audit(operation, done.text)
         messages.success(request, str(action.done) % {"node": operation.node_id})
         return HttpResponseRedirect(self.url("changelist"))
@@ -180,7 +180,7 @@ class OperatingAdmin(PageAdmin):
         return self.render(request, "operate", str(action.title), problem=problem, **context)
 
 
-def problem_of(error: RaftConfigError | DatabaseFailure) -> PageProblem:
+def _operation_problem(error: RaftConfigError | DatabaseFailure) -> PageProblem:
     """Why the operation failed, or may have failed."""
     if isinstance(error, (MembershipError, InvalidCommandError)):
         return PageProblem(

@@ -22,7 +22,7 @@ from ..state_machine import (
     MachineCommand,
     decode_command,
 )
-from .base import ShownAdmin
+from .base import ReadOnlyAdmin
 
 SHOWN_CHARACTERS = 300
 
@@ -82,7 +82,7 @@ INDEX = _column("index", gettext_lazy("index"))
 TERM = _column("term", gettext_lazy("term"))
 
 
-class RaftTableAdmin(ShownAdmin):
+class RaftTableAdmin(ReadOnlyAdmin):
     """Reached from the cluster page, and not listed beside the settings."""
 
     def get_model_perms(self, request: HttpRequest) -> dict[str, bool]:

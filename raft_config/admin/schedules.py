@@ -17,7 +17,7 @@ from .. import permissions
 from ..exceptions import NotPendingError, RaftConfigError
 from ..live import proposals
 from ..live.command_builder import username_of
-from .base import VisibleAdmin
+from .base import SettingsPageAdmin
 from .csrf import is_trusted_post
 from .forms import CommentForm
 from .history import visible_names
@@ -67,7 +67,7 @@ class PlannedChange:
         return in_words(self.expires_at)
 
 
-class ScheduledAdmin(VisibleAdmin):
+class ScheduledAdmin(SettingsPageAdmin):
     """To cancel a scheduled change, a user must be allowed to change each of its settings."""
 
     def get_urls(self) -> list[URLPattern]:

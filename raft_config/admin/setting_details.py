@@ -25,7 +25,7 @@ from ..schema import (
     stored_name_of,
 )
 from ..schema.conditions import parse_condition
-from ..schema.files import StoredFile, picture_of
+from ..schema.files import StoredFile, file_preview
 from ..state_machine import Note, Value, has_conditions
 from .differences import NEW, OLD, Part, difference, shortened
 from .forms import Shown, value_of
@@ -45,7 +45,7 @@ MAX_NAMED: Final = 3
 """Settings that a title names, and conditions that a row shows."""
 MAX_LINE: Final = 200
 PAST_CHANGES: Final = 5
-DAYS_OF_A_WEEK: Final = 7
+DAYS_PER_WEEK: Final = 7
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,7 +119,7 @@ class Author:
 
 
 @dataclass(frozen=True, slots=True)
-class Fact:
+class SettingDetails:
     """One setting; the texts are for people, and mask secrets."""
 
     name: str
@@ -194,14 +194,16 @@ def past_changes(name: str) -> list[PastChange]:
     ]
 
 
-def facts(settings: Mapping[str, Setting[Any]], stored: Mapping[str, Value]) -> Iterator[Fact]:
+def details_of(
+    settings: Mapping[str, Setting[Any]], stored: Mapping[str, Value]
+) -> Iterator[SettingDetails]:
     """Of each setting, in order; two queries, however many they are."""
     latest = history.latest(settings.keys())
     planned = _planned(stored)
     for name, setting in settings.items():
         value, change = stored.get(name), latest.get(name)
         present = present_value(setting, value)
-        yield Fact(
+        yield SettingDetails(
             name=name,
             setting=setting,
             value=value_display(setting, present),
@@ -252,7 +254,7 @@ def present_value(setting: Setting[Any], stored: Value | None) -> Any:
 def value_display(setting: Setting[Any], value: object) -> str:
     """A value in the list. An empty secret is shown as empty, because it still has to be set."""
     if isinstance(value, StoredFile):
-        return picture_of(value)
+        return file_preview(value)
     return display(setting, value if value or not setting.is_secret else None)
 
 
@@ -283,7 +285,7 @@ def in_words(at: datetime | None) -> str:
     names = {-1: _("yesterday %s"), 0: _("today %s"), 1: _("tomorrow %s")}
     if days in names:
         return names[days] % date_format(at, "TIME_FORMAT")
-    if abs(days) < DAYS_OF_A_WEEK:
+    if abs(days) < DAYS_PER_WEEK:
         return f"{date_format(at, 'l')} {date_format(at, 'TIME_FORMAT')}"
     return date_format(at, "SHORT_DATETIME_FORMAT")
 

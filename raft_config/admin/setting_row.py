@@ -12,7 +12,7 @@ from django.utils.translation import gettext as _
 
 from ..schema.fields import NOTHING
 from .forms import CHOICE, RESET, VALUE, SettingsForm
-from .setting_details import Fact
+from .setting_details import SettingDetails
 
 MAX_ON_ONE_LINE: Final = 40
 MAX_IN_TEXT_AREA: Final = 200
@@ -23,22 +23,22 @@ MAX_IN_TEXT_AREA: Final = 200
 class Row:
     """One setting of the page. Without a field it is only shown."""
 
-    fact: Fact
+    details: SettingDetails
     value: forms.BoundField | None = None
     reset: forms.BoundField | None = None
     choice: forms.BoundField | None = None
 
     @classmethod
-    def of(cls, fact: Fact, form: SettingsForm) -> Row:
-        names = (prefix + fact.name for prefix in (VALUE, RESET, CHOICE))
-        return cls(fact, *(form[name] if name in form.fields else None for name in names))
+    def of(cls, details: SettingDetails, form: SettingsForm) -> Row:
+        names = (prefix + details.name for prefix in (VALUE, RESET, CHOICE))
+        return cls(details, *(form[name] if name in form.fields else None for name in names))
 
     @property
     def control(self) -> str:
         """The field as the list has it, where the name of the setting is no label."""
         if self.value is None:
             return ""
-        attributes: dict[str, str | bool] = {"aria-label": self.fact.name}
+        attributes: dict[str, str | bool] = {"aria-label": self.details.name}
         if isinstance(self.value.field.widget, forms.Textarea):
             attributes["rows"] = "2"
         return self.value.as_widget(attrs=attributes)
@@ -46,12 +46,12 @@ class Row:
     @property
     def summary(self) -> str:
         """The value above a field that takes a click to open."""
-        return _("empty") if self.fact.value in ("", NOTHING) else self.fact.value
+        return _("empty") if self.details.value in ("", NOTHING) else self.details.value
 
     @property
     def limits(self) -> str:
         """Between which values it has to be."""
-        validators = self.fact.setting.validators
+        validators = self.details.setting.validators
         least, most = _limit(validators, MinValueValidator), _limit(validators, MaxValueValidator)
         if None not in (least, most):
             return _("%(least)s to %(most)s") % {"least": least, "most": most}
@@ -68,9 +68,9 @@ class Row:
         """Whether the field shows the value in full, with little space."""
         if self.value is None:
             return False
-        widget, length = self.value.field.widget, len(self.fact.value)
+        widget, length = self.value.field.widget, len(self.details.value)
         if isinstance(widget, forms.Textarea):
-            return length <= MAX_IN_TEXT_AREA and not self.fact.setting.is_secret
+            return length <= MAX_IN_TEXT_AREA and not self.details.setting.is_secret
         is_one_line = isinstance(widget, (forms.widgets.Input, forms.Select))
         is_shown = not isinstance(widget, (forms.PasswordInput, forms.SelectMultiple))
         return is_one_line and is_shown and length <= MAX_ON_ONE_LINE

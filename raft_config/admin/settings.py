@@ -24,7 +24,7 @@ from .filters import ListForm, searched_texts
 from .forms import SettingsForm
 from .import_export import FilesAdmin
 from .problems import bad_request, not_found
-from .setting_details import facts, stored_values
+from .setting_details import details_of, stored_values
 from .setting_row import Row
 from .visitors import VisitorsPage
 
@@ -69,17 +69,17 @@ class SettingsAdmin(FilesAdmin):
         filters = ListForm(settings, request.GET)
         found = filters.find(stored) if filters.is_valid() else {}
         pages = _paged(request, _by_group(found))
-        shown = list(facts(dict(pages), stored))
+        shown = list(details_of(dict(pages), stored))
         editable = {
-            fact.name: fact.setting
-            for fact in shown
-            if permissions.can_edit(request.user, fact.setting)
-            if len(fact.value) <= MAX_CHARACTERS
+            details.name: details.setting
+            for details in shown
+            if permissions.can_edit(request.user, details.setting)
+            if len(details.value) <= MAX_CHARACTERS
         }
         form = SettingsForm(editable, stored)
         # Then the browser can search by itself.
         is_complete = not (pages.has_other_pages() or filters.is_filtered) and all(
-            len(fact.value) <= MAX_CHARACTERS for fact in shown
+            len(details.value) <= MAX_CHARACTERS for details in shown
         )
         return self.render(
             request,
@@ -91,8 +91,8 @@ class SettingsAdmin(FilesAdmin):
             carries=form.carries().items(),
             time_zone=timezone.get_current_timezone_name(),
             groups=[
-                Group(name, [Row.of(fact, form) for fact in members])
-                for name, members in groupby(shown, key=lambda fact: fact.setting.group)
+                Group(name, [Row.of(details, form) for details in members])
+                for name, members in groupby(shown, key=lambda details: details.setting.group)
             ],
             changeable=permissions.changeable(request.user),
             pages=pages,

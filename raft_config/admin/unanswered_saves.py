@@ -43,7 +43,7 @@ def saving(request: HttpRequest, names: Iterable[str], request_id: str) -> Itera
     """
     was_sent = request.session.get(SESSION_KEY, [""])[0] == request_id
     try:
-        found = None if was_sent else trouble()
+        found = None if was_sent else cluster_problem()
         if found is not None and found.code == NO_QUORUM.code:
             raise UnavailableError(found.text)
         yield
@@ -58,7 +58,7 @@ def saving(request: HttpRequest, names: Iterable[str], request_id: str) -> Itera
     request.session.pop(SESSION_KEY, None)
 
 
-def trouble() -> Finding | None:
+def cluster_problem() -> Finding | None:
     """What is wrong with the cluster. Other nodes are asked only if this one is in doubt."""
     here = health.check()
     if here.is_ready and not here.warnings:

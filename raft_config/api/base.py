@@ -87,10 +87,10 @@ class SettingsView(APIView):
     @method_decorator(sensitive_variables())
     def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> Any:
         """Keep what was sent out of Django's error reports: it may be a secret."""
-        with self.readers():
+        with self.visitor_context():
             return super().dispatch(request, *args, **kwargs)
 
-    def readers(self) -> AbstractContextManager[None]:
+    def visitor_context(self) -> AbstractContextManager[None]:
         """The visitor for whom settings are read: none, because managers see the values for all."""
         return for_no_visitor()
 
@@ -122,13 +122,13 @@ class SettingsView(APIView):
         """Return the declared settings that the user may see."""
         return permissions.viewable(self.request.user)
 
-    def shows(self, name: str) -> bool:
+    def may_view(self, name: str) -> bool:
         """Return whether the user may see this setting, which may not be declared here."""
         if name in declared():
             return permissions.may_view(self.request.user, declared()[name])
         return permissions.views_all(self.request.user)
 
-    def names_asked_for(self) -> list[str] | None:
+    def requested_names(self) -> list[str] | None:
         """Return the visible names that `group` and `name` select.
 
         None means all names, also those that are not declared here any more.
@@ -142,18 +142,18 @@ class SettingsView(APIView):
         return [
             name
             for name in names
-            if self.shows(name)
+            if self.may_view(name)
             and (groups is None or (name in known and known[name].group in groups))
         ]
 
     def require_known(self, name: str) -> None:
         """Raise Http404 for a setting that is not declared, or that this user may not see."""
-        if not self.shows(name) or name not in declared():
+        if not self.may_view(name) or name not in declared():
             raise Http404
 
     def require_changeable(self, names: Collection[str]) -> None:
         """Raise Problem 403 with the names that the user may not change, or 400 if unknown."""
-        self.require_seen(names)
+        self.require_visible(names)
         user = self.request.user
         refused = sorted(n for n in names if not permissions.may_change(user, declared()[n]))
         if refused:
@@ -162,21 +162,23 @@ class SettingsView(APIView):
 
     def require_all_changeable(self, names: Collection[str]) -> None:
         """Raise Problem 403 for names that the user did not choose, without naming hidden ones."""
-        if all(map(self.shows, names)):
+        if all(map(self.may_view, names)):
             self.require_changeable([name for name in names if name in declared()])
         if not permissions.may_change_all(self.request.user, names):
             detail = _("It concerns settings that you may not change. Nothing was changed.")
             raise Problem(HTTPStatus.FORBIDDEN, "permission_denied", detail)
 
-    def require_seen(self, names: Collection[str]) -> None:
+    def require_visible(self, names: Collection[str]) -> None:
         """Raise Problem 400 with the names that are not declared, or hidden from the user."""
-        unknown = [name for name in names if name not in declared() or not self.shows(name)]
+        unknown = [name for name in names if name not in declared() or not self.may_view(name)]
         if unknown:
             raise problems.invalid({name: [_("There is no such setting.")] for name in unknown})
 
     # -- answers
 
-    def shown(self, data: Any, index: int, *, of_index: int | None = None) -> Response:
+    def conditional_response(
+        self, data: Any, index: int, *, of_index: int | None = None
+    ) -> Response:
         """Answer a read as of `index`, or 304. The ETag states `of_index`, if that is given."""
         tag = etags.etag(index if of_index is None else of_index, data)
         unchanged = etags.is_unchanged(self.request, tag)
@@ -202,7 +204,7 @@ class SettingsView(APIView):
     def _without_hidden(self, error: ValidationError | InvalidImportError) -> Problem:
         """Leave out what the project's checks say about settings that the user may not see."""
         errors = problems.errors_of(error)
-        visible = {n: each for n, each in errors.items() if n not in declared() or self.shows(n)}
+        visible = {n: each for n, each in errors.items() if n not in declared() or self.may_view(n)}
         if len(visible) < len(errors):
             hidden = _("It does not fit a setting that you may not see.")
             visible[""] = [*visible.get("", ()), hidden]

@@ -38,9 +38,9 @@ from .long_polling import (
     WAITERS,
     NewChanges,
     WaitingView,
-    moved,
+    is_server_stopping,
     require_of_this_cluster,
-    server_stops,
+    wait_for_change,
 )
 from .openapi import operation
 from .problems import Problem, invalid
@@ -73,7 +73,7 @@ class EventsView(WaitingView):
             index = _last_event(last)
         if index is None:
             index = await sync_to_async(lambda: latest().version)()
-        WAITERS.require_place()
+        WAITERS.require_free_slot()
         response = StreamingHttpResponse(self._stream(index), content_type=CONTENT_TYPE)
         response["Cache-Control"] = "no-store"
         response["X-Accel-Buffering"] = "no"  # nginx would hold events back
@@ -97,7 +97,7 @@ class EventsView(WaitingView):
     async def _stream(self, index: int) -> AsyncIterator[str]:
         """Yield events. The place is taken here, because a client may leave before this begins."""
         try:
-            with WAITERS.place():
+            with WAITERS.slot():
                 yield ": connected\n\n"
                 async for text in self._events(index):
                     yield text
@@ -111,7 +111,7 @@ class EventsView(WaitingView):
     async def _events(self, index: int) -> AsyncIterator[str]:
         ends_at = time.monotonic() + MAX_STREAM_SECONDS
         is_known = False
-        while (now := time.monotonic()) < ends_at and not server_stops():
+        while (now := time.monotonic()) < ends_at and not is_server_stopping():
             try:
                 if not is_known:  # it may be of a former cluster, and never come here
                     await sync_to_async(require_of_this_cluster)(index)
@@ -126,7 +126,7 @@ class EventsView(WaitingView):
             index = found.index
             if found.changes:  # there may be more at once
                 continue
-            if not await moved(since, min(ends_at, now + KEEP_ALIVE_SECONDS)):
+            if not await wait_for_change(since, min(ends_at, now + KEEP_ALIVE_SECONDS)):
                 # An id alone is no event, but the browser remembers it.
                 yield f": nothing new\nid: {index}\n\n"
 

@@ -38,7 +38,7 @@ class HistoryView(SettingsView):
         limit = asked.get("limit", DEFAULT_PAGE)
         index = latest().version
         found = history.changes(
-            names=self.names_asked_for(),
+            names=self.requested_names(),
             user=asked.get("user", ""),
             origin=asked.get("origin", ""),
             since=asked.get("since"),
@@ -54,7 +54,7 @@ class HistoryView(SettingsView):
             "changes": found,
             "next": found[-1].index if len(found) >= limit else None,
         }
-        return self.shown(serializers.HistorySerializer(data).data, index)
+        return self.conditional_response(serializers.HistorySerializer(data).data, index)
 
 
 class DifferenceView(SettingsView):
@@ -74,10 +74,10 @@ class DifferenceView(SettingsView):
         changes = [
             serializers.Difference(name, *texts)
             for name, texts in history.difference(first, second).items()
-            if self.shows(name)
+            if self.may_view(name)
         ]
         data = {"from_index": first, "to_index": second, "changes": changes}
-        return self.shown(serializers.DifferencesSerializer(data).data, index)
+        return self.conditional_response(serializers.DifferencesSerializer(data).data, index)
 
 
 class GoBackView(SettingsView):
@@ -96,7 +96,7 @@ class GoBackView(SettingsView):
         return writes.once(lambda: self._propose(request, self.plan(index, asked), asked), asked)
 
     def _preview(self, plan: RevertPlan) -> Response:
-        seen = {name for name in plan.expected if self.shows(name)}
+        seen = {name for name in plan.expected if self.may_view(name)}
         present = latest()
         changes = [
             serializers.Difference.from_present(present, name, plan.texts.get(name))
@@ -176,12 +176,12 @@ class SchedulesView(SettingsView):
         """List the scheduled changes of settings that the user may see, the next one first."""
         index = latest().version
         rows = [
-            replace(each, values={n: text for n, text in each.values.items() if self.shows(n)})
+            replace(each, values={n: text for n, text in each.values.items() if self.may_view(n)})
             for each in history.scheduled()
-            if any(self.shows(name) for name in each.values)
+            if any(self.may_view(name) for name in each.values)
         ]
         data = serializers.SchedulesSerializer({"index": index, "schedules": rows}).data
-        return self.shown(data, index)
+        return self.conditional_response(data, index)
 
 
 class ScheduleView(SettingsView):
@@ -196,7 +196,7 @@ class ScheduleView(SettingsView):
 
     def _cancel(self, request: Request, schedule_id: int) -> Response:
         found = next((s for s in history.scheduled() if s.schedule_id == schedule_id), None)
-        if found is None or not any(self.shows(name) for name in found.values):
+        if found is None or not any(self.may_view(name) for name in found.values):
             raise Http404
         self.require_all_changeable(found.values)
         answer = proposals.cancel_schedule(

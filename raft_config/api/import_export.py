@@ -26,8 +26,8 @@ class ExportView(SettingsView):
     )
     def get(self, _request: Request) -> Response:
         """Export what is set of the settings that the user may see."""
-        data = import_export.export(self.names_asked_for())
-        response = self.shown(data, data["index"])
+        data = import_export.export(self.requested_names())
+        response = self.conditional_response(data, data["index"])
         response["Content-Disposition"] = 'attachment; filename="settings.json"'
         return response
 
@@ -53,7 +53,7 @@ class ImportView(SettingsView):
         plan = import_export.plan_import(
             replace(file, values=values), prune=self.query.get("prune", False)
         )
-        reset = [name for name in plan.reset if self.shows(name)]
+        reset = [name for name in plan.reset if self.may_view(name)]
         # "Unchanged" confirms a guess at a secret, so it takes the permission to change it.
         secrets = [name for name in plan.unchanged if declared()[name].is_secret]
         self.require_changeable([*plan.values, *reset, *secrets])

@@ -45,7 +45,7 @@ WINDOW_ENTRIES: Final = 1000
 ASK_SECONDS: Final = 2.0
 """How long to ask the leader whether an index belongs to this cluster."""
 
-ALL_OF_THEM: Final = 10**9
+NO_LIMIT: Final = 10**9
 
 
 class Waiters:
@@ -55,7 +55,7 @@ class Waiters:
         self._lock = threading.Lock()
         self.count = 0
 
-    def require_place(self) -> None:
+    def require_free_slot(self) -> None:
         """Raise Problem 503 if all places are taken."""
         if self.count >= get_config().watch_max_waiters:
             detail = _("As many clients as are allowed (%d) wait for changes here already.")
@@ -67,10 +67,10 @@ class Waiters:
             )
 
     @contextmanager
-    def place(self) -> Iterator[None]:
+    def slot(self) -> Iterator[None]:
         """Take a place while the block runs. Raises Problem 503."""
         with self._lock:
-            self.require_place()
+            self.require_free_slot()
             self.count += 1
         try:
             yield
@@ -102,7 +102,7 @@ def changes_after(index: int, names: Collection[str] | None) -> NewChanges:
     while not changes and index < applied:
         window = min(applied, index + WINDOW_ENTRIES)
         changes = history.changes(
-            names=names, after_index=index, before_index=window + 1, limit=ALL_OF_THEM
+            names=names, after_index=index, before_index=window + 1, limit=NO_LIMIT
         )
         _require_kept(index)  # it may have been forgotten while it was read
         index = window
@@ -141,7 +141,7 @@ def token() -> int:
     return version_file_of(get_config()).token()
 
 
-def server_stops() -> bool:
+def is_server_stopping() -> bool:
     """Return whether uvicorn was asked to stop, which it does only after the last response.
 
     Its signal handler is a method of the server.
@@ -150,7 +150,7 @@ def server_stops() -> bool:
     return getattr(server, "should_exit", False) is True
 
 
-async def moved(since: int, deadline: float) -> bool:
+async def wait_for_change(since: int, deadline: float) -> bool:
     """Wait until something was applied after the token `since`.
 
     Return False when the time is over, or when the server stops.
@@ -158,7 +158,7 @@ async def moved(since: int, deadline: float) -> bool:
     file = version_file_of(get_config())
     while file.words[TOKEN] == since:
         now = time.monotonic()
-        if now >= deadline or server_stops():
+        if now >= deadline or is_server_stopping():
             return False
         if now >= file.check_at:
             await sync_to_async(_check)()
@@ -223,6 +223,6 @@ class WaitingView(SettingsView):
 
     def _read_changes(self, index: int) -> tuple[int, NewChanges]:
         since = token()
-        found = changes_after(index, self.names_asked_for())
+        found = changes_after(index, self.requested_names())
         release_connections()
         return since, found

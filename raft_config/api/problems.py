@@ -78,7 +78,7 @@ def _sentences(found: Any) -> list[str]:
     return [str(found)]
 
 
-_WHAT_THE_CLUSTER_SAYS: Final[Mapping[type[Exception], tuple[int, str, bool]]] = {
+_CLUSTER_ERRORS: Final[Mapping[type[Exception], tuple[int, str, bool]]] = {
     # status, code, whether the same request may succeed in a moment
     exceptions.NotLeaderError: (503, "no_leader", True),
     exceptions.UnavailableError: (503, "unavailable", True),
@@ -118,8 +118,8 @@ def problem_for(error: Exception) -> Problem | None:
 
 def _problem_of_cluster(error: exceptions.RaftConfigError) -> Problem | None:
     for kind in type(error).__mro__:
-        if kind in _WHAT_THE_CLUSTER_SAYS:
-            status, code, may_succeed = _WHAT_THE_CLUSTER_SAYS[kind]
+        if kind in _CLUSTER_ERRORS:
+            status, code, may_succeed = _CLUSTER_ERRORS[kind]
             facts = {each: getattr(error, each) for each in _FACTS if hasattr(error, each)}
             retry = RETRY_AFTER_SECONDS if may_succeed else None
             return Problem(

@@ -15,7 +15,7 @@ from ..conf import get_config
 from ..live import config, history
 from ..live.cache import Loaded, pinned
 from ..live.explanation import described_visitor, explain
-from ..live.visitors import present
+from ..live.visitors import current_visitor
 from ..schema import Setting, declared
 from ..schema.fields import choice_keys
 from ..state_machine import Record
@@ -61,7 +61,7 @@ class SettingsListView(SettingsView):
             last = history.latest(chosen)
             rows = [_row(request, name, loaded, last.get(name)) for name in chosen]
             found = serializers.SettingsListSerializer({"index": loaded.version, "settings": rows})
-            return self.shown(found.data, loaded.version)
+            return self.conditional_response(found.data, loaded.version)
 
     def _chosen(self, loaded: Loaded) -> dict[str, Setting]:
         groups, names = self.query.get("group"), self.query.get("name")
@@ -87,7 +87,7 @@ class SettingsListView(SettingsView):
         given = found.pop("expected", {})
         names = [*raw, *reset]
         self.require_changeable(names)
-        self.require_seen(given)
+        self.require_visible(given)
         values = writes.with_conditions(writes.cleaned(raw), found.pop("when", {}))
 
         def submit() -> Response:
@@ -114,7 +114,7 @@ class SettingDetailView(SettingsView):
         with pinned(newest=True) as loaded:
             row = _row(request, name, loaded, history.latest([name]).get(name))
             data = serializers.SettingSerializer(row).data
-            return self.shown(data, loaded.version, of_index=row["index"])
+            return self.conditional_response(data, loaded.version, of_index=row["index"])
 
     @operation(
         "set",
@@ -193,9 +193,9 @@ class PublicSettingsView(SettingsView):
         """Leave out those of the project, which are about its users."""
         return [AnybodyMaySeePublicSettings()]
 
-    def readers(self) -> AbstractContextManager[None]:
+    def visitor_context(self) -> AbstractContextManager[None]:
         """The visitor, with the user of the session."""
-        if (visitor := present.get()) is not None:
+        if (visitor := current_visitor.get()) is not None:
             visitor.keep_user()
         return nullcontext()
 

@@ -23,7 +23,7 @@ from rest_framework.response import Response
 from ..live.cache import latest
 from . import serializers
 from .base import INDEX_HEADER
-from .long_polling import WAITERS, NewChanges, WaitingView, moved, require_of_this_cluster
+from .long_polling import WAITERS, NewChanges, WaitingView, require_of_this_cluster, wait_for_change
 from .openapi import operation
 
 DEFAULT_TIMEOUT_SECONDS: Final = 20
@@ -44,8 +44,8 @@ class WatchView(WaitingView):
         since, found = await self.changes_after(self.query["index"])
         if found.changes:
             return _answer(found)
-        with WAITERS.place():
-            while not found.changes and await moved(since, deadline):
+        with WAITERS.slot():
+            while not found.changes and await wait_for_change(since, deadline):
                 since, found = await self.changes_after(found.index)
         return _answer(found)
 

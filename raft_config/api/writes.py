@@ -32,21 +32,21 @@ def submit(
     *,
     reset: Sequence[str] = (),
     expected: Mapping[str, int],
-    lost_status: HTTPStatus = HTTPStatus.CONFLICT,
+    conflict_status: HTTPStatus = HTTPStatus.CONFLICT,
     options: Mapping[str, Any],
 ) -> Response:
     """Propose valid values. Answer 200 when they are applied here, 202 when stored for later.
 
-    `lost_status` is for the case that `expected` no longer holds: 412 if it came with If-Match.
+    `conflict_status` is for the case that `expected` no longer holds: 412 if it came with If-Match.
     `options` are the fields of `serializers.RequestSchedule`.
     """
-    _require_sound(values, reset)
+    _validate_names(values, reset)
     try:
         answer = proposals.propose(
             values, reset=reset, expected=expected, user=request.user, origin=ORIGIN, **options
         )
     except ConflictError as error:
-        raise _lost(error, expected, lost_status) from error
+        raise _conflict(error, expected, conflict_status) from error
     return _answered(answer.index, options)
 
 
@@ -72,7 +72,7 @@ def once(respond: Callable[[], Response], options: Mapping[str, Any]) -> Respons
         return _answered(answer.index, options)
 
 
-def _require_sound(values: Mapping[str, Any], reset: Sequence[str]) -> None:
+def _validate_names(values: Mapping[str, Any], reset: Sequence[str]) -> None:
     errors: dict[str, list[str]] = {}
     if not (values or reset):
         errors[""] = [_("There is nothing to change.")]
@@ -94,7 +94,7 @@ def done(status: HTTPStatus, data: Mapping[str, Any]) -> Response:
     return response
 
 
-def _lost(error: ConflictError, expected: Mapping[str, int], status: HTTPStatus) -> Problem:
+def _conflict(error: ConflictError, expected: Mapping[str, int], status: HTTPStatus) -> Problem:
     loaded = latest()
     stored_names = {name: stored_name_of(name, loaded.stored) or name for name in expected}
     names = [name for name, stored in stored_names.items() if stored in error.names]
@@ -158,7 +158,7 @@ def _cleaned(name: str, setting: Setting, raw: Any) -> Any:
 
 
 def expecting(request: Request, name: str, given: int | None) -> dict[str, Any]:
-    """Return `expected` and `lost_status` for one setting, from the body and If-Match."""
+    """Return `expected` and `conflict_status` for one setting, from the body and If-Match."""
     allowed = etags.required_indexes(request)
     if allowed is None:
         return {"expected": {} if given is None else {name: given}}
@@ -167,7 +167,7 @@ def expecting(request: Request, name: str, given: int | None) -> dict[str, Any]:
     at = latest().index_of(name)
     # The log compares. If only one index is allowed, what this node knows does not matter.
     index = given if given is not None else at if at in allowed else max(allowed)
-    return {"expected": {name: index}, "lost_status": HTTPStatus.PRECONDITION_FAILED}
+    return {"expected": {name: index}, "conflict_status": HTTPStatus.PRECONDITION_FAILED}
 
 
 def expecting_version(
@@ -193,4 +193,4 @@ def expecting_version(
             expected=dict.fromkeys(changed, version),
             actual={name: expected[name] for name in changed},
         )
-    return {"expected": expected | dict(given), "lost_status": HTTPStatus.PRECONDITION_FAILED}
+    return {"expected": expected | dict(given), "conflict_status": HTTPStatus.PRECONDITION_FAILED}

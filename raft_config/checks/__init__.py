@@ -72,7 +72,7 @@ def check_databases(databases: Sequence[str] | None = None, **_: Any) -> list[Ch
     try:
         return list(database_online.checks.run(config))
     except DatabaseFailure as problem:
-        return [database_online.cannot_be_asked(problem)]
+        return [database_online.database_is_unavailable(problem)]
 
 
 @register(TAG, deploy=True)

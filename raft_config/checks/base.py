@@ -43,14 +43,14 @@ def valid_config() -> RaftConfig | None:
         return None
 
 
-def has_peers(config: RaftConfig) -> bool:
+def may_have_peers(config: RaftConfig) -> bool:
     """Whether it is one of several nodes, or can become one: others can join a node with a URL."""
     return bool(config.peers or config.join or config.url)
 
 
-def grave(config: RaftConfig, number: int, problem: str, hint: str) -> CheckMessage:
+def error_or_warning(config: RaftConfig, number: int, problem: str, hint: str) -> CheckMessage:
     """An error in a cluster, and a warning for a single node, which has no votes to lose."""
-    if has_peers(config):
+    if may_have_peers(config):
         return Error(problem, hint=hint, id=f"raft_config.E{number:03}")
     return Warning(problem, hint=hint, id=f"raft_config.W{number:03}")
 

@@ -13,7 +13,7 @@ from django.db import router
 from ..conf import RaftConfig
 from ..models import Node
 from ..storage.sqlite_files import is_in_memory
-from .base import Checks, connection_of, entry_name, grave, has_peers, options_of
+from .base import Checks, connection_of, entry_name, error_or_warning, may_have_peers, options_of
 
 checks: Final = Checks()
 
@@ -67,7 +67,7 @@ def check_connections_are_kept(config: RaftConfig) -> Iterator[CheckMessage]:
     """I030: each message of another node opens a connection, which takes longer than the answer."""
     # A pool keeps them too, although Django accepts no other CONN_MAX_AGE than 0 with it.
     is_closed = connection_of(config).settings_dict.get("CONN_MAX_AGE", 0) == 0
-    if has_peers(config) and is_closed and not options_of(config).get("pool"):
+    if may_have_peers(config) and is_closed and not options_of(config).get("pool"):
         yield Info(
             f"{entry_name(config)} opens a connection for each request, also for each message of "
             "another node.",
@@ -95,7 +95,9 @@ def check_sqlite_entry(config: RaftConfig) -> Iterator[CheckMessage]:
             f"{entry} begins transactions without the lock: if two processes of this node write at "
             "the same time, one fails with 'database is locked'."
         )
-        yield grave(config, 7, problem, f"Set OPTIONS transaction_mode to IMMEDIATE. {_USE_HELPER}")
+        yield error_or_warning(
+            config, 7, problem, f"Set OPTIONS transaction_mode to IMMEDIATE. {_USE_HELPER}"
+        )
     if is_in_memory(connection):
         # Django's test runner puts its own in place of a file; that one ends with the tests.
         if not str(connection.settings_dict["NAME"]).startswith("file:memorydb_"):
@@ -103,21 +105,21 @@ def check_sqlite_entry(config: RaftConfig) -> Iterator[CheckMessage]:
                 f"{entry} is in memory, so each process of this node would vote for itself, and "
                 "forget its votes when it ends."
             )
-            yield grave(config, 10, problem, f"Use a file. {_USE_HELPER}")
+            yield error_or_warning(config, 10, problem, f"Use a file. {_USE_HELPER}")
         return
     statements = str(options_of(config).get("init_command") or "").split(";")
     matches = [match for each in statements if (match := _PRAGMA.match(each))]
     pragmas = {match[1].lower(): match[2].upper() for match in matches}  # the last one counts
     if pragmas.get("journal_mode") != "WAL":
         hint = f"Add 'PRAGMA journal_mode=WAL;' to OPTIONS init_command. {_USE_HELPER}"
-        yield grave(config, 8, f"{entry} does not ask for journal_mode=WAL.", hint)
+        yield error_or_warning(config, 8, f"{entry} does not ask for journal_mode=WAL.", hint)
     if pragmas.get("synchronous") not in ("FULL", "EXTRA", "2", "3"):
         problem = (
             f"{entry} does not ask for synchronous=FULL: a power cut can take back votes and "
             "acknowledged changes."
         )
         hint = f"Add 'PRAGMA synchronous=FULL;' to OPTIONS init_command. {_USE_HELPER}"
-        yield grave(config, 9, problem, hint)
+        yield error_or_warning(config, 9, problem, hint)
 
 
 def check_sqlite_version(config: RaftConfig) -> Iterator[CheckMessage]:
@@ -144,7 +146,7 @@ def check_postgresql_options(config: RaftConfig) -> Iterator[CheckMessage]:
 
 def synchronous_commit_is_off(config: RaftConfig) -> CheckMessage:
     """The message E/W013."""
-    return grave(
+    return error_or_warning(
         config,
         13,
         f"{entry_name(config)} has synchronous_commit off: a crash of the server can take back "

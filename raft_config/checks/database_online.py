@@ -11,7 +11,7 @@ from django.db import Error as DatabaseFailure
 from ..conf import ETCD, RaftConfig, name_of
 from ..models import Node
 from ..storage.sqlite_files import is_in_memory
-from .base import Checks, connection_of, entry_name, grave
+from .base import Checks, connection_of, entry_name, error_or_warning
 from .database import synchronous_commit_is_off
 
 checks: Final = Checks()
@@ -20,14 +20,14 @@ SQLITE_FULL: Final = 2
 """As SQLite answers; EXTRA is 3."""
 
 
-def _answer(config: RaftConfig, question: str) -> Any:
+def _fetch_value(config: RaftConfig, sql: str) -> Any:
     with connection_of(config).cursor() as cursor:
-        cursor.execute(question)
+        cursor.execute(sql)
         row = cursor.fetchone()
     return row[0] if row else None
 
 
-def cannot_be_asked(problem: DatabaseFailure) -> CheckMessage:
+def database_is_unavailable(problem: DatabaseFailure) -> CheckMessage:
     """W034: `check --tag raft_config` asks the database too since Django 6.1, also in a build."""
     return Warning(
         f"The node's database does not answer, so it was not checked: {str(problem).strip()}",
@@ -47,14 +47,16 @@ def check_sqlite(config: RaftConfig) -> Iterator[CheckMessage]:
     connection = connection_of(config)
     if connection.vendor != "sqlite" or is_in_memory(connection):
         return
-    mode = str(_answer(config, "PRAGMA journal_mode")).lower()
+    mode = str(_fetch_value(config, "PRAGMA journal_mode")).lower()
     if mode != "wal":
         hint = (
             "Set it in OPTIONS init_command. If it is already set there, the file is read-only or "
             "on a network file system: move it to a local disk."
         )
-        yield grave(config, 11, f"{entry_name(config)} is in journal mode {mode}, not wal.", hint)
-    level = int(_answer(config, "PRAGMA synchronous"))
+        yield error_or_warning(
+            config, 11, f"{entry_name(config)} is in journal mode {mode}, not wal.", hint
+        )
+    level = int(_fetch_value(config, "PRAGMA synchronous"))
     if level < SQLITE_FULL:
         problem = (
             f"{entry_name(config)} runs with synchronous={level}, below FULL: a power cut can take "
@@ -64,7 +66,7 @@ def check_sqlite(config: RaftConfig) -> Iterator[CheckMessage]:
             "Set it in OPTIONS init_command. If it is already set there, look for code that "
             "changes it later, such as a receiver of connection_created."
         )
-        yield grave(config, 12, problem, hint)
+        yield error_or_warning(config, 12, problem, hint)
 
 
 @checks.add
@@ -76,16 +78,16 @@ def check_postgresql(config: RaftConfig) -> Iterator[CheckMessage]:
     """
     if connection_of(config).vendor != "postgresql":
         return
-    if _answer(config, "SHOW synchronous_commit") == "off":
+    if _fetch_value(config, "SHOW synchronous_commit") == "off":
         yield synchronous_commit_is_off(config)
     names = ("fsync", "full_page_writes")
-    if off := [name for name in names if _answer(config, f"SHOW {name}") == "off"]:
+    if off := [name for name in names if _fetch_value(config, f"SHOW {name}") == "off"]:
         problem = (
             f"The server of {entry_name(config)} runs with {' and '.join(off)} off: a power cut "
             "can take back votes, or destroy the database."
         )
         hint = f"Set {' and '.join(f'{name} = on' for name in off)} in postgresql.conf, and reload."
-        yield grave(config, 14, problem, hint)
+        yield error_or_warning(config, 14, problem, hint)
 
 
 @checks.add

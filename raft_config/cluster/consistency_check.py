@@ -22,7 +22,7 @@ from .survey import PAGE_SECONDS, PeerAnswer, begin_survey, collect
 
 logger = logging.getLogger("raft_config")
 
-COMPARED_SECONDS: Final = 30.0
+INTERVAL_SECONDS: Final = 30.0
 
 
 class ConsistencyCheck:
@@ -41,9 +41,9 @@ class ConsistencyCheck:
             if self._under_way:
                 if all(each.done() for each in self._under_way.values()):
                     answers, self._under_way = collect(self._under_way, 0.0), {}
-                    conclude(node, self._before, answers)
+                    compare_hashes(node, self._before, answers)
             elif time.monotonic() >= self._next_at:
-                self._next_at = time.monotonic() + COMPARED_SECONDS
+                self._next_at = time.monotonic() + INTERVAL_SECONDS
                 if _compares(node):
                     self._before = hashes_of(node)
                     self._under_way = begin_survey(node, PAGE_SECONDS)
@@ -52,8 +52,8 @@ class ConsistencyCheck:
 def _compares(node: Node) -> bool:
     """The leader compares; also a former leader, because nobody else can end its alarm."""
     state = node.state
-    is_asked_to = state.is_leader or ETCD in state.configuration.by_id
-    return is_asked_to or bool(node.journal.rings.disagreement())
+    is_responsible = state.is_leader or ETCD in state.configuration.by_id
+    return is_responsible or bool(node.journal.rings.disagreement())
 
 
 def hashes_of(node: Node) -> dict[int, int]:
@@ -61,12 +61,14 @@ def hashes_of(node: Node) -> dict[int, int]:
     return dict([node.storage.checked_hash(), node.storage.applied_hash()])
 
 
-def conclude(node: Node, before: Mapping[int, int], answers: Mapping[str, PeerAnswer]) -> None:
+def compare_hashes(
+    node: Node, before: Mapping[int, int], answers: Mapping[str, PeerAnswer]
+) -> None:
     """Compare with the hashes from before and after asking; note the begin and end of an alarm."""
     ours = {**before, **hashes_of(node)}
     known = node.journal.rings.disagreement()
     generation = node.state.configuration.generation
-    level = {
+    agrees = {
         node_id: all(ours[index] == theirs[index] for index in common)
         for node_id, answer in answers.items()
         if answer.facts is not None
@@ -74,11 +76,11 @@ def conclude(node: Node, before: Mapping[int, int], answers: Mapping[str, PeerAn
         and (theirs := answer.facts.hashes)
         and (common := {index for index in theirs.keys() & ours.keys() if index})
     }
-    differing = sorted(node_id for node_id, is_equal in level.items() if not is_equal)
+    differing = sorted(node_id for node_id, is_equal in agrees.items() if not is_equal)
     # If several nodes differ and none agrees, this one is wrong.
-    is_wrong = not any(level.values()) and (len(differing) > 1 or known == node.node_id)
+    is_wrong = not any(agrees.values()) and (len(differing) > 1 or known == node.node_id)
     wrong = [node.node_id] if is_wrong else differing
-    level[node.node_id] = any(level.values())
+    agrees[node.node_id] = any(agrees.values())
     if differing and known not in wrong:
         facts = {"node": node.node_id, "peer": differing[0]}
         logger.critical(
@@ -87,7 +89,7 @@ def conclude(node: Node, before: Mapping[int, int], answers: Mapping[str, PeerAn
             extra=facts,
         )
         node.journal.note("disagreement", subject=wrong[0], term=node.state.current_term)
-    elif known and level.get(known):
+    elif known and agrees.get(known):
         node.journal.note("agreement", subject=known, term=node.state.current_term)
 
 

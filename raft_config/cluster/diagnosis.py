@@ -17,18 +17,18 @@ from ..exceptions import PeerRejectedError, RaftConfigError
 from ..health import OVERDUE_SECONDS
 from . import findings
 from .driver_check import Queue, check_driver
-from .facts import Facts, is_the_member
+from .facts import Facts, has_known_database
 from .finding import Finding, Level
 from .observation import MemberOverview, Observation
 
 SKEW_SECONDS = 1.0
 """A smaller difference between clocks is no problem: only ages and schedules depend on them."""
 
-SERIOUSNESS = (Level.ERROR, Level.WARNING, Level.UNKNOWN, Level.OK)
+WORST_FIRST = (Level.ERROR, Level.WARNING, Level.UNKNOWN, Level.OK)
 
 
 @dataclass(frozen=True, slots=True)
-class WayBack:
+class ReverseProbe:
     """Whether a peer reaches this node."""
 
     address: str
@@ -45,83 +45,87 @@ class Probes:
     own_url: RaftConfigError | None = None
     """Why this node's own URL does not answer."""
     is_own_url_known: bool = False
-    ways_back: Mapping[str, WayBack] = field(default_factory=dict)
+    reverse_probes: Mapping[str, ReverseProbe] = field(default_factory=dict)
     join: Facts | RaftConfigError | None = None
     """The member at RAFT_CONFIG['JOIN'] or one in PEERS, or why it does not answer."""
 
 
-def diagnose(seen: Observation, probes: Probes | None = None) -> list[Finding]:
+def diagnose(observed: Observation, probes: Probes | None = None) -> list[Finding]:
     """The first finding says whether settings can be changed; then come the others, worst first."""
     probes = probes or Probes()
-    if seen.own.is_rolled_back:
+    if observed.own.is_rolled_back:
         # Everything else is a consequence of that, or has to wait for it.
-        return [_older_copy(seen, seen.own)]
-    for each in seen.others:
-        if each.facts and each.facts.has_removed(seen.own.node_id, seen.own.generation):
-            names = {"leader": each.node_id, "node": seen.own.node_id, "url": each.member.address}
+        return [_older_copy(observed, observed.own)]
+    for each in observed.others:
+        if each.facts and each.facts.has_removed(observed.own.node_id, observed.own.generation):
+            names = {
+                "leader": each.node_id,
+                "node": observed.own.node_id,
+                "url": each.member.address,
+            }
             return [findings.REMOVED("node", **names)]
-    found = [*_this_node(seen, probes), *_clocks(seen)]
-    if differing := ", ".join(each.node_id for each in seen.nodes if each.disagrees):
+    found = [*_this_node(observed, probes), *_clocks(observed)]
+    if differing := ", ".join(each.node_id for each in observed.nodes if each.disagrees):
         found.append(findings.DISAGREEMENT("values", nodes=differing))
-    for each in seen.nodes:
-        found += _member(seen, each, probes)
-    found.sort(key=lambda each: SERIOUSNESS.index(each.level))
-    return [_summary(seen, probes), *found]
+    for each in observed.nodes:
+        found += _member(observed, each, probes)
+    found.sort(key=lambda each: WORST_FIRST.index(each.level))
+    return [_summary(observed, probes), *found]
 
 
 # -- whether settings can be changed
 
 
-def _summary(seen: Observation, probes: Probes) -> Finding:
-    if seen.own.write_fault:
-        return _write_fault(seen.own, "node")
-    if not seen.voters:
-        return _not_a_member(seen, probes)
-    if ETCD in seen.configuration.voters:
-        etcd = next(each for each in seen.nodes if each.node_id == ETCD)
-        is_up = seen.leader_id is not None and etcd.is_up
+def _summary(observed: Observation, probes: Probes) -> Finding:
+    if observed.own.write_fault:
+        return _write_fault(observed.own, "node")
+    if not observed.voters:
+        return _not_a_member(observed, probes)
+    if ETCD in observed.configuration.voters:
+        etcd = next(each for each in observed.nodes if each.node_id == ETCD)
+        is_up = observed.leader_id is not None and etcd.is_up
         kind = findings.ETCD_ANSWERS if is_up else findings.ETCD_DOWN
         return kind("leader", problem=etcd.problem)
-    return _quorum(seen)
+    return _quorum(observed)
 
 
-def _quorum(seen: Observation) -> Finding:
-    if seen.is_leader_slow:
-        return findings.LEADER_SLOW("leader", leader=seen.leader_id)
-    voters, needed = len(seen.voters), seen.configuration.majority
-    up = sum(each.is_up for each in seen.voters)
-    if up < needed and (refusing := [each.node_id for each in seen.voters if each.refuses]):
+def _quorum(observed: Observation) -> Finding:
+    if observed.is_leader_slow:
+        return findings.LEADER_SLOW("leader", leader=observed.leader_id)
+    voters, needed = len(observed.voters), observed.configuration.majority
+    up = sum(each.is_up for each in observed.voters)
+    if up < needed and (refusing := [each.node_id for each in observed.voters if each.refuses]):
         return findings.REFUSED_BY_MEMBERS("leader", nodes=", ".join(refusing))
     if up < needed:
-        remedy, places = _recovery(seen)
+        remedy, places = _recovery(observed)
         return findings.NO_QUORUM("leader", remedy=remedy, up=up, voters=voters, **places)
     kind = findings.QUORUM if up > needed else findings.NO_SPARE_VOTER
-    if seen.leader_id is None:
+    if observed.leader_id is None:
         kind = findings.NO_LEADER
-    elif len(seen.voters) == 1:
+    elif len(observed.voters) == 1:
         kind = findings.SINGLE_NODE
     return kind("leader", up=up, voters=voters, spare=up - needed)
 
 
-def _recovery(seen: Observation) -> tuple[str, dict[str, str]]:
+def _recovery(observed: Observation) -> tuple[str, dict[str, str]]:
     """The next step if too few voters are left."""
-    down = ", ".join(each.node_id for each in seen.voters if each.facts is None)
-    survivor = next(iter(seen.survivors), seen.own)
+    down = ", ".join(each.node_id for each in observed.voters if each.facts is None)
+    survivor = next(iter(observed.survivors), observed.own)
     places = {"down": down, "survivor": survivor.node_id}
     if not survivor.last_log_index:
         return findings.NOTHING_TO_RECOVER, places
     return findings.NO_QUORUM.remedy if down else findings.RECOVER, places
 
 
-def _not_a_member(seen: Observation, probes: Probes) -> Finding:
-    peers = [url for each, url in seen.config.peers.items() if each != seen.own.node_id]
-    url = seen.config.join or ", ".join(peers)
-    names = {"node": seen.own.node_id, "url": url}
+def _not_a_member(observed: Observation, probes: Probes) -> Finding:
+    peers = [url for each, url in observed.config.peers.items() if each != observed.own.node_id]
+    url = observed.config.join or ", ".join(peers)
+    names = {"node": observed.own.node_id, "url": url}
     if not url:
         return findings.NOT_A_MEMBER("node", remedy=findings.NOTHING_TO_JOIN)
     if isinstance(probes.join, RaftConfigError):
         return findings.JOIN_FAILS("node", problem=localized_message(probes.join), **names)
-    database = seen.own.node_id, seen.own.incarnation
+    database = observed.own.node_id, observed.own.incarnation
     if probes.join is None or not probes.join.knows_another_database_of(*database):
         return findings.NOT_A_MEMBER("node", **names)
     member_id = probes.join.node_id
@@ -132,67 +136,67 @@ def _not_a_member(seen: Observation, probes: Probes) -> Finding:
 # -- this node
 
 
-def _this_node(seen: Observation, probes: Probes) -> Iterator[Finding]:
-    here = seen.here
-    if seen.leader_id and seen.leader_id != ETCD:
-        term = seen.leader.term if seen.leader else here.term
-        yield findings.LEADER("leader", leader=seen.leader_id, term=term)
-        if here.leader_id is None and not seen.is_alone:
-            yield findings.LEADER_NOT_HEARD("leader", leader=seen.leader_id)
-    if not seen.nodes:  # not a member yet: its driver asks the cluster to add it
-        yield from _condition(seen, seen.own, probes)
-    yield from _schedule(seen)
+def _this_node(observed: Observation, probes: Probes) -> Iterator[Finding]:
+    here = observed.here
+    if observed.leader_id and observed.leader_id != ETCD:
+        term = observed.leader.term if observed.leader else here.term
+        yield findings.LEADER("leader", leader=observed.leader_id, term=term)
+        if here.leader_id is None and not observed.is_alone:
+            yield findings.LEADER_NOT_HEARD("leader", leader=observed.leader_id)
+    if not observed.nodes:  # not a member yet: its driver asks the cluster to add it
+        yield from _condition(observed, observed.own, probes)
+    yield from _schedule(observed)
     if probes.own_url is not None:
         remedy = findings.OTHER_SETTINGS if isinstance(probes.own_url, PeerRejectedError) else ""
         problem = localized_message(probes.own_url)
         yield findings.OWN_URL_FAILS("own URL", remedy=remedy, problem=problem)
     elif probes.is_own_url_known:
-        kind = findings.OWN_URL if seen.config.url else findings.NO_URL_NEEDED
-        yield kind("own URL", url=seen.config.url)
+        kind = findings.OWN_URL if observed.config.url else findings.NO_URL_NEEDED
+        yield kind("own URL", url=observed.config.url)
 
 
-def _schedule(seen: Observation) -> Iterator[Finding]:
+def _schedule(observed: Observation) -> Iterator[Finding]:
     """In a cluster of one, only the driver applies scheduled changes on time."""
-    here = seen.here
+    here = observed.here
     if here.next_change_in_seconds is None:
         return
     overdue = -here.next_change_in_seconds
     if overdue > (OVERDUE_SECONDS if here.is_driven else 0):
         # A driver that has just died still counts as running.
         is_ticking = here.is_driven and (here.driver_age_seconds or 0.0) < OVERDUE_SECONDS
-        remedy = "" if is_ticking or seen.own.write_fault else findings.OVERDUE_WITHOUT_DRIVER
+        remedy = "" if is_ticking or observed.own.write_fault else findings.OVERDUE_WITHOUT_DRIVER
         node_id = here.node_id
         yield findings.CHANGE_OVERDUE("schedule", remedy=remedy, node=node_id, seconds=overdue)
-    elif seen.is_alone and not here.is_driven:
+    elif observed.is_alone and not here.is_driven:
         yield findings.SCHEDULE_NEEDS_DRIVER("schedule")
 
 
-def _clocks(seen: Observation) -> Iterator[Finding]:
+def _clocks(observed: Observation) -> Iterator[Finding]:
     """The clocks that are wrong. If this node differs from all others, it is this node's."""
-    others = [each for each in seen.others if each.facts is not None and each.node_id != ETCD]
+    others = [each for each in observed.others if each.facts is not None and each.node_id != ETCD]
     offsets = [each.offset_seconds or 0.0 for each in others]
     if len(offsets) > 1 and (min(offsets) > SKEW_SECONDS or max(offsets) < -SKEW_SECONDS):
-        yield _clock(seen, seen.own.node_id, -sum(offsets) / len(offsets), 0.0)
+        yield _clock(observed, observed.own.node_id, -sum(offsets) / len(offsets), 0.0)
         return
     for each, offset in zip(others, offsets, strict=True):
-        yield _clock(seen, each.node_id, offset, each.answer.uncertain_seconds)
+        yield _clock(observed, each.node_id, offset, each.answer.uncertain_seconds)
 
 
-def _clock(seen: Observation, node_id: str, offset: float, uncertain: float) -> Finding:
+def _clock(observed: Observation, node_id: str, offset: float, uncertain: float) -> Finding:
     kind = findings.CLOCK_AHEAD if offset > 0 else findings.CLOCK_BEHIND
     if abs(offset) - uncertain <= SKEW_SECONDS:
         kind = findings.SAME_TIME
-    most = seen.config.max_clock_skew_seconds
+    most = observed.config.max_clock_skew_seconds
     return kind(f"node {node_id}", node=node_id, seconds=abs(offset), most=most)
 
 
 # -- one member
 
 
-def _member(seen: Observation, each: MemberOverview, probes: Probes) -> Iterator[Finding]:
+def _member(observed: Observation, each: MemberOverview, probes: Probes) -> Iterator[Finding]:
     if each.node_id == ETCD:
         return  # the summary is about it, and raft_doctor asks each endpoint
-    subject = _subject(seen, each.node_id)
+    subject = _subject(observed, each.node_id)
     names = {"node": each.node_id, "url": each.member.address}
     facts = each.facts
     if facts is None:
@@ -201,22 +205,22 @@ def _member(seen: Observation, each: MemberOverview, probes: Probes) -> Iterator
         yield kind(subject, problem=each.problem, **names)
         return
     if not each.member.is_self:
-        if (fault := _wrong_database(seen, each, facts)) is not None:
+        if (fault := _wrong_database(observed, each, facts)) is not None:
             yield fault
             return
         yield findings.NODE_ANSWERS(subject, **names)
-        yield from _comparison(seen.own, facts, subject)
-        if each.node_id in probes.ways_back:
-            yield _way_back(each.node_id, subject, probes.ways_back[each.node_id])
-    if not each.is_up and seen.leader_id and not facts.write_fault:
-        yield findings.NODE_NOT_HEARD(subject, leader=seen.leader_id, **names)
-    yield from _condition(seen, facts, probes)
+        yield from _comparison(observed.own, facts, subject)
+        if each.node_id in probes.reverse_probes:
+            yield _reverse_probe_finding(each.node_id, subject, probes.reverse_probes[each.node_id])
+    if not each.is_up and observed.leader_id and not facts.write_fault:
+        yield findings.NODE_NOT_HEARD(subject, leader=observed.leader_id, **names)
+    yield from _condition(observed, facts, probes)
 
 
-def _condition(seen: Observation, facts: Facts, probes: Probes) -> Iterator[Finding]:
+def _condition(observed: Observation, facts: Facts, probes: Probes) -> Iterator[Finding]:
     """What a node says is wrong with itself."""
-    is_self = facts.node_id == seen.own.node_id
-    subject, node_id = _subject(seen, facts.node_id), facts.node_id
+    is_self = facts.node_id == observed.own.node_id
+    subject, node_id = _subject(observed, facts.node_id), facts.node_id
     if facts.write_fault and not is_self:  # the summary is about this node's
         yield _write_fault(facts, subject)
     if facts.halted_by:
@@ -225,10 +229,10 @@ def _condition(seen: Observation, facts: Facts, probes: Probes) -> Iterator[Find
         yield findings.DRAINED(subject, node=node_id)
     if not facts.may_lead and not (is_self and probes.own_url):
         yield findings.NOT_AT_OWN_URL(subject, node=node_id)
-    if seen.is_alone:
+    if observed.is_alone:
         yield findings.NO_DRIVER_NEEDED("driver")
     elif is_self:
-        yield from check_driver(seen.here, probes.queue)
+        yield from check_driver(observed.here, probes.queue)
     elif not facts.is_driven:
         yield findings.NOT_DRIVEN(subject, node=node_id)
     elif facts.is_late:
@@ -241,8 +245,8 @@ def _write_fault(facts: Facts, subject: str) -> Finding:
     return kind(subject, node=facts.node_id, problem="", migrate=migrate)
 
 
-def _subject(seen: Observation, node_id: str) -> str:
-    return "node" if node_id == seen.own.node_id else f"node {node_id}"
+def _subject(observed: Observation, node_id: str) -> str:
+    return "node" if node_id == observed.own.node_id else f"node {node_id}"
 
 
 def _comparison(own: Facts, facts: Facts, subject: str) -> Iterator[Finding]:
@@ -254,7 +258,7 @@ def _comparison(own: Facts, facts: Facts, subject: str) -> Iterator[Finding]:
     yield (findings.SAME_RELEASE if is_same else findings.OTHER_RELEASE)(subject, **names)
 
 
-def _way_back(node_id: str, subject: str, found: WayBack) -> Finding:
+def _reverse_probe_finding(node_id: str, subject: str, found: ReverseProbe) -> Finding:
     names = {"node": node_id, "url": found.address, "problem": found.problem or ""}
     if found.problem is None:
         return findings.WAY_BACK_UNKNOWN(subject, **names)
@@ -264,45 +268,45 @@ def _way_back(node_id: str, subject: str, found: WayBack) -> Finding:
 # -- databases that do not count: no remedy may cost the only copy of a setting
 
 
-def _wrong_database(seen: Observation, each: MemberOverview, facts: Facts) -> Finding | None:
+def _wrong_database(observed: Observation, each: MemberOverview, facts: Facts) -> Finding | None:
     subject, names = f"node {each.node_id}", {"node": each.node_id}
     if facts.is_rolled_back:
-        return _older_copy(seen, facts)
+        return _older_copy(observed, facts)
     if facts.is_newcomer and not facts.generation:  # it takes that of the cluster that adds it
-        facts = replace(facts, generation=seen.own.generation)
-    if facts.generation != seen.own.generation:
-        return _other_cluster(seen, each, facts)
-    if not is_the_member(seen.configuration, facts):
-        remedy, places = _rejoin(seen, each.node_id)
+        facts = replace(facts, generation=observed.own.generation)
+    if facts.generation != observed.own.generation:
+        return _other_cluster(observed, each, facts)
+    if not has_known_database(observed.configuration, facts):
+        remedy, places = _rejoin(observed, each.node_id)
         if facts.is_newcomer and remedy == findings.REJOIN:
             remedy = findings.REMOVE_NEWCOMER
         return findings.DATABASE_REPLACED(subject, remedy=remedy, **places)
-    leader = seen.leader
+    leader = observed.leader
     if leader and not each.is_up and facts.commit_index > leader.last_log_index:
         # Most databases were wiped, and the new majority must not remove the node that was not.
         return findings.UNKNOWN_CHANGES(subject, **names)
     return None
 
 
-def _older_copy(seen: Observation, facts: Facts) -> Finding:
-    remedy, places = _rejoin(seen, facts.node_id)
-    return findings.OLDER_COPY(_subject(seen, facts.node_id), remedy=remedy, **places)
+def _older_copy(observed: Observation, facts: Facts) -> Finding:
+    remedy, places = _rejoin(observed, facts.node_id)
+    return findings.OLDER_COPY(_subject(observed, facts.node_id), remedy=remedy, **places)
 
 
-def _other_cluster(seen: Observation, each: MemberOverview, facts: Facts) -> Finding:
+def _other_cluster(observed: Observation, each: MemberOverview, facts: Facts) -> Finding:
     """Two clusters. If this one has ended or never had a setting, the choice is clear."""
     remedy = ""
-    is_over = seen.leader_id is None or not seen.own.values_hash
-    if is_over and _leads_another_cluster(facts, seen.own):
+    is_over = observed.leader_id is None or not observed.own.values_hash
+    if is_over and _leads_another_cluster(facts, observed.own):
         remedy = findings.REJOIN_AFTER_RECOVERY
     return findings.OTHER_CLUSTER(
         f"node {each.node_id}",
         remedy=remedy,
         node=each.node_id,
-        own=seen.own.node_id,
+        own=observed.own.node_id,
         url=each.member.address,
         theirs=facts.last_log_index,
-        ours=seen.own.last_log_index,
+        ours=observed.own.last_log_index,
     )
 
 
@@ -312,23 +316,23 @@ def _leads_another_cluster(facts: Facts, own: Facts) -> bool:
     return is_another and facts.last_log_index >= own.last_log_index > 0
 
 
-def _rejoin(seen: Observation, node_id: str) -> tuple[str, dict[str, str]]:
+def _rejoin(observed: Observation, node_id: str) -> tuple[str, dict[str, str]]:
     """The next step for a node whose database does not count."""
-    address = {each.node_id: each.member.address for each in seen.nodes}
+    address = {each.node_id: each.member.address for each in observed.nodes}
     places = {"node": node_id, "own": node_id}
-    if seen.is_alone:
+    if observed.is_alone:
         return findings.GO_ON_WITH_COPY, places
-    if seen.leader is not None and seen.leader.node_id != node_id:
+    if observed.leader is not None and observed.leader.node_id != node_id:
         return findings.REJOIN, {
             **places,
-            "leader": seen.leader.node_id,
-            "url": address[seen.leader.node_id],
+            "leader": observed.leader.node_id,
+            "url": address[observed.leader.node_id],
         }
-    for each in seen.others:
-        if each.facts and _leads_another_cluster(each.facts, seen.own):
+    for each in observed.others:
+        if each.facts and _leads_another_cluster(each.facts, observed.own):
             return findings.REJOIN_AFTER_RECOVERY, {**places, "url": address[each.node_id]}
-    sound = [each.node_id for each in seen.survivors if not each.is_rolled_back]
-    if seen.configuration.is_majority({*sound} & seen.configuration.voters):
+    sound = [each.node_id for each in observed.survivors if not each.is_rolled_back]
+    if observed.configuration.is_majority({*sound} & observed.configuration.voters):
         return findings.LEADER_FIRST, {**places, "survivor": sound[0]}
-    remedy, more = _recovery(seen)
+    remedy, more = _recovery(observed)
     return remedy, {**places, **more}

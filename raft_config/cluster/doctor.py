@@ -19,7 +19,7 @@ from ..node.etcd.status import endpoints_of
 from ..node.node import Node
 from ..storage.write_faults import require_readable
 from . import findings
-from .diagnosis import Probes, WayBack, diagnose
+from .diagnosis import Probes, ReverseProbe, diagnose
 from .driver_check import inspect_queue
 from .facts import Facts
 from .finding import Finding, Level, as_sentence
@@ -38,10 +38,10 @@ def examine_cluster(node: Node) -> list[Finding]:
 
 def _examine(node: Node) -> list[Finding]:
     answers = collect(begin_survey(node, node.config.rpc_timeout_seconds))
-    seen = combine(node, answers)
-    if seen.own.is_rolled_back:
-        return diagnose(seen)
-    found = [*diagnose(seen, _probe(node, answers)), *_check_project(node)]
+    observed = combine(node, answers)
+    if observed.own.is_rolled_back:
+        return diagnose(observed)
+    found = [*diagnose(observed, _probe(node, answers)), *_check_project(node)]
     return [*found, *_check_etcd(node)] if isinstance(node, EtcdNode) else found
 
 
@@ -69,28 +69,28 @@ def _probe(node: Node, answers: Mapping[str, PeerAnswer]) -> Probes:
         each: node.address_of(each) for each, answer in answers.items() if answer.facts
     }
     with ThreadPoolExecutor(max(1, len(addresses)), "raft-doctor") as pool:
-        found = pool.map(lambda each: (each[0], _way_back(node, *each)), addresses.items())
-        ways_back = dict(found)
+        found = pool.map(lambda each: (each[0], _reverse_probe(node, *each)), addresses.items())
+        reverse_probes = dict(found)
     return Probes(
         queue=queue,
         own_url=ping(node, node.node_id, node.config.url) if node.config.url else None,
         is_own_url_known=True,
-        ways_back=ways_back,
-        join=_look_at_join(node) if not configuration.members else None,
+        reverse_probes=reverse_probes,
+        join=_ask_member_to_join(node) if not configuration.members else None,
     )
 
 
-def _way_back(node: Node, peer: str, address: str) -> WayBack:
+def _reverse_probe(node: Node, peer: str, address: str) -> ReverseProbe:
     """Let the peer call this node."""
     try:
         seconds = 2 * node.config.rpc_timeout_seconds
         found = node.transport.call(peer, address, "probe", {}, seconds)
     except RaftConfigError:
-        return WayBack("", None)
-    return WayBack(str(found["address"]), str(found["problem"]))
+        return ReverseProbe("", None)
+    return ReverseProbe(str(found["address"]), str(found["problem"]))
 
 
-def _look_at_join(node: Node) -> Facts | RaftConfigError | None:
+def _ask_member_to_join(node: Node) -> Facts | RaftConfigError | None:
     url = node.config.join
     if not url:
         answers = collect(begin_survey(node, node.config.rpc_timeout_seconds, node.config.peers))

@@ -96,16 +96,16 @@ class StandbyDriver:
     def drive_if_overdue(self, node: Node) -> float:
         """Drive the node if its driver does not; return after how many seconds to look again."""
         interval = node.config.timing.heartbeat_interval_seconds
-        patience = interval * (1 + node.jitter()) / 2  # or all web processes begin at once
+        grace = interval * (1 + node.jitter()) / 2  # or all web processes begin at once
         # Without a query. After a restart of the machine, the instant may lie far in the future.
-        looks_in = version_file_of(node.config).planned() - node.monotonic()
-        if -patience <= looks_in <= node.longest_sleep_seconds:
-            return looks_in + patience
+        next_tick_in = version_file_of(node.config).planned() - node.monotonic()
+        if -grace <= next_tick_in <= node.longest_sleep_seconds:
+            return next_tick_in + grace
         try:
             # The driver may run on another machine: then only the node's row shows that it works.
             due_in = node.due_in(node.state)
-            if due_in > -patience:
-                return min(due_in, node.longest_sleep_seconds) + patience
+            if due_in > -grace:
+                return min(due_in, node.longest_sleep_seconds) + grace
             drive_or_raise(node, TAKEOVER_SECONDS, as_standby=True)
             self._end_drain_if_leaderless(node)
         finally:
@@ -113,7 +113,7 @@ class StandbyDriver:
                 # CONN_MAX_AGE is for requests, and this thread has none.
                 connections[node.config.database].close_at = None
             close_old_connections()
-        return patience
+        return grace
 
     def _end_drain_if_leaderless(self, node: Node) -> None:
         """A driver drains its node when it stops; but this one may be needed to elect a leader."""

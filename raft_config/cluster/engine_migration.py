@@ -31,7 +31,7 @@ from ..state_machine import SEAL, Command, Note, digest_of, dump_snapshot, load_
 from ..storage.bootstrap import begin_from_backup
 from ..storage.version_file import version_file_of
 
-Step = Literal["move", "follow", "bring back", "done"]
+MoveStep = Literal["move", "follow", "bring back", "done"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +39,7 @@ class MovePlan:
     """What the command will do on this node."""
 
     to: str
-    step: Step
+    step: MoveStep
     """"move" moves the cluster; "follow" takes over what another node has moved."""
     text: str
     refusal: str = ""
@@ -128,7 +128,7 @@ def move_to_etcd(node: Node, plan: MovePlan, *, user: str = "") -> MigrationResu
     Raises the errors of `proposals.submit` and of `etcd.client.EtcdClient.request`.
     """
     if plan.step == "done":
-        return done_here(node)
+        return local_result(node)
     log = etcd_log_of(node.config)
     if plan.step == "move":
         catch_up()
@@ -148,7 +148,7 @@ def move_to_etcd(node: Node, plan: MovePlan, *, user: str = "") -> MigrationResu
     members = configuration_of(node.config, page.identity)
     data = log.snapshot_data(page.snapshot)
     _begin(node, members, page.snapshot.index, page.identity.term, data)
-    return done_here(node)
+    return local_result(node)
 
 
 def cancel(node: Node, *, user: str = "") -> int:
@@ -205,14 +205,14 @@ def plan_to_raft(node: Node) -> MovePlan:
 def move_to_raft(node: EtcdNode, plan: MovePlan) -> MigrationResult:
     """Do what the plan says. It can be repeated. Raises the errors of `EtcdClient.request`."""
     if plan.step == "done":
-        return done_here(node)
+        return local_result(node)
     moved = node.etcd.moved() or _end_log(node)
     if reason := _why_other_members(node, moved):
         raise MembershipError(noop("Refused: %(reason)s"), reason=reason)
     data = node.etcd.snapshot_data(moved.snapshot, "moved/")
     members = replace(_first_members(node.config), generation=moved.generation)
     _begin(node, members, moved.snapshot.index, node.state.current_term + 1, data)
-    return done_here(node)
+    return local_result(node)
 
 
 def _why_other_members(node: Node, moved: MovedLog) -> str:
@@ -287,7 +287,7 @@ def _begin(node: Node, members: Configuration, index: int, term: int, data: byte
         raise InvariantViolatedError("The settings on this node differ from those that were moved.")
 
 
-def done_here(node: Node) -> MigrationResult:
+def local_result(node: Node) -> MigrationResult:
     """For comparing the nodes: equal digests mean equal settings, history and schedules."""
     index, digest = node.storage.digest()
     return MigrationResult(index, digest, len(node.storage.values()))

@@ -14,7 +14,7 @@ from ..conf.translation import localized_message
 from ..core.events import AddLearner, ChangeAddress, Drain, Promote, Remove, TakeSnapshot
 from ..exceptions import MembershipError, NotLeaderError, PeerError, UnavailableError, noop
 from ..node.node import Node
-from .facts import is_the_member, recently_heard
+from .facts import has_known_database, responsive_members
 from .join import add_learner
 from .leadership import transfer_to
 from .plans import NODE_OPERATIONS, Operation, OperationPlan, QuorumView, make_plan, transfer_target
@@ -83,16 +83,16 @@ def view_of(node: Node) -> QuorumView:
         each: answer.facts
         for each, answer in ask_all(node).items()
         if answer.facts is not None
-        and is_the_member(state.configuration, answer.facts)
+        and has_known_database(state.configuration, answer.facts)
         and not answer.facts.is_rolled_back
     }
-    unwilling = {each for each, found in facts.items() if found.drained or not found.may_lead}
+    ineligible = {each for each, found in facts.items() if found.drained or not found.may_lead}
     return QuorumView(
         configuration=state.configuration,
         leader_id=state.leader_id,
         last_log_index=state.last_log_index,
-        up=recently_heard(state, node) & facts.keys() if state.is_leader else frozenset(facts),
-        unwilling=frozenset(unwilling),
+        up=responsive_members(state, node) & facts.keys() if state.is_leader else frozenset(facts),
+        ineligible=frozenset(ineligible),
         match_index={each: found.last_log_index for each, found in facts.items()},
         max_lag=node.config.timing.max_batch_entries,
     )

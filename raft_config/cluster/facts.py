@@ -139,11 +139,11 @@ def describe(node: Node) -> Facts:
         members=tuple(configuration.by_id),
         member_incarnations=tuple(each.incarnation for each in configuration.members),
         write_fault=fault[0].value if (fault := node.storage.write_fault()) else "",
-        up=tuple(sorted(recently_heard(state, node))) if state.is_leader else (),
+        up=tuple(sorted(responsive_members(state, node))) if state.is_leader else (),
     )
 
 
-def recently_heard(state: NodeState, node: Node) -> frozenset[str]:
+def responsive_members(state: NodeState, node: Node) -> frozenset[str]:
     """On the leader: the members that answered within an election timeout, this node included."""
     timeout = node.config.timing.election_timeout_seconds
     now = node.clock()
@@ -158,12 +158,12 @@ def survivors(configuration: Configuration, found: Iterable[Facts]) -> list[Fact
     An older copy may have forgotten votes, so it cannot vote. Its log counts all the same: the
     first of these logs has each committed entry that any of them has (Raft §5.4.1).
     """
-    own = [each for each in found if is_the_member(configuration, each)]
+    own = [each for each in found if has_known_database(configuration, each)]
     own.sort(key=lambda each: each.node_id)
     return sorted(own, key=lambda each: (each.log, not each.is_rolled_back), reverse=True)
 
 
-def is_the_member(configuration: Configuration, found: Facts) -> bool:
+def has_known_database(configuration: Configuration, found: Facts) -> bool:
     """Whether its database is the one that the members know: neither wiped nor of another cluster.
 
     What it stores counts in the cluster only then.

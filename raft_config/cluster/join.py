@@ -29,7 +29,7 @@ from .survey import ask, begin_survey, collect
 
 logger = logging.getLogger("raft_config")
 
-FOUNDING_PATIENCE_SECONDS = 30.0
+FOUNDING_WAIT_SECONDS = 30.0
 """How long nodes without a log wait for a silent one: it may have a cluster, and be restarting."""
 
 RETRY_SECONDS = 10.0
@@ -57,7 +57,7 @@ class Joining:
         self._node = node
         self._logged = ""
         self._retry_at = 0.0
-        self._patience_ends_at: float | None = None
+        self._wait_deadline: float | None = None
         self._chosen = ""
         """The generation that this process, and no operator, has decided to join."""
         self._has_compared_peers = self._is_url_known = False
@@ -129,12 +129,12 @@ class Joining:
         )
         self._log_once(logging.WARNING, f"Node {state.node_id} cannot join {why}")
 
-    def _is_patient(self) -> bool:
+    def _should_keep_waiting(self) -> bool:
         """Whether to go on waiting for silent nodes; the time begins with the first call."""
         now = self._node.monotonic()
-        if self._patience_ends_at is None:
-            self._patience_ends_at = now + FOUNDING_PATIENCE_SECONDS
-        return now < self._patience_ends_at
+        if self._wait_deadline is None:
+            self._wait_deadline = now + FOUNDING_WAIT_SECONDS
+        return now < self._wait_deadline
 
     def _ask_peers(self) -> tuple[list[Facts], list[str]]:
         """Ask the nodes in PEERS: what those say that have a cluster, and who does not answer."""
@@ -177,11 +177,11 @@ class Joining:
         if not silent:
             return True
         names = ", ".join(silent)
-        if self._is_patient():
+        if self._should_keep_waiting():
             self._log_once(
                 logging.INFO,
                 f"Node {node.node_id} waits for {names} before it founds a cluster, for up to "
-                f"{FOUNDING_PATIENCE_SECONDS:g} s",
+                f"{FOUNDING_WAIT_SECONDS:g} s",
             )
             return False
         self._log_once(
@@ -199,7 +199,7 @@ class Joining:
         node = self._node
         found = {each.generation: each for each in founded if each.is_in_use}
         if not found:
-            if silent and self._is_patient():
+            if silent and self._should_keep_waiting():
                 return  # the settings may be there
             first = min(founded, key=lambda each: each.node_id)
             if state.last_log_index and node.node_id < first.node_id:

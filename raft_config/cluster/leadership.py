@@ -17,7 +17,7 @@ from ..storage.version_file import version_file_of
 
 logger = logging.getLogger("raft_config")
 
-LOOK_SECONDS = 0.01
+POLL_SECONDS = 0.01
 
 _missed_resumes: dict[str, float] = {}
 """When a driver started without its database, by alias. The children of a worker inherit it."""
@@ -32,10 +32,10 @@ def transfer_to(node: Node, target: str) -> None:
     for effect in effects:
         if isinstance(effect, Refused):
             raise error_for(effect, node.state.current_term)
-    _wait_for_another(node, target)
+    _wait_for_new_leader(node, target)
 
 
-def _wait_for_another(node: Node, target: str) -> None:
+def _wait_for_new_leader(node: Node, target: str) -> None:
     # The core gives up after an election timeout. Then the new leader must reach this node.
     deadline = time.monotonic() + 3 * node.config.timing.election_timeout_seconds
     while time.monotonic() < deadline:
@@ -45,7 +45,7 @@ def _wait_for_another(node: Node, target: str) -> None:
         if isinstance(state.role, Leader) and state.role.transfer is None:
             break
         node.tick()
-        time.sleep(LOOK_SECONDS)
+        time.sleep(POLL_SECONDS)
     if node.state.is_leader:
         raise UnavailableError(
             noop("Node %(target)s did not take over, so node %(node)s remains the leader."),
@@ -63,7 +63,7 @@ def transfer_leadership(node: Node) -> bool:
     if refused:
         return False
     try:
-        _wait_for_another(node, "with the most complete log")
+        _wait_for_new_leader(node, "with the most complete log")
     except UnavailableError as error:
         logger.warning("%s", error)
         return False

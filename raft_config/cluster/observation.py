@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from ..conf import RaftConfig
 from ..conf.translation import localized_message
 from ..core.configuration import Configuration
-from .facts import Facts, is_the_member, survivors
+from .facts import Facts, has_known_database, survivors
 from .status import ClusterStatus, MemberStatus
 from .survey import PeerAnswer
 
@@ -111,7 +111,7 @@ def observe(
     counting = {
         node_id: each
         for node_id, each in facts.items()
-        if is_the_member(configuration, each) and not each.is_rolled_back
+        if has_known_database(configuration, each) and not each.is_rolled_back
     }
     leader_id = _leader(here, facts, counting)
     leader = facts.get(leader_id or "")
@@ -177,8 +177,8 @@ def _disagreeing(facts: Mapping[str, Facts]) -> set[str]:
         for index, values_hash in each.hashes.items():
             by_index.setdefault(index, {}).setdefault(values_hash, []).append(node_id)
     found: set[str] = set()
-    for level in by_index.values():
-        groups = sorted(level.values(), key=len, reverse=True)
+    for by_hash in by_index.values():
+        groups = sorted(by_hash.values(), key=len, reverse=True)
         is_tie = len(groups) > 1 and len(groups[0]) == len(groups[1])
         found.update(each for group in groups[0 if is_tie else 1 :] for each in group)
     return found

@@ -89,16 +89,18 @@ def combine(node: Node, answers: Mapping[str, PeerAnswer]) -> Observation:
     return observe(node.config, here, answers, node.state.configuration)
 
 
-def overview_of(seen: Observation) -> ClusterOverview:
+def overview_of(observed: Observation) -> ClusterOverview:
     """The overview of an observation; a pure function."""
-    summary, *others = diagnose(seen)
-    missing = new_peers(seen.config, seen.configuration)
-    if missing and seen.nodes and seen.config.engine != ETCD:  # raft_doctor has W036 instead
+    summary, *others = diagnose(observed)
+    missing = new_peers(observed.config, observed.configuration)
+    if (
+        missing and observed.nodes and observed.config.engine != ETCD
+    ):  # raft_doctor has W036 instead
         others.append(PEERS_NOT_JOINED("node", nodes=", ".join(missing)))
     return ClusterOverview(
-        here=seen.here,
-        nodes=seen.nodes,
-        leader_id=seen.leader_id,
+        here=observed.here,
+        nodes=observed.nodes,
+        leader_id=observed.leader_id,
         summary=summary,
         findings=tuple(each for each in others if each.level is not Level.OK),
     )

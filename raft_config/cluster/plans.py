@@ -40,7 +40,7 @@ class QuorumView:
     """Members that answered lately, this node included."""
     match_index: Mapping[str, int] = field(default_factory=dict)
     """The last entry that each member is known to store."""
-    unwilling: frozenset[str] = frozenset()
+    ineligible: frozenset[str] = frozenset()
     """Members that may not lead: drained, or not answering at their own URL."""
     max_lag: int = 0
     """A member that is more entries behind than this has not caught up."""
@@ -242,7 +242,7 @@ def transfer_target(view: QuorumView, leader_id: str | None) -> str:
     """The voter with the most complete log of those that can lead now; "" if there is none."""
     found = [
         (view.match_index.get(node_id, 0), node_id)
-        for node_id in view.up_voters - view.unwilling
+        for node_id in view.up_voters - view.ineligible
         if node_id != leader_id and view.lag(node_id) <= view.max_lag
     ]
     return max(found, default=(0, ""))[1]
@@ -268,14 +268,14 @@ def _why_not_lead(view: QuorumView, node_id: str) -> str:
         return _no_member(view, node_id)
     if not member.voter:
         return _("Node %(node)s has no vote, so it cannot lead. Promote it first.") % facts
-    if node_id in view.up & view.unwilling:
+    if node_id in view.up & view.ineligible:
         return _("Node %(node)s is drained, or does not answer at its own URL.") % facts
     return _why_not_ready(view, node_id)
 
 
 def _drain(view: QuorumView, operation: Operation) -> OperationPlan:
     node_id = operation.node_id
-    others = view.up_voters - view.unwilling - {node_id}
+    others = view.up_voters - view.ineligible - {node_id}
     facts = {"node": node_id, "others": ", ".join(sorted(others))}
     text = _("Node %(node)s will not lead until the drain ends.") % facts
     if node_id == view.leader_id:

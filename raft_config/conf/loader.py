@@ -56,7 +56,7 @@ def _raw() -> object:
 
 
 @receiver(setting_changed)
-def _forget(*, setting: str, **_: object) -> None:
+def _clear_cache(*, setting: str, **_: object) -> None:
     if setting in {"RAFT_CONFIG", "DATABASES"}:
         get_config.cache_clear()
 
@@ -65,7 +65,7 @@ def _database(value: object) -> str:
     if not isinstance(value, str) or value not in settings.DATABASES:
         hint = parsers.did_you_mean(str(value), tuple(settings.DATABASES))
         raise parsers.WrongValueError(
-            f"must be an alias of DATABASES, not {parsers.cut(value)}. {hint}"
+            f"must be an alias of DATABASES, not {parsers.short_repr(value)}. {hint}"
         )
     return value
 
@@ -102,7 +102,7 @@ PARSERS: Final[Mapping[str, Callable[[object], object]]] = {
 def _build(raw: object) -> tuple[RaftConfig, list[ConfigurationError]]:
     """The configuration, and everything that is wrong; a wrong value counts as not given."""
     if not isinstance(raw, Mapping):
-        problem = f"must be a dict, not {parsers.cut(raw)}."
+        problem = f"must be a dict, not {parsers.short_repr(raw)}."
         return RaftConfig(), [ConfigurationError("RAFT_CONFIG", problem)]
     errors = [_unknown_key(key) for key in raw if key not in KEYS]
     timing = RaftSettings()

@@ -62,7 +62,7 @@ def identifier(value: object) -> str:
         return value
     raise WrongValueError(
         "must be 1 to 64 letters, digits and '.', '_' or '-', beginning with a letter or digit, "
-        f"not {cut(value)}."
+        f"not {short_repr(value)}."
     )
 
 
@@ -70,13 +70,13 @@ def seconds(value: object) -> float:
     # A bool is an int to Python.
     if isinstance(value, int | float) and not isinstance(value, bool) and 0 < value < math.inf:
         return value
-    raise WrongValueError(f"must be a finite number of seconds above 0, not {cut(value)}.")
+    raise WrongValueError(f"must be a finite number of seconds above 0, not {short_repr(value)}.")
 
 
 def count(value: object) -> int:
     if isinstance(value, int) and not isinstance(value, bool) and value >= 0:
         return value
-    raise WrongValueError(f"must be a whole number, 0 or more, not {cut(value)}.")
+    raise WrongValueError(f"must be a whole number, 0 or more, not {short_repr(value)}.")
 
 
 def base_url(value: object) -> str:
@@ -88,7 +88,7 @@ def base_url(value: object) -> str:
     ):
         return value.rstrip("/")
     # A user name and password in it are not repeated: messages end up in logs.
-    shown = "" if isinstance(value, str) and "@" in value else f", not {cut(value)}"
+    shown = "" if isinstance(value, str) and "@" in value else f", not {short_repr(value)}"
     raise WrongValueError(
         "must be an address like 'http://10.0.0.2:8000/raft' (http or https, a host without "
         f"underscore, the prefix of the app's urls; no user, query or fragment){shown}."
@@ -107,7 +107,7 @@ def url_problem(value: str) -> str:
 def boolean(value: object) -> bool:
     if isinstance(value, bool):
         return value
-    raise WrongValueError(f"must be True or False, not {cut(value)}.")
+    raise WrongValueError(f"must be True or False, not {short_repr(value)}.")
 
 
 def optional_url(value: object) -> str:
@@ -128,7 +128,7 @@ def peers(value: object) -> Mapping[str, str]:
     if not isinstance(found, Mapping):
         raise WrongValueError(
             "must be a dict of node id -> base URL, or the dotted path to a callable that returns "
-            f"one, not {cut(found)}."
+            f"one, not {short_repr(found)}."
         )
     taken: dict[str, str] = {}
     for node_id, url in found.items():
@@ -147,7 +147,7 @@ def _entry(node_id: object, parse: Callable[[object], str], value: object) -> st
     try:
         return parse(value)
     except WrongValueError as error:
-        raise WrongValueError(f"has a wrong entry {cut(node_id)}: it {error}") from error
+        raise WrongValueError(f"has a wrong entry {short_repr(node_id)}: it {error}") from error
 
 
 MAKE_KEY: Final = (
@@ -180,14 +180,15 @@ def secrets(value: object) -> tuple[str, ...]:
 
 def declarations(value: object) -> Mapping[str, object]:
     if not isinstance(value, Mapping) or not all(isinstance(name, str) for name in value):
-        raise WrongValueError(f"must be a dict of name -> Setting(...), not {cut(value)}.")
+        raise WrongValueError(f"must be a dict of name -> Setting(...), not {short_repr(value)}.")
     return MappingProxyType(dict(value))
 
 
 def form_fields(value: object) -> Mapping[str | type, FieldSpec]:
     if not isinstance(value, Mapping) or not all(isinstance(name, str | type) for name in value):
         raise WrongValueError(
-            f"must be a dict of name or Python type -> [form field, options], not {cut(value)}."
+            f"must be a dict of name or Python type -> [form field, options], not "
+            f"{short_repr(value)}."
         )
     return MappingProxyType({name: _field_spec(name, each) for name, each in value.items()})
 
@@ -201,7 +202,7 @@ def _field_spec(name: str | type, given: object) -> FieldSpec:
         case _:
             raise WrongValueError(
                 f"has a wrong entry {name!r}: it must be [dotted path of a form field, {{option: "
-                f"value}}], not {cut(given)}."
+                f"value}}], not {short_repr(given)}."
             )
 
 
@@ -219,7 +220,7 @@ def fieldsets(value: object) -> tuple[tuple[str, tuple[str, ...]], ...]:
         if isinstance(names, str) or not isinstance(names, Iterable):
             raise WrongValueError(
                 "must be a dict of group -> names of settings, or of group -> {'fields': names}, "
-                f"not {cut(value)}."
+                f"not {short_repr(value)}."
             )
         found.append((_group_title(title), tuple(str(name) for name in names)))
     return tuple(found)
@@ -249,7 +250,7 @@ def callable_or_path(value: object) -> Callable[..., object] | str | None:
         return value
     if isinstance(value, str) and _DOTTED_PATH.fullmatch(value):
         return value
-    raise WrongValueError(f"must be a callable or its dotted path, not {cut(value)}.")
+    raise WrongValueError(f"must be a callable or its dotted path, not {short_repr(value)}.")
 
 
 def state_machines(value: object) -> Mapping[str, str | None]:
@@ -262,7 +263,7 @@ def state_machines(value: object) -> Mapping[str, str | None]:
         return MappingProxyType(dict(value))
     raise WrongValueError(
         "must be a dict of name -> dotted path of a class, such as {'stock': "
-        f"'shop.replication.Stock'}}, not {cut(value)}."
+        f"'shop.replication.Stock'}}, not {short_repr(value)}."
     )
 
 
@@ -271,13 +272,17 @@ def absolute_path(value: object) -> str:
         return ""
     if isinstance(value, str | os.PathLike) and Path(value).is_absolute():
         return str(value)
-    raise WrongValueError(f"must be an absolute path, the same in every process, not {cut(value)}.")
+    raise WrongValueError(
+        f"must be an absolute path, the same in every process, not {short_repr(value)}."
+    )
 
 
 def engine(value: object) -> str:
     if isinstance(value, str) and value in ENGINES:
         return value
-    raise WrongValueError(f"must be one of {', '.join(map(repr, ENGINES))}, not {cut(value)}.")
+    raise WrongValueError(
+        f"must be one of {', '.join(map(repr, ENGINES))}, not {short_repr(value)}."
+    )
 
 
 def etcd_options(value: object) -> EtcdOptions:
@@ -314,6 +319,6 @@ def _check_etcd_texts(found: dict[str, Any]) -> None:
 ETCD_EXAMPLE: Final = "Write {'ENDPOINTS': ['https://10.0.0.1:2379', ...]}."
 
 
-def cut(value: object) -> str:
+def short_repr(value: object) -> str:
     text = repr(value)
     return text if len(text) <= MAX_SHOWN else f"{text[: MAX_SHOWN - 3]}..."

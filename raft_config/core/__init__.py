@@ -51,7 +51,7 @@ __all__ = [
     "step",
 ]
 
-_HOMES = {
+_MODULES = {
     **dict.fromkeys(("Configuration", "Member", "initial_configuration"), ".configuration"),
     **dict.fromkeys(("NodeState", "new_node"), ".state"),
     **dict.fromkeys(("next_deadline", "step"), ".raft"),
@@ -61,6 +61,6 @@ _HOMES = {
 
 def __getattr__(name: str) -> Any:
     # Imported on first use: every process of a site needs the settings, few of them step a node.
-    if name not in _HOMES:
+    if name not in _MODULES:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(_HOMES[name], __name__), name)
+    return getattr(import_module(_MODULES[name], __name__), name)

@@ -121,7 +121,7 @@ class Refused:
     leader_id: str | None = None
 
 
-UNSTORED = (Refusal.OVERLOADED, Refusal.TRANSFERRING, Refusal.CHANGE_PENDING)
+TEMPORARY_REFUSALS = (Refusal.OVERLOADED, Refusal.TRANSFERRING, Refusal.CHANGE_PENDING)
 
 
 def error_for(refused: Refused, term: int) -> RaftConfigError:
@@ -129,7 +129,7 @@ def error_for(refused: Refused, term: int) -> RaftConfigError:
     text = noop("Not stored: %(reason)s.")
     if refused.refusal is Refusal.NOT_LEADER:
         return NotLeaderError(refused.leader_id, term)
-    if refused.refusal in UNSTORED:
+    if refused.refusal in TEMPORARY_REFUSALS:
         return UnavailableError(text, reason=refused.refusal)
     if refused.refusal in (Refusal.TOO_LARGE, Refusal.EMPTY):
         return InvalidCommandError(text, reason=refused.refusal)

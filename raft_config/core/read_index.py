@@ -57,7 +57,7 @@ class ReadRound:
         """
         configuration = self.state.configuration
         silent = configuration.voters - self._confirmed_by
-        asked = sorted(silent - self._asked or silent, key=self._silence_of)
+        asked = sorted(silent - self._asked or silent, key=self._most_recent_first)
         if not self._asked:
             asked = asked[: configuration.majority - len(configuration.voters - silent)]
         self._asked.update(asked)
@@ -67,7 +67,7 @@ class ReadRound:
             for each in asked
         ]
 
-    def _silence_of(self, node_id: str) -> tuple[float, str]:
+    def _most_recent_first(self, node_id: str) -> tuple[float, str]:
         progress = self._progress.get(node_id)
         return -progress.contact_at if progress else 0.0, node_id
 

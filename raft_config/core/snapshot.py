@@ -42,7 +42,7 @@ def note_applied(context: StepContext, event: Applied) -> None:
     if not event.may_compact:
         return
     # A peer with a full disk answers but stores no chunk. Waiting for it would fill our disk too.
-    if times_due >= MAX_TIMES_DUE or (times_due and not _sends_snapshot(context)):
+    if times_due >= MAX_TIMES_DUE or (times_due and not _is_sending_snapshot(context)):
         take_snapshot(context)
 
 
@@ -58,7 +58,7 @@ def take_snapshot(context: StepContext) -> None:
     context.update(snapshot_index=index, unsnapshotted_bytes=0)
 
 
-def _sends_snapshot(context: StepContext) -> bool:
+def _is_sending_snapshot(context: StepContext) -> bool:
     """Whether a peer is receiving the present snapshot, which a new one would replace."""
     role = context.state.role
     return isinstance(role, Leader) and any(

@@ -51,7 +51,7 @@ from ..storage.version_file import (
     query_current,
     version_file_of,
 )
-from .visitors import present
+from .visitors import current_visitor
 
 if TYPE_CHECKING:
     from ..state_machine import Value
@@ -73,7 +73,7 @@ class ValuesForVisitor(dict[str, Any]):
         self._conditional = conditional
 
     def __missing__(self, name: str) -> Any:
-        conditional, visitor = self._conditional[name], present.get()
+        conditional, visitor = self._conditional[name], current_visitor.get()
         return conditional.value if visitor is None else visitor.value_of(name, conditional)
 
 
@@ -150,18 +150,18 @@ class ProcessValues:
         """All layers of values that tests have added, as one; later ones win."""
         self.forget()
 
-    def put(self, layer: Mapping[str, Any]) -> None:
-        with _overlaying:
+    def add_layer(self, layer: Mapping[str, Any]) -> None:
+        with _overlay_lock:
             self.layers.append(layer)
-            self._overlay()
+            self._merge_layers()
 
-    def take_off(self, layer: Mapping[str, Any]) -> None:
+    def remove_layer(self, layer: Mapping[str, Any]) -> None:
         # By identity: of two that overlap in threads or tasks, either may end first.
-        with _overlaying:
+        with _overlay_lock:
             self.layers = [each for each in self.layers if each is not layer]
-            self._overlay()
+            self._merge_layers()
 
-    def _overlay(self) -> None:
+    def _merge_layers(self) -> None:
         self.overlay = {name: value for layer in self.layers for name, value in layer.items()}
 
     def forget(self) -> None:
@@ -174,7 +174,7 @@ class ProcessValues:
 
 state: Final = ProcessValues()
 pin: Final[ContextVar[Pin | None]] = ContextVar("raft_config_pinned", default=None)
-_overlaying: Final = threading.Lock()
+_overlay_lock: Final = threading.Lock()
 _load_listeners: Final[list[Callable[[], None]]] = []
 
 written: Final[ContextVar[int]] = ContextVar("raft_config_written", default=0)
@@ -386,11 +386,11 @@ def note_migrated(*, using: str, **_: object) -> None:
 def overlay(values: Mapping[str, Any]) -> Iterator[None]:
     """Let all threads of this process read these values within the block."""
     layer = dict(values)
-    state.put(layer)
+    state.add_layer(layer)
     try:
         yield
     finally:
-        state.take_off(layer)
+        state.remove_layer(layer)
 
 
 @contextmanager

@@ -18,7 +18,7 @@ from ..state_machine import Note
 from .cache import latest, may_have_conditions
 from .visitors import check_attributes
 
-END_OF_CALENDARS = datetime.fromisoformat("9999-01-01T00:00:00+00:00").timestamp()
+MAX_TIMESTAMP = datetime.fromisoformat("9999-01-01T00:00:00+00:00").timestamp()
 """A later time may have no date in the time zone of a reader."""
 
 
@@ -137,7 +137,7 @@ def period(
     for name, instant in (("apply_at", starts_at), ("expires_at", ends_at)):
         if instant is not None and instant <= time.time() and not is_retry:
             raise InvalidCommandError(noop("%(name)s must be in the future."), name=name)
-        if instant is not None and instant >= END_OF_CALENDARS:
+        if instant is not None and instant >= MAX_TIMESTAMP:
             raise InvalidCommandError(noop("%(name)s must be before the year 9999."), name=name)
     if starts_at is not None and ends_at is not None and ends_at <= starts_at:
         raise InvalidCommandError(noop("expires_at must be later than apply_at."))

@@ -29,7 +29,7 @@ _WHOLE_FILE: Final = re.compile(r'\{"content_type":"[^"]*",' + _FILE.pattern + r
 UNUSED_SECONDS: Final = 24 * 3600.0
 """An unused file is kept this long, because the change that refers to it may still come."""
 
-_ROOM: Final = 1000
+_OVERHEAD_BYTES: Final = 1000
 """Bytes of a command that are not content."""
 
 
@@ -43,8 +43,10 @@ def store_contents(texts: Iterable[str], submit: Callable[[MachineCommand], Any]
     }
     if not files:
         return
-    _keep(files, submit)
-    missing = {digest: name for digest, (name, size) in files.items() if _stored(digest) < size}
+    _renew(files, submit)
+    missing = {
+        digest: name for digest, (name, size) in files.items() if _stored_size(digest) < size
+    }
     for digest, name in missing.items():
         content = given_content(digest)
         if content is None:
@@ -52,15 +54,15 @@ def store_contents(texts: Iterable[str], submit: Callable[[MachineCommand], Any]
                 noop("The content of %(name)s is not on this node. Upload the file again."),
                 name=name,
             )
-        size = (get_config().timing.max_command_bytes - _ROOM) * 3 // 4
-        for offset in range(_stored(digest), len(content), size):
+        size = (get_config().timing.max_command_bytes - _OVERHEAD_BYTES) * 3 // 4
+        for offset in range(_stored_size(digest), len(content), size):
             submit(_part(digest, offset, content[offset : offset + size]))
         forget_content(digest)
     if missing:
         _drop_unused(submit)
 
 
-def _keep(digests: Iterable[str], submit: Callable[[MachineCommand], Any]) -> None:
+def _renew(digests: Iterable[str], submit: Callable[[MachineCommand], Any]) -> None:
     """Renew old files, so that no node drops them before the change that uses them again."""
     old = _contents().filter(pk__in=[*digests], stored_at__lt=time.time() - UNUSED_SECONDS / 2)
     for digest in list(old.values_list("pk", flat=True)):
@@ -91,7 +93,7 @@ def _contents() -> QuerySet[FileContent]:
     return FileContent.objects.using(get_config().database)
 
 
-def _stored(digest: str) -> int:
+def _stored_size(digest: str) -> int:
     """How many bytes of the file are stored here."""
     return len(_contents().filter(pk=digest).values_list("content", flat=True).first() or b"")
 

@@ -32,9 +32,9 @@ Texts = dict[str, str]
 Reversal = tuple[Texts, tuple[str, ...], dict[str, int]]
 """Texts to set, names to reset, and the indexes that set them last: what `propose` expects."""
 
-State = tuple[str | None, str | None, int]
+NameState = tuple[str | None, str | None, int]
 """Of a name: its text at some index, its present text, and the index that set the latter."""
-States = Mapping[str, State]
+NameStates = Mapping[str, NameState]
 
 
 def changes(
@@ -148,7 +148,7 @@ def undoing(index: int) -> Reversal:
     renamed = {present.get(name, name) for name in wanted}
     names = {*wanted, *renamed, *(old for old, name in present.items() if name in renamed)}
     values = StoredValue.objects.using(_alias()).filter(name__in=names)
-    states: dict[str, State] = {name: (text, None, 0) for name, text in wanted.items()}
+    states: dict[str, NameState] = {name: (text, None, 0) for name, text in wanted.items()}
     for value in values:
         before = value.text if value.index < index else None
         states[value.name] = (wanted.get(value.name, before), value.text, value.index)
@@ -165,7 +165,7 @@ def scheduled() -> list[Scheduled]:
     return [scheduled_of(row) for row in ScheduledChange.objects.using(_alias())]
 
 
-def _reversal(states: States) -> Reversal:
+def _reversal(states: NameStates) -> Reversal:
     """What brings each name back to the first text of its state."""
     found = sorted(_by_present_name(states).items())
     differing = [(name, text, at) for name, (text, present, at) in found if text != present]
@@ -174,7 +174,7 @@ def _reversal(states: States) -> Reversal:
     return texts, reset, {name: at for name, _, at in differing}
 
 
-def _by_present_name(states: States) -> States:
+def _by_present_name(states: NameStates) -> NameStates:
     """The states by present names. Of a renamed setting, the name with a value counts."""
     found = dict(states)
     for name, setting in declared().items():
@@ -186,7 +186,7 @@ def _by_present_name(states: States) -> States:
     return found
 
 
-def _states_at(index: int) -> States:
+def _states_at(index: int) -> NameStates:
     """The state of each name after the entry at `index`.
 
     One query reads the present values and the first later change of each name, so no entry can be

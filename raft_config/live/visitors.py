@@ -81,7 +81,7 @@ class Visitor:
     def decide(self, name: str, conditional: Conditional) -> tuple[str, Any]:
         """The condition that decides for this visitor, "" if none does, and the value."""
         # The code that finds an attribute may read settings itself, and must not come back here.
-        token = present.set(None)
+        token = current_visitor.set(None)
         try:
             return conditional.case_for(self, salt_of(name))
         except Exception:
@@ -89,7 +89,7 @@ class Visitor:
             logger.exception("The conditions of %s cannot be decided for this visitor", name)
             return "", conditional.value
         finally:
-            present.reset(token)
+            current_visitor.reset(token)
 
     def attribute(self, name: str) -> Any:
         """An attribute of the visitor: a value, a list of several, or None if it is unknown."""
@@ -104,7 +104,7 @@ class Visitor:
             if name in USER_ATTRIBUTES:
                 found = USER_ATTRIBUTES[name](self._logged_in)
             else:
-                found = _query(lambda: _evaluated(self._of_project.get(name)))
+                found = _query(lambda: _evaluated(self._project_attributes.get(name)))
             self._attributes[name] = found
         return self._attributes[name]
 
@@ -113,7 +113,7 @@ class Visitor:
         user = self._user
         if self._found_user is not user:
             self._found_user, self._attributes = user, {}
-            for name in ("_logged_in", "_of_project"):
+            for name in ("_logged_in", "_project_attributes"):
                 vars(self).pop(name, None)
 
     def keep_user(self) -> None:
@@ -162,7 +162,7 @@ class Visitor:
         return [host, split_domain_port(host)[0]]
 
     @cached_property
-    def _of_project(self) -> Mapping[str, Any]:
+    def _project_attributes(self) -> Mapping[str, Any]:
         """The attributes that RAFT_CONFIG["CONTEXT"] finds in the request."""
         context = get_config().context
         if context is None or self._request is None:
@@ -232,17 +232,17 @@ def _query(query: Callable[[], Found]) -> Found:
         return query_in_thread(DEFAULT_DB_ALIAS, query)
 
 
-present: Final[ContextVar[Visitor | None]] = ContextVar("raft_config_visitor", default=None)
+current_visitor: Final[ContextVar[Visitor | None]] = ContextVar("raft_config_visitor", default=None)
 
 
 @contextmanager
 def visiting(visitor: Visitor | None) -> Iterator[None]:
     """Let every read in the block have the values for this visitor."""
-    token = present.set(visitor)
+    token = current_visitor.set(visitor)
     try:
         yield
     finally:
-        present.reset(token)
+        current_visitor.reset(token)
 
 
 def for_no_visitor() -> AbstractContextManager[None]:
@@ -272,7 +272,7 @@ def check_attributes(values: Mapping[str, Any]) -> None:
 
 def value_for_visitor(name: str, conditional: Conditional) -> Any:
     """The value for the present visitor, or for everybody if there is none."""
-    visitor = present.get()
+    visitor = current_visitor.get()
     return conditional.value if visitor is None else visitor.value_of(name, conditional)
 
 

@@ -129,13 +129,13 @@ class Codec(Generic[T]):
 
     def encode_plain(self, value: Any) -> str:
         """The same without encryption: that of a secret must not leave the process."""
-        return self._written(value)[1]
+        return self._round_trip(value)[1]
 
     def seal(self, text: str) -> str:
         """Encrypt the text if the setting is secret. Raises SchemaError if there is no key."""
         return typed_text(ENCRYPTED, encrypt(text)) if self.secret else text
 
-    def _written(self, value: Any, cases: Sequence[tuple[str, Any]] = ()) -> tuple[T, str]:
+    def _round_trip(self, value: Any, cases: Sequence[tuple[str, Any]] = ()) -> tuple[T, str]:
         """The value as every reader will decode it, and its plain text."""
         raw = self.to_json(value)
         raw_cases = [(condition, self.to_json(each)) for condition, each in cases]
@@ -204,7 +204,7 @@ class Codec(Generic[T]):
             )
         if raw is None and self.nullable:
             return cast("T", None)
-        return cast("T", self._guarded(load, raw))
+        return cast("T", self._convert(load, raw))
 
     # -- JSON
 
@@ -216,13 +216,13 @@ class Codec(Generic[T]):
         if isinstance(value, Conditional):
             when = [{"if": text, "value": self.to_json(each)} for text, each in value.cases]
             return {"value": self.to_json(value.value), "when": when}
-        return None if value is None else self._guarded(self.kind.dump, plain_value(value))
+        return None if value is None else self._convert(self.kind.dump, plain_value(value))
 
     def from_json(self, raw: Any) -> T:
         """The cleaned value from the form that `to_json` writes. Raises ValidationError."""
         is_whole = isinstance(raw, int) and not isinstance(raw, bool)
         stored = "int" if is_whole and "int" in self.kind.reads else self.kind.stored
-        with self._hidden(raw):
+        with self._masking_errors(raw):
             try:
                 require_json(raw)
                 value = self._load(stored, raw)
@@ -248,7 +248,7 @@ class Codec(Generic[T]):
         It may be what `to_json` gives, what JavaScript makes of such a value, or text as typed.
         """
         is_duration = self.kind.stored == "timedelta" and not isinstance(raw, str)
-        with self._hidden(raw):
+        with self._masking_errors(raw):
             if is_duration:
                 raw = duration_in_json(raw)
             try:
@@ -267,12 +267,12 @@ class Codec(Generic[T]):
 
     def clean_with_text(self, value: Any) -> tuple[T, str]:
         """The same, and its text as `encode_plain` gives it."""
-        with self._hidden(value):
+        with self._masking_errors(value):
             return self._clean(plain_value(value))
 
     def parse(self, text: str) -> T:
         """The value that was typed, as on a command line. Raises ValidationError."""
-        with self._hidden(text):
+        with self._masking_errors(text):
             if self.kind.stored == "json":
                 return self._clean(JSONField(required=False).clean(text))[0]
             # None is written as an empty text, but people may type the word.
@@ -295,7 +295,7 @@ class Codec(Generic[T]):
         if isinstance(value, Conditional):
             return self._clean_conditional(value)
         if value is None and self.nullable:
-            return self._written(None)
+            return self._round_trip(None)
         field = self._constant_field or self._field()
         if isinstance(field, JSONField):
             field.run_validators(value)
@@ -307,20 +307,20 @@ class Codec(Generic[T]):
         else:
             cleaned = field.clean(self._acceptable(value))
         try:
-            return self._written(cleaned)
+            return self._round_trip(cleaned)
         except SchemaError as error:
             raise _validation_error(error) from error
 
     def _clean_conditional(self, given: Conditional) -> tuple[T, str]:
         value = self._clean(plain_value(given.value))[0]
         if not given.cases:
-            return cast("T", Conditional(value)), self._written(value)[1]
+            return cast("T", Conditional(value)), self._round_trip(value)[1]
         if self.secret:
             raise _validation_error(SchemaError(noop("is secret, and so the same for everybody")))
         try:
             conditions = distinct_conditions(text for text, _value in given.cases)
             values = [self._clean(plain_value(each))[0] for _text, each in given.cases]
-            return self._written(value, list(zip(conditions, values, strict=True)))
+            return self._round_trip(value, list(zip(conditions, values, strict=True)))
         except SchemaError as error:
             raise _validation_error(error) from error
 
@@ -369,14 +369,14 @@ class Codec(Generic[T]):
         except SchemaError as error:
             raise _validation_error(error) from error
 
-    def _guarded(self, convert: Callable[[Any], Any], value: Any) -> Any:
+    def _convert(self, convert: Callable[[Any], Any], value: Any) -> Any:
         try:
             return convert(value)
         except _CONVERSION_ERRORS as error:
             raise SchemaError(noop("is not a valid %(kind)s"), kind=self.kind_name) from error
 
     @contextmanager
-    def _hidden(self, value: object) -> Iterator[None]:
+    def _masking_errors(self, value: object) -> Iterator[None]:
         """Keep the value of a secret out of error messages."""
         try:
             yield

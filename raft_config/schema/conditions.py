@@ -54,7 +54,7 @@ _ANY_OPERATOR: Final = "|".join(_OPERATORS).replace(" ", r"\s+")
 _NEEDS_QUOTES: Final = re.compile(
     r"""[",“„]|^[\s']|\s$|\s(and|or)(\s|$)|^(not|one\s+of|at\s+least|before)(\s|$)""", re.IGNORECASE
 )
-_TWO_ENDS: Final = re.compile(r"([.!?…。])[.。]$")
+_DOUBLE_FULL_STOP: Final = re.compile(r"([.!?…。])[.。]$")
 """Of a sentence whose last word is a value that is one too."""
 
 _CLAUSE: Final = re.compile(
@@ -203,7 +203,7 @@ class Conditional:
             f"{parse_condition(text).in_words(write(value))}." for text, value in self.cases
         ]
         sentences.append(_("Else: %s.") % write(self.value))
-        return " ".join(_TWO_ENDS.sub(r"\1", each) for each in sentences)
+        return " ".join(_DOUBLE_FULL_STOP.sub(r"\1", each) for each in sentences)
 
     def written(self, write: Callable[[Any], str]) -> str:
         """For people: “staff: on; 10 %: on; else: off”."""
@@ -213,7 +213,7 @@ class Conditional:
         return "; ".join([*cases, _("else: %s") % write(self.value)])
 
     def case_for(self, visitor: VisitorFacts, salt: str) -> tuple[str, Any]:
-        """The condition that decides, and its value; "" if none holds. `salt`: see `_place_of`."""
+        """The first condition that holds, or "", and its value. `salt`: see `_percentile_of`."""
         taken = 0.0
         for text, value in self.cases:
             condition = parse_condition(text)
@@ -222,7 +222,7 @@ class Conditional:
             if condition.share is None:
                 return text, value
             taken += condition.share
-            if condition.share >= ALL or _place_of(visitor.visitor_id, salt) < taken:
+            if condition.share >= ALL or _percentile_of(visitor.visitor_id, salt) < taken:
                 return text, value
         return "", self.value
 
@@ -270,7 +270,7 @@ def _quoted(operand: str) -> str:
     return operand if is_plain else json.dumps(operand, ensure_ascii=False)
 
 
-def _place_of(visitor_id: str, salt: str) -> float:
+def _percentile_of(visitor_id: str, salt: str) -> float:
     """Where the visitor stands from 0 to 100, evenly spread, and differently for each setting."""
     if not visitor_id:
         return math.inf

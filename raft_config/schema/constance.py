@@ -25,7 +25,7 @@ def named_field(name: str | type, spec: FieldSpec) -> Callable[[], forms.Field]:
     if isinstance(field_class, type) and issubclass(field_class, forms.FileField):
         # Constance stores an upload on one machine and its path as the value. The path is a text.
         field_class, widget_class = forms.CharField, None
-        given = {key: value for key, value in given.items() if key in _OPTIONS_OF_A_PATH}
+        given = {key: value for key, value in given.items() if key in _PATH_OPTIONS}
 
     def make() -> forms.Field:
         options = dict(given)
@@ -38,7 +38,7 @@ def named_field(name: str | type, spec: FieldSpec) -> Callable[[], forms.Field]:
     return make
 
 
-_OPTIONS_OF_A_PATH = frozenset({"required", "label", "help_text", "max_length", "initial"})
+_PATH_OPTIONS = frozenset({"required", "label", "help_text", "max_length", "initial"})
 
 
 def groups_of(config: RaftConfig) -> dict[str, str]:

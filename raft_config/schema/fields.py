@@ -107,7 +107,7 @@ class SettingField(forms.Field):
     def to_python(self, value: Any) -> Any:
         if self.parser and isinstance(value, str) and not _has_own_formats(self):
             value = self._parse(self.parser, value)
-        with _time_of_site(self):
+        with _site_time_zone(self):
             return super().to_python(value)
 
     def _parse(self, parser: Callable[[str], Any], value: str) -> Any:
@@ -127,7 +127,7 @@ class SettingField(forms.Field):
             raise ValidationError(problem, code="invalid") from error
 
     def clean(self, value: Any) -> Any:
-        with _time_of_site(self):
+        with _site_time_zone(self):
             cleaned = super().clean(value)
         errors: list[ValidationError] = []
         for validate in () if cleaned in self.empty_values else self.last_validators:
@@ -140,7 +140,7 @@ class SettingField(forms.Field):
         return cleaned
 
     def prepare_value(self, value: Any) -> Any:
-        with _time_of_site(self):
+        with _site_time_zone(self):
             shown = super().prepare_value(plain_value(value))
         if isinstance(shown, datetime) and timezone.is_aware(shown):
             shown = timezone.make_naive(shown, timezone.get_default_timezone())
@@ -155,7 +155,7 @@ class SettingField(forms.Field):
                 return False
         if isinstance(self, forms.MultipleChoiceField):  # its value need not be a list
             initial = self.prepare_value(initial)
-        with _time_of_site(self):
+        with _site_time_zone(self):
             return super().has_changed(initial, data)
 
 
@@ -166,7 +166,7 @@ def _setting_field_class(base: Any) -> Any:
     return type(f"Setting{base.__name__}", (SettingField, base), content)
 
 
-def _time_of_site(field: forms.Field) -> AbstractContextManager[object]:
+def _site_time_zone(field: forms.Field) -> AbstractContextManager[object]:
     """Django's fields read and show times in the time zone of the visitor."""
     if isinstance(field, (forms.CharField, forms.IntegerField, forms.BooleanField)):
         return nullcontext()
@@ -327,7 +327,7 @@ def _submitted_text(value: Any) -> str:
     return "" if value is None else str(value)
 
 
-def offer(field: forms.ChoiceField, values: Iterable[Any]) -> None:
+def add_missing_choices(field: forms.ChoiceField, values: Iterable[Any]) -> None:
     """Let the page show these too, though `clean` may refuse them.
 
     If no option is selected, a browser sends the first one, although nobody chose it.

@@ -222,8 +222,8 @@ def check_image(file: StoredFile) -> None:
     except ImportError:
         return
     try:
-        with Image.open(BytesIO(content)) as picture:
-            picture.verify()
+        with Image.open(BytesIO(content)) as image:
+            image.verify()
     except Exception as error:
         raise problem from error
 
@@ -266,7 +266,7 @@ class FileWidget(forms.FileInput):
     def render(self, name: str, value: Any, attrs: Any = None, renderer: Any = None) -> SafeString:
         text = self.format_value(value)
         try:
-            shown = picture_of(file_of(text)) if text else ""
+            shown = file_preview(file_of(text)) if text else ""
         except ValidationError:
             text = shown = ""
         chosen = super().render(name, None, attrs, renderer)
@@ -275,15 +275,15 @@ class FileWidget(forms.FileInput):
         return format_html("{} {}{}", shown, chosen, kept)
 
 
-def picture_of(file: StoredFile) -> SafeString:
+def file_preview(file: StoredFile) -> SafeString:
     """The picture, or else a link to the file; also of one that is not stored yet."""
     is_stored = given_content(file.digest) is None
     url, text = file.url if is_stored else file.data_url, file.described()
     if is_stored and url.startswith("data:"):  # a page may show many files
         return format_html("{}", text)
     if file.content_type.startswith("image/"):
-        picture = '<img class="raft-config-file" src="{}" alt="{}" height="48"> {}'
-        return format_html(picture, url, file.name, text)
+        image = '<img class="raft-config-file" src="{}" alt="{}" height="48"> {}'
+        return format_html(image, url, file.name, text)
     return format_html('<a href="{}">{}</a>', url, text)
 
 

@@ -29,7 +29,7 @@ from .fields import (
 )
 from .files import FILES, FileField, ImageField, StoredFile, load_file
 from .strict_json import SchemaError, require_bool, require_finite, require_integer, require_text
-from .text import in_utc, of_site
+from .text import as_site_datetime, in_utc
 
 MAX_EXPONENT: Final = 1000
 """A limit, because printing a Decimal could take a gigabyte."""
@@ -105,7 +105,7 @@ def _load_decimal(text: str) -> Decimal:
 
 
 def _load_datetime(text: str) -> dt.datetime:
-    return of_site(dt.datetime.fromisoformat(text))
+    return as_site_datetime(dt.datetime.fromisoformat(text))
 
 
 def _dump_datetime(value: dt.datetime) -> str:

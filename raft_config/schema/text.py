@@ -25,7 +25,7 @@ from django.utils.translation import gettext_lazy as _
 Moment = TypeVar("Moment", dt.date, dt.time, dt.datetime)
 
 # A thousands separator in one country, the decimal point in another.
-_TWO_NUMBERS: Final = re.compile(r"([+-]?[1-9]\d{0,2})[.,](\d{3})")
+_AMBIGUOUS_NUMBER: Final = re.compile(r"([+-]?[1-9]\d{0,2})[.,](\d{3})")
 # One or two digits after a comma are a fraction everywhere, and so is what follows "0,".
 _COMMA_FRACTION: Final = re.compile(r"[+-]?(\d+,\d{1,2}|0,\d+)")
 # Three digits after the point could be thousands: `write` adds a zero, and a parser removes it.
@@ -66,10 +66,10 @@ def parse_boolean(text: str) -> bool:
 def parse_integer(text: str) -> int:
     """Also `20.0`, as spreadsheets write a whole number."""
     text = text.strip()
-    if found := _TWO_NUMBERS.fullmatch(text):
+    if found := _AMBIGUOUS_NUMBER.fullmatch(text):
         whole, rest = found.groups()
         if int(rest) == 0:
-            raise _two_meanings(text, whole + rest, whole)
+            raise _ambiguous(text, whole + rest, whole)
     return int(re.sub(r"\.0*$", "", _with_point(text)))
 
 
@@ -86,9 +86,9 @@ def parse_decimal(text: str) -> Decimal:
 
 def _number(text: str) -> str:
     text = text.strip()
-    if found := _TWO_NUMBERS.fullmatch(text):
+    if found := _AMBIGUOUS_NUMBER.fullmatch(text):
         whole, rest = found.groups()
-        raise _two_meanings(text, whole + rest, write(Decimal(f"{whole}.{rest}".rstrip("0"))))
+        raise _ambiguous(text, whole + rest, write(Decimal(f"{whole}.{rest}".rstrip("0"))))
     found = _CLEAR_FRACTION.fullmatch(text)
     return found[1] if found else _with_point(text)
 
@@ -113,9 +113,9 @@ def parse_datetime(text: str) -> dt.datetime:
             found.replace(tzinfo=timezone.get_default_timezone(), fold=fold) for fold in (0, 1)
         )
         if first.utcoffset() != second.utcoffset():  # the clocks change in this hour
-            raise _two_meanings(text, first.isoformat(), second.isoformat())
+            raise _ambiguous(text, first.isoformat(), second.isoformat())
         found = first
-    return of_site(found)
+    return as_site_datetime(found)
 
 
 def parse_duration(text: str) -> dt.timedelta:
@@ -146,7 +146,7 @@ def duration_in_json(raw: object) -> object:
     if abs(raw) < _MILLISECOND or raw != int(raw):
         return round(raw * _SECOND)
     if raw % _MINUTE == 0 and raw % _TENTH_OF_SECOND != 0:
-        raise _two_meanings(str(raw), f'"{raw}s"', f'"{raw / _MILLISECOND:g}ms"')
+        raise _ambiguous(str(raw), f'"{raw}s"', f'"{raw / _MILLISECOND:g}ms"')
     return raw
 
 
@@ -164,7 +164,7 @@ def _matching(pattern: str, text: str, parse: Callable[[str], Moment | None]) ->
     return found
 
 
-def _two_meanings(text: str, first: str, second: str) -> ValidationError:
+def _ambiguous(text: str, first: str, second: str) -> ValidationError:
     return ValidationError(
         _("“%(text)s” has two meanings. Write %(first)s or %(second)s."),
         code="ambiguous",
@@ -194,7 +194,7 @@ def write(value: Any) -> str:
 # -- instants: stored in UTC, and read as aware or naive according to USE_TZ
 
 
-def of_site(moment: dt.datetime) -> dt.datetime:
+def as_site_datetime(moment: dt.datetime) -> dt.datetime:
     """The datetime itself; with USE_TZ = False a naive one, like all others of such a site."""
     if _has_aware_datetimes():
         return moment

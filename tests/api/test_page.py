@@ -75,7 +75,7 @@ def test_page_names_every_path_code_and_limit():
     page = PAGE.read_text()
     words = [str(each.pattern).replace("<int:schedule_id>", "<id>") for each in urls.urlpatterns]
     assert all(f"`{word.replace('<str:name>', '<NAME>')}`" in page for word in words)
-    codes = {code for _, code, _ in problems._WHAT_THE_CLUSTER_SAYS.values()}
+    codes = {code for _, code, _ in problems._CLUSTER_ERRORS.values()}
     untold = {"entry_lost", "peer_unavailable", "peer_rejected", "unsupported"}
     assert all(f"`{code}`" in page for code in codes - untold)
     assert f"{MAX_BODY_BYTES // 2**20} MiB" in page

@@ -230,13 +230,13 @@ def test_waiting_makes_no_query_until_something_changes(watch, threads, monkeypa
 
 def test_waiting_holds_no_connection_to_a_database(watch, threads, monkeypatch):
     begin = change({"MAX_ITEMS": 30})
-    held, wait = [], long_polling.moved
+    held, wait = [], long_polling.wait_for_change
 
     async def look_then_wait(since, deadline):
         held.append(await sync_to_async(_open_connections)())
         return await wait(since, deadline)
 
-    monkeypatch.setattr(watching, "moved", look_then_wait)
+    monkeypatch.setattr(watching, "wait_for_change", look_then_wait)
     threads(watch, f"index={begin}&timeout=1").result(30)
     assert held == [[]]
 

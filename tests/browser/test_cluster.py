@@ -122,8 +122,8 @@ def test_page_of_every_node_tells_the_same(whole, operator, node_id):
     leader = whole.wait_for_leader()
     assert f"Node {leader} leads term" in ada.text()
     assert "leader" in row(ada, leader)
-    assert ada.page.locator("svg.raft-picture .raft-spot").count() == 3
-    assert ada.page.locator("svg.raft-picture .raft-link-up").count() == 2
+    assert ada.page.locator("svg.raft-diagram .raft-spot").count() == 3
+    assert ada.page.locator("svg.raft-diagram .raft-link-up").count() == 2
 
 
 def test_page_looks_again_by_itself_until_it_is_paused(whole, operator):

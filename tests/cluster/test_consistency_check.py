@@ -5,7 +5,7 @@ import logging
 import pytest
 
 from raft_config.cluster import consistency_check, status
-from raft_config.cluster.consistency_check import ConsistencyCheck, conclude
+from raft_config.cluster.consistency_check import ConsistencyCheck, compare_hashes
 from raft_config.core.events import Remove
 from raft_config.models import Event, Node
 from raft_config.state_machine import Value
@@ -39,13 +39,13 @@ def answers(node, **hashes):
 
 
 def test_equal_hashes_at_the_same_index_are_nothing_to_tell(node):
-    conclude(node, {}, answers(node, b=0, c=0))
+    compare_hashes(node, {}, answers(node, b=0, c=0))
     assert events() == []
 
 
 def test_another_hash_at_the_same_index_is_an_alarm_reported_once(node, caplog):
     for _ in range(3):
-        conclude(node, {}, answers(node, b=0, c=1))
+        compare_hashes(node, {}, answers(node, b=0, c=1))
     assert events() == [("disagreement", "c")]
     assert status.read().disagreement == "c"
     assert [each.levelno for each in caplog.records if each.levelno >= logging.ERROR] == [
@@ -54,22 +54,22 @@ def test_another_hash_at_the_same_index_is_an_alarm_reported_once(node, caplog):
 
 
 def test_alarm_ends_when_that_node_is_found_equal(node):
-    conclude(node, {}, answers(node, c=1))
-    conclude(node, {}, answers(node, b=0))  # of c nothing is known
+    compare_hashes(node, {}, answers(node, c=1))
+    compare_hashes(node, {}, answers(node, b=0))  # of c nothing is known
     assert status.read().disagreement == "c"
-    conclude(node, {}, answers(node, c=0))
+    compare_hashes(node, {}, answers(node, c=0))
     assert events() == [("disagreement", "c"), ("agreement", "c")]
     assert status.read().disagreement == ""
 
 
 def test_alarm_ends_with_the_membership_of_that_node(node):
-    conclude(node, {}, answers(node, c=1))
+    compare_hashes(node, {}, answers(node, c=1))
     node.change_members(Remove("c"), timeout_seconds=10)
     assert status.read().disagreement == ""
 
 
 def test_alarm_of_a_leader_that_leads_no_longer_is_ended_by_it(node):
-    conclude(node, {}, answers(node, c=1))
+    compare_hashes(node, {}, answers(node, c=1))
     node.receive(from_peer(node, append(node.state.current_term + 1)))
     index, own = node.storage.applied_hash()
     node.transport.facts["c"] = {"last_applied": index, "values_hash": own}
@@ -83,7 +83,7 @@ def test_alarm_of_a_leader_that_leads_no_longer_is_ended_by_it(node):
 
 
 def test_node_at_another_index_tells_nothing(node):
-    conclude(node, {}, {"c": said("c", last_applied=999, values_hash=1)})
+    compare_hashes(node, {}, {"c": said("c", last_applied=999, values_hash=1)})
     assert events() == []
 
 
@@ -93,9 +93,9 @@ def test_peer_may_stand_where_this_node_stood_when_it_asked(node):
     node.dispatcher.close()  # a reply on its way would apply the last entry again
     Node.objects.update(values_hash=77, last_applied=before[0] - 1)
     level = said("c", last_applied=before[0], values_hash=before[1])
-    conclude(node, stood, {"c": level})
+    compare_hashes(node, stood, {"c": level})
     assert events() == []
-    conclude(node, stood, {"c": said("c", last_applied=before[0], values_hash=before[1] + 1)})
+    compare_hashes(node, stood, {"c": said("c", last_applied=before[0], values_hash=before[1] + 1)})
     assert events() == [("disagreement", "c")]
 
 
@@ -111,11 +111,11 @@ def test_under_a_stream_of_writes_the_last_remembered_hash_is_compared(node):
     index, own = node.storage.checked_hash()
     assert index == CHECKED_ENTRIES < node.storage.applied_hash()[0]
     lagging = {"last_applied": index + 3, "values_hash": 1, "checked_index": index}
-    conclude(node, {}, {"c": said("c", checked_hash=own, **lagging)})
+    compare_hashes(node, {}, {"c": said("c", checked_hash=own, **lagging)})
     assert events() == []
-    conclude(node, {}, {"c": said("c", checked_hash=own + 1, **lagging)})
+    compare_hashes(node, {}, {"c": said("c", checked_hash=own + 1, **lagging)})
     assert events() == [("disagreement", "c")]
-    conclude(node, {}, {"c": said("c", checked_hash=own, **lagging)})
+    compare_hashes(node, {}, {"c": said("c", checked_hash=own, **lagging)})
     assert events()[-1] == ("agreement", "c")
 
 
@@ -146,7 +146,7 @@ def test_driver_of_the_leader_asks_and_concludes_without_waiting(node):
     asked = len(node.transport.calls)
     comparison.run_if_due()
     assert len(node.transport.calls) == asked, (
-        f"again before {consistency_check.COMPARED_SECONDS} s"
+        f"again before {consistency_check.INTERVAL_SECONDS} s"
     )
 
 
@@ -161,13 +161,15 @@ def test_follower_compares_nothing(raft_settings):
 
 def test_node_of_another_cluster_is_no_alarm(node):
     index, own = node.storage.applied_hash()
-    conclude(node, {}, {"c": said("c", last_applied=index, values_hash=own + 1, generation="g")})
+    compare_hashes(
+        node, {}, {"c": said("c", last_applied=index, values_hash=own + 1, generation="g")}
+    )
     assert events() == []
 
 
 def test_leader_that_differs_from_all_others_is_the_one_that_is_wrong(node):
-    conclude(node, {}, answers(node, b=1, c=1))
-    conclude(node, {}, answers(node, b=1))
+    compare_hashes(node, {}, answers(node, b=1, c=1))
+    compare_hashes(node, {}, answers(node, b=1))
     assert events() == [("disagreement", "a")]
-    conclude(node, {}, answers(node, b=0))
+    compare_hashes(node, {}, answers(node, b=0))
     assert status.read().disagreement == ""

@@ -88,7 +88,7 @@ def test_new_nodes_found_a_cluster_without_one_that_stays_silent_and_say_so(star
     node.transport.down = {"c"}
     join_cluster()
     assert not campaigns(node)
-    node.clock.skipped += join.FOUNDING_PATIENCE_SECONDS
+    node.clock.skipped += join.FOUNDING_WAIT_SECONDS
     assert campaigns(node)
     assert (
         "No answer from c: if a node there has settings of its own, there will be two"
@@ -156,7 +156,7 @@ def test_new_node_waits_for_a_silent_one_before_it_joins_one_without_settings(st
     join_cluster()
     assert not campaigns(node)
     assert node.state.configuration.generation == GENERATION
-    node.clock.skipped += join.FOUNDING_PATIENCE_SECONDS
+    node.clock.skipped += join.FOUNDING_WAIT_SECONDS
     assert not campaigns(node)
     assert node.state.configuration.generation == UNUSED["generation"]
 

@@ -164,7 +164,7 @@ def test_what_is_so_already_is_done():
 
 
 def test_leadership_goes_to_the_most_complete_voter_that_is_up_and_willing():
-    found = view("abcde", match={"b": 9, "d": 8}, up="abcd", unwilling=frozenset("c"))
+    found = view("abcde", match={"b": 9, "d": 8}, up="abcd", ineligible=frozenset("c"))
     assert transfer_target(found, "a") == "b"
     assert "Node b takes over" in plan("transfer", at=found).text
 
@@ -174,7 +174,7 @@ def test_leadership_goes_to_the_most_complete_voter_that_is_up_and_willing():
     [
         ("d", {"learners": "d"}, "Promote it first"),
         ("c", {"up": "ab"}, "does not answer"),
-        ("c", {"unwilling": frozenset("c")}, "is drained"),
+        ("c", {"ineligible": frozenset("c")}, "is drained"),
         ("c", {"match": {"c": 1}}, "9 entries behind"),
         ("", {"up": "a"}, "remains the leader"),
     ],
@@ -186,10 +186,10 @@ def test_transfer_is_refused_to_who_could_not_lead(target, more, reason):
 
 
 def test_drain_of_the_only_one_that_can_lead_is_refused():
-    found = plan("drain", "a", unwilling=frozenset("b"), up="ab")
+    found = plan("drain", "a", ineligible=frozenset("b"), up="ab")
     assert "only one that can lead" in found.refusal
     assert not found.may_force
 
 
 def test_drain_of_a_follower_may_be_forced_while_another_leads():
-    assert plan("drain", "b", unwilling=frozenset("ac")).may_force
+    assert plan("drain", "b", ineligible=frozenset("ac")).may_force

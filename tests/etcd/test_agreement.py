@@ -15,7 +15,7 @@ pytestmark = needs_etcd
 @pytest.fixture
 def compare(etcd_node, monkeypatch):
     """Ask, and conclude once etcd has answered."""
-    monkeypatch.setattr(consistency_check, "COMPARED_SECONDS", 0.0)
+    monkeypatch.setattr(consistency_check, "INTERVAL_SECONDS", 0.0)
     comparison = ConsistencyCheck()
 
     def ask_and_conclude():

@@ -63,7 +63,7 @@ def begin_transactions_by_reading() -> None:
 
 def call_an_unknown_outcome_certain() -> None:
     status = (503, "unavailable", True)
-    problems._WHAT_THE_CLUSTER_SAYS[OutcomeUnknownError] = status  # type: ignore[index]
+    problems._CLUSTER_ERRORS[OutcomeUnknownError] = status  # type: ignore[index]
 
 
 FORGET = (

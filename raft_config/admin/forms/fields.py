@@ -13,7 +13,7 @@ from django.utils.translation import gettext_lazy as _
 
 from ...schema import SchemaError, Setting
 from ...schema.encryption import token_of
-from ...schema.fields import DateTimeField, offer
+from ...schema.fields import DateTimeField, add_missing_choices
 from ...schema.strict_json import MAX_INTEGER, parse_json
 from ...state_machine import Value
 
@@ -87,9 +87,9 @@ def field_of(name: str, setting: Setting[Any], value: Any) -> forms.Field:
         # Chromium sends the domain of type="email" in Punycode, also if nobody touched it.
         found.widget = forms.TextInput({**found.widget.attrs, "inputmode": "email"})
     if isinstance(found, forms.MultipleChoiceField):
-        offer(found, value or ())
+        add_missing_choices(found, value or ())
     elif isinstance(found, forms.ChoiceField):
-        offer(found, [value, None] if setting.nullable else [value])
+        add_missing_choices(found, [value, None] if setting.nullable else [value])
     return found
 
 

@@ -166,7 +166,7 @@ class SettingsForm(WhenForm):
             expires_at,
         )
 
-    def wishes(self) -> FormChanges:
+    def own_changes(self) -> FormChanges:
         """What was changed as if every conflict were decided for yours; for display only."""
         reset = tuple(name for name in self.seen if self.cleaned_data.get(RESET + name))
         values = {
@@ -178,10 +178,10 @@ class SettingsForm(WhenForm):
         return FormChanges(values, reset)
 
     def _is_reset(self, name: str) -> bool:
-        return bool(self.cleaned_data.get(RESET + name)) and not self._is_given_up(name)
+        return bool(self.cleaned_data.get(RESET + name)) and not self._keeps_theirs(name)
 
     def _is_edited(self, name: str) -> bool:
-        if name not in self.typed_names or self._is_given_up(name):
+        if name not in self.typed_names or self._keeps_theirs(name):
             return False
         return not self.cleaned_data.get(RESET + name)
 
@@ -191,13 +191,13 @@ class SettingsForm(WhenForm):
         return frozenset(
             name
             for name, seen in self.seen.items()
-            if not self._came_back(name, seen)
+            if not self._is_untouched(name, seen)
             if name not in self.conflicting
             or not self.cleaned_data.get(RESET + name)
-            or not self._came_back(name, self.conflicting[name])
+            or not self._is_untouched(name, self.conflicting[name])
         )
 
-    def _came_back(self, name: str, shown: Shown) -> bool:
+    def _is_untouched(self, name: str, shown: Shown) -> bool:
         """Whether the browser sent what the page had shown, or did not send the field at all.
 
         The texts are compared first: reading one back may change it (white space at its ends, an
@@ -213,7 +213,7 @@ class SettingsForm(WhenForm):
             return True
         return not field.has_changed(value, sent)
 
-    def _is_given_up(self, name: str) -> bool:
+    def _keeps_theirs(self, name: str) -> bool:
         return self.cleaned_data.get(CHOICE + name) == THEIRS
 
     # -- from page to page
