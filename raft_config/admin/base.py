@@ -7,6 +7,7 @@ nodes have to agree on cannot take part in a rollback.
 from __future__ import annotations
 
 import logging
+from collections.abc import Collection
 from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 import django
@@ -47,6 +48,11 @@ else:
     ModelAdmin = admin.ModelAdmin
 
 logger = logging.getLogger("raft_config")
+
+
+def visible_names(user: Any) -> Collection[str] | None:
+    """The names that this user may see; None for all, including those no longer declared."""
+    return None if permissions.views_all(user) else permissions.viewable(user).keys()
 
 
 class Tab(NamedTuple):

@@ -118,17 +118,14 @@ def _kind(seen: MemberOverview, *, is_leader: bool) -> tuple[str, str]:
     if seen.is_rolled_back:
         return "down", _("older copy")
     if not seen.is_up:
-        return "down", _("refuses this node") if seen.refuses else _unheard(seen)
+        silence = _("not heard") if seen.facts else _("no answer")
+        return "down", _("refuses this node") if seen.refuses else silence
     if is_leader:
         return "leader", _("leader")
     if not seen.member.is_voter:
         return "learner", _("learner")
     is_campaigning = seen.facts is not None and "candidate" in seen.facts.role
     return "voter", _("candidate") if is_campaigning else _("follower")
-
-
-def _unheard(seen: MemberOverview) -> str:
-    return _("not heard") if seen.facts else _("no answer")
 
 
 def _detail(seen: MemberOverview) -> str:
@@ -225,19 +222,17 @@ def _graph(
     top = max((value for _at, value in points), default=0.0)
     runs = list(_runs(points))
     lines = tuple(_path(run, now, top) for run in runs)
+    caption = _("none yet")
+    if points:
+        figures = {"latest": in_words(points[-1][1]), "highest": in_words(highest or top)}
+        caption = _("now %(latest)s, at most %(highest)s") % figures
     return Graph(
         name=name,
         title=title,
         lines=lines,
         area=tuple(_closed(run, line, now) for run, line in zip(runs, lines, strict=True)),
-        caption=_now_and_most(in_words(points[-1][1]), in_words(highest or top))
-        if points
-        else _("none yet"),
+        caption=caption,
     )
-
-
-def _now_and_most(latest: str, highest: str) -> str:
-    return _("now %(latest)s, at most %(highest)s") % {"latest": latest, "highest": highest}
 
 
 def _runs(points: Iterable[Point]) -> Iterator[list[Point]]:

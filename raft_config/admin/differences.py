@@ -62,6 +62,11 @@ def shortened(parts: list[Part]) -> Iterator[Part]:
             yield part
 
 
+def truncated(text: str, length: int) -> str:
+    """The first `length` characters, and an ellipsis if there are more."""
+    return text if len(text) <= length else f"{text[:length]}…"
+
+
 def _object(text: str) -> Any:
     """The JSON object in the text, or None."""
     try:

@@ -87,7 +87,8 @@ class Editor:
     def respond(self) -> HttpResponseBase:
         if not self.request.POST:
             return self._edit(SettingsForm(self.editable, self.stored))
-        if not any(permissions.may_change(self.request.user, each) for each in self._all()):
+        settings = self.target.settings.values()
+        if not any(permissions.may_change(self.request.user, each) for each in settings):
             raise PermissionDenied
         form = SettingsForm(self.editable, self.stored, self.request.POST)
         form.full_clean()
@@ -156,9 +157,6 @@ class Editor:
         title = _("Change %s") % named(names) if names else _("Settings")
         among = {name: self.target.settings[name] for name in names}
         self.target = replace(self.target, title=title, settings=among)
-
-    def _all(self) -> Iterable[Setting[Any]]:
-        return self.target.settings.values()
 
     def _act(self, form: SettingsForm, changes: FormChanges) -> HttpResponseBase:
         if not changes.names and not form.conflicting and (problem := _unused_input(changes)):

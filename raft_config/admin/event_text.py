@@ -12,9 +12,10 @@ from django.utils.translation import gettext_lazy
 
 from ..exceptions import RaftConfigError
 from ..models import Event, LogEntry
-from ..permissions import viewable, views_all
 from ..schema import display_text
 from ..state_machine import Command, decode_command
+from .base import visible_names
+from .differences import truncated
 from .raft_tables import summary
 from .setting_details import moment
 
@@ -90,7 +91,7 @@ class Line:
 
 def lines(entries: list[LogEntry], commit_index: int, user: Any) -> list[Line]:
     """Entries as this user may read them: hidden settings are counted, secrets are masked."""
-    visible = None if views_all(user) else viewable(user)
+    visible = visible_names(user)
     return [_line(each, commit_index, visible) for each in entries]
 
 
@@ -101,7 +102,7 @@ def _line(entry: LogEntry, commit_index: int, visible: Collection[str] | None) -
         by = command.note.user
     if command is not None and len(command.values) <= SHOWN_VALUES:
         shown = [
-            f"{name} = {_cut(display_text(name, value))}"
+            f"{name} = {truncated(display_text(name, value), SHOWN_CHARACTERS)}"
             for name, value in sorted(command.values.items())
             if visible is None or name in visible
         ]
@@ -118,7 +119,3 @@ def _command(entry: LogEntry) -> Command | None:
     except RaftConfigError:
         return None
     return found if isinstance(found, Command) else None
-
-
-def _cut(text: str) -> str:
-    return text if len(text) <= SHOWN_CHARACTERS else f"{text[:SHOWN_CHARACTERS]}…"

@@ -24,7 +24,7 @@ from ..live import history
 from ..live.revert import RevertPlan, plan_restore, plan_revert
 from ..schema.strict_json import MAX_INTEGER
 from ..storage import stored_version
-from .base import SettingsPageAdmin
+from .base import SettingsPageAdmin, visible_names
 from .filters import DiffForm, HistoryForm
 from .plan_review import PlanReview
 from .problems import bad_request, error_page_if_forgotten, not_found
@@ -48,11 +48,6 @@ class HistoryEntry:
     """Settings that it changed too; the comparison has them all."""
     ends: str = ""
     """When a temporary change was to end."""
-
-
-def visible_names(user: Any) -> Collection[str] | None:
-    """The names that this user may see; None for all, also those that are no longer declared."""
-    return None if permissions.views_all(user) else permissions.viewable(user).keys()
 
 
 def _changes_at(index: int, visible: Collection[str] | None) -> list[history.Change]:

@@ -14,7 +14,6 @@ from django.utils.translation import gettext_lazy, ngettext
 from ..conf.translation import localized_message
 from ..exceptions import RaftConfigError
 from ..models import AnsweredRequest, LogEntry
-from ..permissions import viewable, views_all
 from ..state_machine import (
     CancelSchedule,
     CombineParts,
@@ -22,7 +21,8 @@ from ..state_machine import (
     MachineCommand,
     decode_command,
 )
-from .base import ReadOnlyAdmin
+from .base import ReadOnlyAdmin, visible_names
+from .differences import truncated
 
 SHOWN_CHARACTERS = 300
 
@@ -36,7 +36,7 @@ def summary(entry: LogEntry, visible: Collection[str] | None) -> str:
         text = _command_summary(bytes(entry.command), visible)
     else:
         text = _("opens a term")
-    return text if len(text) <= SHOWN_CHARACTERS else f"{text[:SHOWN_CHARACTERS]}…"
+    return truncated(text, SHOWN_CHARACTERS)
 
 
 def _command_summary(data: bytes, visible: Collection[str] | None) -> str:
@@ -97,7 +97,7 @@ class LogEntryAdmin(RaftTableAdmin):
     def get_list_display(
         self, request: HttpRequest
     ) -> tuple[str | Callable[[Any], str | bool], ...]:
-        visible = None if views_all(request.user) else viewable(request.user)
+        visible = visible_names(request.user)
 
         @admin.display(description=gettext_lazy("content"))
         def content(entry: LogEntry) -> str:

@@ -17,10 +17,9 @@ from .. import permissions
 from ..exceptions import NotPendingError, RaftConfigError
 from ..live import proposals
 from ..live.command_builder import username_of
-from .base import SettingsPageAdmin
+from .base import SettingsPageAdmin, visible_names
 from .csrf import is_trusted_post
 from .forms import CommentForm
-from .history import visible_names
 from .outlook import missing_driver
 from .problems import PageError, PageProblem, bad_request, not_found, problem_of
 from .setting_details import (

@@ -27,7 +27,7 @@ from ..schema import (
 from ..schema.conditions import parse_condition
 from ..schema.files import StoredFile, file_preview
 from ..state_machine import Note, Value, has_conditions
-from .differences import NEW, OLD, Part, difference, shortened
+from .differences import NEW, OLD, Part, difference, shortened, truncated
 from .forms import Shown, value_of
 
 ORIGINS: Final = {
@@ -152,7 +152,7 @@ class SettingDetails:
             parse_condition(text).in_words(display(self.setting, value))
             for text, value in cases[:MAX_NAMED]
         ]
-        lines = [each if len(each) <= MAX_LINE else f"{each[:MAX_LINE]}…" for each in lines]
+        lines = [truncated(each, MAX_LINE) for each in lines]
         if more := len(cases[MAX_NAMED:]):
             lines.append(ngettext("and %(more)s more", "and %(more)s more", more) % {"more": more})
         return "\n".join(lines)

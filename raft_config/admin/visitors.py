@@ -56,7 +56,7 @@ class ConditionsForm(WhenForm):
         cases = loaded.conditional.get(name, Conditional(None)).cases
         rows = len(cases) + NEW_ROWS
         if data is not None:
-            rows = min(len([key for key in data if key.startswith(CONDITION)]), len(data))
+            rows = sum(key.startswith(CONDITION) for key in data)
         self.numbers = range(rows)
         self.initial["index"] = loaded.index_of(name)
         self._add_value(ELSE, loaded.values[name])

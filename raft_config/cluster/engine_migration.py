@@ -24,6 +24,7 @@ from ..core.configuration import Configuration, Member, initial_configuration
 from ..core.state import NodeState, node_with_snapshot
 from ..exceptions import InvariantViolatedError, MembershipError, UnavailableError, noop
 from ..live.proposals import catch_up, submit
+from ..models import MAX_NAME_CHARACTERS
 from ..node.etcd.log import LogIdentity, LogPage, MovedLog
 from ..node.etcd.node import EtcdNode, configuration_of, etcd_log_of
 from ..node.node import Node
@@ -168,7 +169,7 @@ def _command(
     values: dict[str, str] | None = None,
     reset: tuple[str, ...] = (),
 ) -> Command:
-    note = Note(time.time(), user[:255], "cli", node.node_id, comment)
+    note = Note(time.time(), user[:MAX_NAME_CHARACTERS], "cli", node.node_id, comment)
     return Command(uuid.uuid4().hex, values or {}, reset, note=note)
 
 

@@ -13,14 +13,13 @@ from django.utils.translation import gettext as _
 from ..conf.translation import localized_message
 from ..core.events import AddLearner, ChangeAddress, Drain, Promote, Remove, TakeSnapshot
 from ..exceptions import MembershipError, NotLeaderError, PeerError, UnavailableError, noop
+from ..models import MAX_NAME_CHARACTERS
 from ..node.node import Node
 from .facts import has_known_database, responsive_members
 from .join import add_learner
 from .leadership import transfer_to
 from .plans import NODE_OPERATIONS, Operation, OperationPlan, QuorumView, make_plan, transfer_target
 from .survey import ask, ask_all, ping
-
-MAX_USER = 255
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +67,7 @@ def plan_here(node: Node, operation: Operation) -> OperationPlan:
 
 def note_event(node: Node, operation: Operation, text: str) -> None:
     """Add it to the events of this node, which did it or was asked for it."""
-    user = operation.user[:MAX_USER]
+    user = operation.user[:MAX_NAME_CHARACTERS]
     node.journal.note("operator", subject=operation.node_id, detail=text, user=user)
 
 

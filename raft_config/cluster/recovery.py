@@ -23,6 +23,7 @@ from ..core.configuration import REMEMBERED_REMOVALS, Configuration, Member
 from ..core.log import Entry
 from ..core.state import NodeState, node_with_snapshot
 from ..exceptions import MembershipError, noop
+from ..models import MAX_COMMENT_CHARACTERS, MAX_NAME_CHARACTERS
 from ..node.node import Node
 from ..state_machine import Command, Note, encode_command
 from ..storage.bootstrap import (
@@ -257,7 +258,13 @@ def _audit(
     node: Node, state: NodeState, facts: Mapping[str, object], comment: str, user: str
 ) -> list[Entry]:
     """Two entries that set and reset AUDIT_NAME, so that only the history of each node has it."""
-    note = Note(time.time(), user[:255], "cli", node.node_id, comment[:1000])
+    note = Note(
+        time.time(),
+        user[:MAX_NAME_CHARACTERS],
+        "cli",
+        node.node_id,
+        comment[:MAX_COMMENT_CHARACTERS],
+    )
     text = json.dumps({**facts, "generation": state.configuration.generation})
     commands = [
         Command(uuid.uuid4().hex, values={AUDIT_NAME: text}, note=note),
@@ -273,5 +280,5 @@ def _announce(node: Node, state: NodeState, text: str, user: str) -> None:
     facts = {"node": node.node_id, "generation": state.configuration.generation}
     logger.critical("Node %s is now a new cluster of one. %s", node.node_id, text, extra=facts)
     version_file_of(node.config).publish(state.last_applied)
-    node.journal.note("anew", term=state.current_term, detail=text, user=user[:255])
+    node.journal.note("anew", term=state.current_term, detail=text, user=user[:MAX_NAME_CHARACTERS])
     node.tick()  # it elects itself

@@ -16,7 +16,7 @@ from django.utils.translation import gettext as _
 
 from ..conf import ETCD
 from ..conf.translation import localized_message
-from ..exceptions import InvariantViolatedError, PeerError, RaftConfigError, noop
+from ..exceptions import InvariantViolatedError, RaftConfigError, noop
 from ..memory import MemoryStateMachine
 from ..node.node import Node
 from ..state_machine import digest_of
@@ -210,7 +210,7 @@ def _check_peer(node: Node, peer: str) -> Finding:
     subject = _("node %(node)s") % {"node": peer}
     try:
         answer = node.transport.call(peer, node.address_of(peer), "digest", {}, seconds)
-    except (PeerError, RaftConfigError) as problem:
+    except RaftConfigError as problem:
         return unknown(subject, _not_compared(localized_message(problem)))
     index, digest = int(str(answer["index"])), answer["digest"]
     if not node.wait_until_applied(index, node.config.write_timeout_seconds):

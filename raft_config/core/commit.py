@@ -81,16 +81,15 @@ def apply_commit(context: StepContext, event: ApplyCommit) -> None:
         follow_commit_index(context, event.index)
 
 
-def step_down_if_removed(context: StepContext) -> bool:
+def step_down_if_removed(context: StepContext) -> None:
     """Step down once the entry that removed this leader is committed (thesis §4.2.2)."""
     configuration = context.state.configuration
     if (
         context.state.node_id in configuration.voters
         or configuration.index > context.state.commit_index
     ):
-        return False
+        return
     become_follower(context, context.state.current_term)
-    return True
 
 
 def outcome_of(state: NodeState, log: LogView, index: int, term: int) -> Outcome:

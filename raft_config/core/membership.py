@@ -92,11 +92,7 @@ def _append(context: StepContext, configuration: Configuration) -> None:
     index = state.last_log_index + 1
     configuration = replace(configuration, index=index)
     context.append([Entry(index, state.current_term, configuration=configuration)])
-    _track_peers(context)
-
-
-def _track_peers(context: StepContext) -> None:
-    """Keep progress for exactly the peers in the present configuration."""
+    # Keep progress for exactly the peers in the new configuration.
     role = context.leader
     fresh = Progress(next_index=context.state.last_log_index, contact_at=context.now)
     progress = {peer: role.progress.get(peer, fresh) for peer in context.peers()}

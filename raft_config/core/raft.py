@@ -196,16 +196,8 @@ def _install_snapshot_response(
         snapshot.handle_install_snapshot_response(context, sender, message)
 
 
-def _timeout_now_response(
-    _context: StepContext, _sender: str, _message: messages.TimeoutNowResponse
-) -> None:
-    """Do nothing: the target's election is the answer."""
-
-
-def _request_term_response(
-    _context: StepContext, _sender: str, _message: messages.RequestTermResponse
-) -> None:
-    """Do nothing: `read_index.ReadRound` handles it."""
+def _ignore(_context: StepContext, _sender: str, _message: messages.Response) -> None:
+    pass
 
 
 def _is_our_follower(context: StepContext, sender: str) -> bool:
@@ -245,6 +237,6 @@ _RESPONSES: dict[type[messages.Message], Callable[[StepContext, str, Any], None]
     messages.RequestVoteResponse: election.handle_request_vote_response,
     messages.AppendEntriesResponse: _append_entries_response,
     messages.InstallSnapshotResponse: _install_snapshot_response,
-    messages.TimeoutNowResponse: _timeout_now_response,
-    messages.RequestTermResponse: _request_term_response,
+    messages.TimeoutNowResponse: _ignore,  # the target's election is the real answer
+    messages.RequestTermResponse: _ignore,  # `read_index.ReadRound` handles it
 }

@@ -46,9 +46,6 @@ class RaftSettings:
     def __post_init__(self) -> None:
         for each in fields(self):
             _check_number(each.name, getattr(self, each.name))
-        self._check_proportions()
-
-    def _check_proportions(self) -> None:
         most = self.election_timeout_seconds / MIN_HEARTBEATS_PER_TIMEOUT
         if self.heartbeat_interval_seconds >= most:
             raise ConfigurationError(

@@ -142,7 +142,7 @@ class Pin:
 class ProcessValues:
     """The values of this process. They are replaced as a whole, so reading needs no lock."""
 
-    __slots__ = ("config", "failed", "layers", "loaded", "overlay", "retry_at")
+    __slots__ = ("failed", "layers", "loaded", "overlay", "retry_at")
 
     def __init__(self) -> None:
         self.layers: list[Mapping[str, Any]] = []
@@ -165,7 +165,6 @@ class ProcessValues:
         self.overlay = {name: value for layer in self.layers for name, value in layer.items()}
 
     def forget(self) -> None:
-        self.config: RaftConfig | None = None
         self.loaded: Loaded | None = None
         self.failed: tuple[int, Mapping[str, Setting]] | None = None
         """The token and declarations for which loading failed."""
@@ -280,11 +279,15 @@ def _load(
         return state.loaded if same and state.loaded else _defaults(file, settings)
     texts = resolve({name: value.text for name, value in stored.items()})
     values, conditional = _values(settings, texts)
-    found = Loaded(
+    loaded = Loaded(
         file, file.words, token, identity.version, settings, stored, values, conditional=conditional
     )
     file.note_loaded(identity)
-    loaded = _keep(found) if identity.version >= published else _keep_for_now(found)
+    if identity.version >= published:
+        state.failed = None
+        state.loaded = loaded
+    else:
+        loaded = _keep_for_now(loaded)
     for call in _load_listeners:
         call()
     return loaded
@@ -299,12 +302,6 @@ def _query(
         lambda found: found[0].version,
         file.words[VERSION],
     )
-
-
-def _keep(loaded: Loaded) -> Loaded:
-    state.failed = None
-    state.loaded = loaded
-    return loaded
 
 
 def _keep_for_now(loaded: Loaded) -> Loaded:
