@@ -3,7 +3,7 @@
 # make messages: update the catalogues, and list what is not translated yet
 # make bench: the measurements             make docs:  the pages as a site, in build/site
 # make clean: remove what the tools made   make faults: half an hour of faults on real nodes
-# make power: a thousand power cuts        make pictures: those of the docs
+# make power: a thousand power cuts        make pictures: the screenshots in the docs
 # make long: an hour of whole clusters
 
 VENV := .venv
@@ -12,7 +12,8 @@ RUNS := $(VENV)/.runs
 INSTALLED := $(VENV)/.installed
 PIP_INSTALL := $(PYTHON) -m pip install -qq --disable-pip-version-check
 
-# The tests that cover core, state_machine and storage to the last branch. Measured in all tests, it takes twice the time.
+# These tests cover every branch of core, state_machine and storage. Measuring coverage over the
+# whole suite would take twice as long.
 COVERED_BY := tests/core tests/simulation tests/storage tests/cluster/test_consistency_check.py tests/live/test_replicate.py
 QUICK := -m "not long" --hypothesis-profile quick
 
@@ -21,8 +22,8 @@ QUICK := -m "not long" --hypothesis-profile quick
 demo: $(RUNS)
 	@$(PYTHON) -m demo_site
 
-# Three workers for two cores, for half of a test is waiting; it must stay below six minutes. What takes longer, or
-# needs a server or a browser, is run by .ci/run.
+# Three workers on two cores, because tests spend half their time waiting. Keep this under six
+# minutes: .ci/run has the slower tests, and those that need a server or a browser.
 test: $(INSTALLED)
 	$(PYTHON) -m pytest -n 3 $(QUICK)
 
@@ -41,7 +42,7 @@ check: $(INSTALLED)
 		--check --dry-run raft_config
 	@echo "== messages: each translation keeps its placeholders and is compiled"
 	@$(PYTHON) -m tools.messages --check
-	@echo "== pages: what is made from the code is as the code says"
+	@echo "== pages: the generated docs match the code"
 	@$(PYTHON) -m tools.pages --check
 	@echo "== mkdocs: the pages, and their links"
 	@$(PYTHON) -m mkdocs build --site-dir $(VENV)/site 2>$(VENV)/mkdocs.log || { cat $(VENV)/mkdocs.log >&2; exit 1; }
@@ -64,12 +65,12 @@ docs: $(INSTALLED)
 	$(PYTHON) -m mkdocs build --quiet
 	@echo "Open build/site/index.html"
 
-# Of the tests that click through the admin; needs a Chromium on the PATH.
+# Taken by the tests that click through the admin; needs a Chromium on the PATH.
 pictures: $(INSTALLED)
 	RAFT_CONFIG_TEST_BROWSER=1 RAFT_CONFIG_KEEP_PICTURES=1 \
 		$(PYTHON) -m pytest tests/browser/test_story.py tests/browser/test_cluster.py
 
-# MINUTES=5 for less, OUT=runs.jsonl to keep what came of each run.
+# MINUTES=5 for a shorter run, OUT=runs.jsonl to keep the results.
 faults: $(INSTALLED)
 	$(PYTHON) -m tests.faults --minutes $(or $(MINUTES),30) $(and $(OUT),--out $(OUT))
 
@@ -80,7 +81,7 @@ power: $(INSTALLED)
 	if ls -d /usr/lib/postgresql/*/bin >/dev/null 2>&1; then \
 		$(PYTHON) -m tests.power --database postgres --runs 4 --cuts 30; fi
 
-# An hour of whole clusters that grow, move, fail and are upgraded; .ci/run runs a part of them.
+# An hour of whole clusters that grow, move, fail and are upgraded; .ci/run runs some of them.
 long: $(INSTALLED)
 	$(PYTHON) -m pytest -m long
 
@@ -90,7 +91,7 @@ clean:
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +
 
 # Both run again only when a list changed, so the second "make" needs no network. A python that
-# cannot make a venv (a shim without a version, Debian without python3-venv) is passed over.
+# cannot make a venv (a shim without a version, Debian without python3-venv) is skipped.
 $(RUNS): requirements.txt
 	@$(PYTHON) -c "" 2>/dev/null || for python in python3.11 python3.12 python3.13 python3.10 python3; do \
 		$$python -c "import ensurepip, sys, venv; sys.exit(sys.version_info < (3, 10))" 2>/dev/null \
@@ -98,7 +99,7 @@ $(RUNS): requirements.txt
 	done; \
 	$(PYTHON) -c "" 2>/dev/null || { \
 		echo "Install Python 3.10 or newer with its venv module (Debian: python3-venv)." >&2; exit 1; }
-	@echo "Installing what the demo runs with into $(VENV), once ..."
+	@echo "Installing the demo's dependencies into $(VENV), once ..."
 	@$(PIP_INSTALL) -r requirements.txt
 	@touch $@
 

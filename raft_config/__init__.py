@@ -28,7 +28,7 @@ _NEEDS_DJANGO = {
 
 
 def __getattr__(name: str) -> Any:
-    # Late, so that the core can be imported without Django.
+    # Imported lazily, so that the core can be imported without Django.
     if name not in _NEEDS_DJANGO:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     return getattr(import_module(_NEEDS_DJANGO[name], __name__), name)

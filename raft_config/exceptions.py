@@ -402,7 +402,7 @@ class WrongClusterError(MessageRefusedError):
 
 
 class MisdirectedError(MessageRefusedError):
-    """It was meant for another node, or comes from another one than it says."""
+    """It was meant for another node, or its sender is not who it claims to be."""
 
     http_status = 421
 

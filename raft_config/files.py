@@ -24,10 +24,10 @@ SHOWN: Final = frozenset({*SIGNATURES, "text/plain"})
 NO_SCRIPTS: Final = "default-src 'none'; style-src 'unsafe-inline'; img-src data:; sandbox"
 
 
-@login_not_required  # a logo is on the page for logging in too
+@login_not_required  # the login page may show a logo too
 @require_safe
 def serve(request: HttpRequest, digest: str, name: str) -> HttpResponse:  # noqa: ARG001 - Django's
-    """The content with this digest, for ever: another content has another URL."""
+    """Serve the content with this digest. It can be cached: new content gets a new URL."""
     files = FileContent.objects.using(get_config().database)
     content = files.filter(pk=digest).values_list("content", flat=True).first()
     # A node that lags may have only the first parts, which a browser would keep for a year.

@@ -53,7 +53,7 @@ class Readiness:
 
 
 def check() -> Readiness:
-    """Look into this node's own database, and whether it can be written; no other node is asked."""
+    """Check this node's own database, including that it is writable; no other node is asked."""
     try:
         node = get_node()
         if node.storage.write_fault():  # first: only this query has a limit for locks
@@ -102,7 +102,7 @@ def log_quietly(request: HttpRequest, response: AnyResponse) -> AnyResponse:
     """Log an expected 4xx or 5xx at DEBUG, in place of Django.
 
     Django logs each 5xx as an error to `django.request`, which mails it to ADMINS. Load balancers
-    and peers ask every second, so a database that is away for a minute would be a hundred mails.
+    and peers ask every second, so a minute without the database would send a hundred emails.
     """
     log_response(
         "%s: %s",
@@ -117,7 +117,7 @@ def log_quietly(request: HttpRequest, response: AnyResponse) -> AnyResponse:
 
 
 class OngoingProblems:
-    """Which problems last, so that each is logged when it begins and when it ends.
+    """Tracks ongoing problems, so that each is logged when it begins and when it ends.
 
     Peers, clients and the driver try again each second, and would repeat the same line.
     """
@@ -128,7 +128,7 @@ class OngoingProblems:
         self._last_seen: dict[str, float] = {}
 
     def begins(self, problem: str) -> bool:
-        """Note that this problem was met; return whether it is a new one."""
+        """Note that this problem occurred; return whether it is a new one."""
         with self._lock:
             is_new = problem not in self._last_seen
             self._last_seen[problem] = self._monotonic()

@@ -91,7 +91,7 @@ def settings_for_visitor(request: HttpRequest) -> Iterator[Finish]:
 
 
 def _with_visitor_cookie(visitor: Visitor, request: HttpRequest, response: Any) -> HttpResponseBase:
-    """The response. If a share has asked who this is, caches must know, and a cookie says it."""
+    """If a percentage rollout used the visitor's id, vary on Cookie, and store a new id in one."""
     if visitor.was_identified:
         patch_vary_headers(response, ["Cookie"])
     if visitor.new_id:
@@ -146,7 +146,7 @@ def _noting_changes(request: HttpRequest) -> Iterator[Finish]:
 
 
 read_your_writes: Final = _within(_noting_changes, before=_catch_up)
-"""Shows people their own changes, also when another node answers next.
+"""Shows people their own changes, even when another node answers next.
 
 The response to a change has its index, in a header and in a signed cookie. A node that receives the
 cookie waits until it has applied that index.

@@ -98,7 +98,7 @@ class LogEntry(models.Model):
 
 
 class Member(models.Model):
-    """A copy of the present configuration, for people: no code reads it."""
+    """A copy of the current configuration, for people: no code reads it."""
 
     node_id = models.CharField(max_length=MAX_NAME_CHARACTERS, primary_key=True)
     address = models.TextField(blank=True)

@@ -6,9 +6,9 @@
     api.set_provider(RaftConfigProvider())
     api.get_client().get_boolean_value("NEW_CHECKOUT", False)
 
-A flag is a setting, and its key is the setting's name. In a request the visitor is found by itself.
-What the evaluation context says of the visitor comes first: its attributes are those that
-conditions ask for, and its targeting key decides who belongs to a share of the visitors.
+A flag is a setting, and its key is the setting's name. In a request the visitor is found
+automatically. The evaluation context takes precedence: its attributes are those
+that conditions ask for, and its targeting key decides who belongs to a share of the visitors.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ FOR_EVERYBODY: Final = "everybody"
 """The variant if no condition holds."""
 
 STATUS_SECONDS = 2.0
-"""How often the provider looks whether its node knows a leader."""
+"""How often the provider checks whether its node knows a leader."""
 
 
 class _FlagVisitor(Visitor):

@@ -63,14 +63,14 @@ def changeable(user: Any) -> dict[str, Setting]:
 
 
 def views_all(user: Any) -> bool:
-    """Whether this user may see every setting, also those that this release does not declare."""
+    """Whether this user may see every setting, even those that this release does not declare."""
     return any(user.has_perm(f"{APP}.{action}_storedvalue") for action in (VIEW, CHANGE))
 
 
 def may_change_all(user: Any, names: Iterable[str]) -> bool:
     """Whether this user may change each of these.
 
-    What this release does not declare is of no group: it takes the permission for all settings.
+    An undeclared setting has no group, so it requires the permission for all settings.
     """
     settings = declared()
     return all(
@@ -82,7 +82,7 @@ def may_change_all(user: Any, names: Iterable[str]) -> bool:
 
 
 def operates(user: Any) -> bool:
-    """Whether this user may act upon the cluster: its leader, its members, its snapshots."""
+    """Whether this user may operate the cluster: its leader, its members, its snapshots."""
     return bool(user.has_perm(f"{APP}.operate_cluster"))
 
 
@@ -90,7 +90,7 @@ def operates(user: Any) -> bool:
 def group_codename(action: str, group: str) -> str:
     """The codename of the permission for a group. Groups that differ only in case share one."""
     slug = slugify(group, allow_unicode=True)[:MAX_SLUG_LENGTH]
-    if slug != group.lower().replace(" ", "-"):  # "R&D" must not be what "RD" is
+    if slug != group.lower().replace(" ", "-"):  # "R&D" must not collide with "RD"
         digest = hashlib.sha256(group.encode()).hexdigest()[:8]
         slug = f"{slug[: MAX_SLUG_LENGTH - 9]}-{digest}".lstrip("-")
     return f"{action}_group_{slug}"

@@ -1,4 +1,4 @@
-"""The fixture `override_raft_config`; pytest finds it by itself once the package is installed.
+"""The fixture `override_raft_config`; pytest discovers it once the package is installed.
 
 def test_short_page(client, override_raft_config):
     override_raft_config(MAX_ITEMS=3)
@@ -20,8 +20,8 @@ OTHER_NODES = frozenset({"PEERS", "JOIN", "LEARNER", "ENGINE"})
 
 @pytest.fixture
 def override_raft_config() -> Iterator[Callable[..., None]]:
-    """A function: settings have these values from its call to the end of the test."""
-    # Late: pytest loads its plugins before Django is set up.
+    """Return a function that overrides settings until the end of the test."""
+    # Imported here: pytest loads its plugins before Django is set up.
     from .testing import override_config  # noqa: PLC0415
 
     with ExitStack() as overrides:

@@ -1,4 +1,4 @@
-"""What this node knows of itself and of the cluster, for a project's own pages."""
+"""What this node knows about itself and of the cluster, for a project's own pages."""
 
 from .cluster.status import ClusterStatus, MemberStatus, read
 

@@ -1,4 +1,4 @@
-"""Settings with other values for the length of a test: no database, no cluster, nothing written.
+"""Overrides settings for the duration of a test: no database, no cluster, nothing written.
 
     with override_config(MAX_ITEMS=3): ...
 
@@ -27,7 +27,7 @@ from .exceptions import InvalidCommandError
 T = TypeVar("T", bound=Callable[..., Any])
 
 
-class override_config:  # noqa: N801 - a word of the language of tests, like override_settings
+class override_config:  # noqa: N801 - named like Django's override_settings
     """A context manager, also for `async with`, and a decorator of functions and classes.
 
     Functions may be asynchronous or generators; a class is one of unittest's, or a plain one of
@@ -70,7 +70,7 @@ class override_config:  # noqa: N801 - a word of the language of tests, like ove
 
 
 def _cleaned(values: dict[str, Any]) -> dict[str, Any]:
-    """As they would be read. Raises ValidationError for all that is wrong, InvalidCommandError."""
+    """Clean the values. Raises InvalidCommandError, or ValidationError with all problems."""
     from .conf import did_you_mean  # noqa: PLC0415 - needs Django's settings
     from .schema import declared  # noqa: PLC0415 - likewise
 
@@ -135,7 +135,7 @@ def _decorate_class(decorated: type, override: override_config) -> None:
 
 
 def _enter_all(decorated: type, cls: type) -> ExitStack:
-    """Enter what stands on `cls` and its bases; nothing unless `decorated` is the first of them."""
+    """Enter the overrides of `cls` and its bases, if `decorated` is the first that has any."""
     marked = [each for each in cls.__mro__ if _OVERRIDES in vars(each)]
     with ExitStack() as stack:
         for each in reversed(marked if decorated is marked[0] else []):

@@ -3,7 +3,7 @@
 rpc/      other nodes; every request is signed
 health/   load balancers; one word
 metrics/  Prometheus; names of nodes but no values: let only your monitoring reach it
-files/    visitors: pictures and other files that are settings
+files/    visitors: images and other files that are settings
 """
 
 from django.urls import path
@@ -28,7 +28,7 @@ rpc_patterns = [
 
 urlpatterns = [
     *rpc_patterns,
-    # With ATOMIC_REQUESTS a database that is away would fail before they can report it.
+    # With ATOMIC_REQUESTS these views would fail before they could report a database outage.
     path("health/live", exempt_from_atomic_requests(health.live), name="live"),
     path("health/ready", exempt_from_atomic_requests(health.ready), name="ready"),
     path("metrics/", exempt_from_atomic_requests(metrics.view), name="metrics"),

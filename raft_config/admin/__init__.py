@@ -6,7 +6,7 @@ visitors             other values of a setting for some visitors
 history              what was changed or planned, and what differs between two times
 plan_review          an undo, a restore or an import: first what it would change, then the save
 import_export        settings as a file
-schedules            changes that wait for their time
+schedules            scheduled changes, and cancelling them
 cluster, operations  the cluster as this node sees it, and what an operator does to it
 raft_tables          the tables of Raft, read-only
 

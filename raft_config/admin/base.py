@@ -1,6 +1,6 @@
 """What the pages share: read-only tables, and pages of our own in the layout of the admin.
 
-Our pages are views of our own: Django's change view runs inside `atomic()`, and a change that other
+The pages are custom views: Django's change view runs inside `atomic()`, and a change that other
 nodes have to agree on cannot take part in a rollback.
 """
 
@@ -76,11 +76,11 @@ class ReadOnlyAdmin(ModelAdmin):
         return reverse(full, kwargs=captured, current_app=self.admin_site.name)
 
     def entry(self, model: type[Model]) -> ReadOnlyAdmin:
-        """Another entry, whose pages these ones lead to."""
+        """The ModelAdmin of another model, for links to its pages."""
         return cast(ReadOnlyAdmin, self.admin_site.get_model_admin(model))
 
     def lookup_allowed(self, lookup: str, value: Any, request: HttpRequest | None = None) -> bool:
-        """None. Filters on a command or value would let a user guess a secret, letter by letter."""
+        """Allow none: filtering on values would let a user guess a secret, letter by letter."""
         return False
 
     def get_queryset(self, request: HttpRequest) -> QuerySet[Model]:
@@ -144,7 +144,7 @@ class PageAdmin(ReadOnlyAdmin):
             _("Log in again"),
             problem=logged_out(),
             typed=typed,
-            is_nav_sidebar_enabled=False,  # that of django-unfold fails without a user
+            is_nav_sidebar_enabled=False,  # django-unfold's sidebar fails without a user
         )
         add_never_cache_headers(response)
         return response
@@ -177,7 +177,7 @@ class PageAdmin(ReadOnlyAdmin):
             text, undo = _("Saved: %s."), _("Undo")
             url = self.entry(Change).url("revert", index=index)
             conditional = latest().conditional
-            # Otherwise "off" may be taken to be for all.
+            # Otherwise "off" could seem to apply to everybody.
             for name in sorted(conditional.keys() & set(names)):
                 effect += f" {name}: {display(declared()[name], conditional[name])}"
         saved = f"{text % ', '.join(names)} {effect.strip()}".strip()

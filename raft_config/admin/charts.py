@@ -1,4 +1,4 @@
-"""The positions of everything in the pictures of the cluster page, for the SVG in the templates.
+"""Lays out the diagram and the graphs of the cluster page, for the SVG in the templates.
 
 There are no colours here: the style sheet has them, for light and dark.
 """
@@ -35,7 +35,7 @@ MAX_GAP_SECONDS = 3 * SAMPLE_SECONDS
 
 @dataclass(frozen=True, slots=True)
 class Spot:
-    """A node in the picture."""
+    """A node in the diagram."""
 
     seen: MemberOverview
     x: float
@@ -47,7 +47,7 @@ class Spot:
 
     @property
     def role_y(self) -> int:
-        """Words stand on the outer side, where no link crosses them."""
+        """Labels go on the outside, where no link crosses them."""
         return -60 if self.y < CENTRE_Y - 1 else 52
 
     @property
@@ -77,11 +77,11 @@ class Drawing:
     spots: tuple[Spot, ...]
     links: tuple[Link, ...]
     description: str
-    """The picture in words."""
+    """The diagram's alternative text."""
 
     @property
     def view_box(self) -> str:
-        """All of it with its words, and no more."""
+        """The bounding box, including the labels."""
         top = min((each.y for each in self.spots), default=CENTRE_Y) - 78
         bottom = max((each.y for each in self.spots), default=CENTRE_Y) + 76
         return f"0 {top:.0f} {WIDTH} {bottom - top:.0f}"
@@ -168,7 +168,7 @@ class Graph:
 
 
 Point = tuple[float, float]
-"""When, and how much."""
+"""A timestamp and a value."""
 
 
 def graphs(samples: Sequence[Sample], now: float) -> list[Graph]:

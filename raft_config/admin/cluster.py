@@ -1,6 +1,6 @@
 """The cluster page: what this node knows at once, what the others say within a second.
 
-`cluster.overview` finds it out, `headlines` says it first, `charts` draws it, and `event_text`
+`cluster.overview` gets the facts, `headlines` sums them up, `charts` draws them, and `event_text`
 puts events and entries into sentences. Here they become a page, and the part of it that refreshes
 itself.
 """
@@ -50,7 +50,7 @@ class ClusterAdmin(OperatingAdmin):
         ]
 
     def attention(self) -> None:
-        """Its pages say it themselves."""
+        """No banner: these pages already show the condition of the cluster."""
 
     def page(self, request: HttpRequest) -> HttpResponseBase:
         tables = [

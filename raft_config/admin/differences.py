@@ -20,7 +20,7 @@ MAX_WORDS: Final = 1000
 """More changed words than this are shown as one difference."""
 CONTEXT_CHARACTERS: Final = 40
 MAX_SHORTENED: Final = 400
-"""Characters of one difference in a line of a list."""
+"""The most characters of one difference that a list shows."""
 
 
 class Part(NamedTuple):
@@ -48,7 +48,7 @@ def difference(old: str, new: str) -> list[Part]:
 
 
 def shortened(parts: list[Part]) -> Iterator[Part]:
-    """The same with some words of context around each difference, and no more of a long one."""
+    """Keep a few words of context around each difference, and only the ends of a long one."""
     for place, part in enumerate(parts):
         start = part.text[:CONTEXT_CHARACTERS].rpartition(" ")[0] if place > 0 else ""
         is_last = place == len(parts) - 1

@@ -53,7 +53,7 @@ class Target:
     title: str
     settings: Mapping[str, Setting[Any]]
     pages: Page[Any] | None = None
-    """Where a group has more settings than one page."""
+    """Pagination, for a group that may not fit on one page."""
     own_page: str = ""
     """The name of the setting whose own page this is."""
     is_list: bool = False
@@ -130,7 +130,7 @@ class Editor:
         last = history.latest([name]).get(name)
         if times.apply_at or last is None or last.old == last.new:
             return times
-        # Set again until then, it would return to itself. So the value before it is scheduled.
+        # A temporary change to the same value would do nothing, so schedule the previous value.
         end = replace(times, apply_at=times.expires_at, expires_at=None)
         if last.old is None:
             return replace(end, reset=(name,))
@@ -313,7 +313,7 @@ class Editor:
 
 
 def _unused_input(changes: FormChanges) -> PageProblem | None:
-    """What was typed beside the settings, while no setting was changed."""
+    """The problem to show if a time or comment was entered, but no setting was changed."""
     if changes.apply_at or changes.expires_at:
         advice = _(
             "A time belongs to a change. Type the value that is to apply from then on, or choose "

@@ -58,7 +58,7 @@ SERIOUS: Final = {"disagreement", "refused", "removed", "unreachable", "no leade
 
 @dataclass(frozen=True, slots=True)
 class ShownEvent:
-    """An event for people."""
+    """An event, ready for display."""
 
     at: datetime | None
     text: str
@@ -67,7 +67,7 @@ class ShownEvent:
 
 
 def shown_event(event: Event) -> ShownEvent:
-    """A sentence; also for a kind that this release does not know."""
+    """Describe the event, even if this release does not know its kind."""
     sentence = str(SENTENCES.get(event.kind, "%(detail)s"))
     facts = {
         "subject": event.subject or _("somebody unknown"),
@@ -80,7 +80,7 @@ def shown_event(event: Event) -> ShownEvent:
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """An entry of the log for people."""
+    """A log entry, ready for display."""
 
     index: int
     term: int

@@ -40,7 +40,7 @@ def _between_days(day: dt.date) -> None:
 
 
 MAX_OPTIONS: Final = 200
-"""More names than this are typed: a list of them would take longer to load than to type one."""
+"""With more names than this, a text input replaces the select, which would load slowly."""
 
 
 def _one_of(label: Any, values: Collection[str]) -> forms.ChoiceField:
@@ -50,7 +50,7 @@ def _one_of(label: Any, values: Collection[str]) -> forms.ChoiceField:
 
 
 WITHOUT_GROUP: Final = "-"
-"""The settings without a group, in a URL. An empty text means all groups."""
+"""The settings without a group, in a URL. An empty string means all groups."""
 
 
 class ListForm(forms.Form):
@@ -219,7 +219,7 @@ class DiffForm(forms.Form):
         first = forms.IntegerField(
             required=False, min_value=0, max_value=MAX_INTEGER, widget=forms.HiddenInput
         )
-        self.fields["from"] = first  # a word of Python
+        self.fields["from"] = first  # a Python keyword
 
     def clean(self) -> dict[str, Any]:
         found = self.cleaned_data

@@ -21,7 +21,7 @@ HAS_QUORUM: Final = {QUORUM.code, NO_SPARE_VOTER.code}
 
 
 def spare_voters(found: ClusterOverview) -> int:
-    """How many more may fail before settings cannot be changed; below 0 they cannot be now."""
+    """How many more voters can fail without losing the quorum; negative if it is lost."""
     voters = [each for each in found.nodes if each.member.is_voter]
     return sum(each.is_up for each in voters) - len(voters) // 2 - 1
 
@@ -56,5 +56,5 @@ def whether_to_stop(found: ClusterOverview, seen: MemberOverview) -> str:
 
 
 def with_commands(text: str) -> SafeString:
-    """The text as HTML; what stands between backticks is a command."""
+    """The text as HTML; commands in backticks become `<code>`."""
     return SafeString(re.sub(r"`([^`]+)`", r"<code>\1</code>", escape(text)))

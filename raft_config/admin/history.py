@@ -1,7 +1,7 @@
 """The history: what was changed, what differs between two points, and going back.
 
 Going back is a change like any other: one entry, made of what the person has seen and confirmed. It
-touches only what they may change; what they may not see is not spoken of.
+touches only what they may change; what they may not see is not mentioned.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from .setting_details import Author, Step, author_of, in_words, named, step_of
 
 PAGE_SIZE = 50
 MAX_STEPS = 20
-"""Settings that a line of the history names; an import may change thousands."""
+"""The most settings that one row of the history lists; an import may change thousands."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +45,7 @@ class HistoryEntry:
     steps: list[Step]
     can_change: bool
     more: int = 0
-    """Settings that it changed too; the comparison has them all."""
+    """How many other settings it changed; the comparison page lists them all."""
     ends: str = ""
     """When a temporary change was to end."""
 

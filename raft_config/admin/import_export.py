@@ -1,4 +1,4 @@
-"""Settings as a file: the export, and the import with a look at what it would change."""
+"""Settings as a file: the export, and the import with a preview of what it would change."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ class FilesAdmin(SettingsPageAdmin):
     """The pages beside the list that read and write files."""
 
     def export(self, request: HttpRequest) -> HttpResponseBase:
-        """What is set, as a file; of the settings that this user may see, without secrets."""
+        """Download the stored settings that this user may see, without secrets."""
         text = import_export.to_text(import_export.export(permissions.viewable(request.user)))
         name = f"{get_config().cluster_id}-settings.json"
         headers = {"Content-Disposition": f'attachment; filename="{name}"'}
@@ -99,7 +99,7 @@ def _plan(text: str, name: str, *, prune: bool, user: Any) -> RevertPlan:
         permissions.changeable(user),
         present_names(),
     )
-    # Only the values that the user may set are compared with the present ones: otherwise a file
+    # Only the values that the user may set are compared with the current ones: otherwise a file
     # with a guess would tell whether it is somebody's secret.
     own = {
         name: each for name, each in file.values.items() if present.get(name, name) in changeable

@@ -1,9 +1,9 @@
-"""Acting upon the cluster: what it would do to the quorum, a question, and an audit entry.
+"""Cluster operations: show the effect on the quorum, confirm, and write an audit entry.
 
     GET  transfer/?node_id=b    the plan, and the button that does it
-    POST transfer/?node_id=b    does it; what it cannot be done without is planned again there
+    POST transfer/?node_id=b    plans it again, and performs it
 
-`operations` plans, refuses and does; nothing here can force what it refuses.
+`cluster.operations` does the work. These pages cannot force an operation that it refuses.
 """
 
 from __future__ import annotations
@@ -39,13 +39,13 @@ logger = logging.getLogger("raft_config")
 
 @dataclass(frozen=True, slots=True)
 class OperationLabels:
-    """An operation as the pages call it."""
+    """The labels of an operation."""
 
     name: str
     title: str | Promise
     button: str | Promise
     done: str | Promise
-    """Says only what was done: how many nodes are up, the page below it knows better."""
+    """The success message. It omits how many nodes are up, because the page has newer figures."""
     asks: tuple[str, ...] = ()
     """What has to be typed: node_id, address."""
     is_destructive: bool = False

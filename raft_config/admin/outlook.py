@@ -1,6 +1,6 @@
 """What a change that is not saved yet will do, and when.
 
-Other changes may be scheduled, and the present value may be temporary. So the change is put into a
+Other changes may be scheduled, and the current value may be temporary. So the change is put into a
 copy of the schedule, and the sentences describe what the state machine makes of that.
 """
 
@@ -26,7 +26,7 @@ from .forms import FormChanges
 from .setting_details import in_words, moment
 
 ASKS_FOR_EFFECT: Final = "_effect"
-"""In a form that a script sends while somebody types, to get the sentence beside Save."""
+"""The field that admin.js posts while the user types, to get the sentence beside Save."""
 
 NEW: Final = "new"
 """Stands for each new value in the forecast. It is not valid JSON, so no stored text equals it."""

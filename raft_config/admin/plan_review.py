@@ -91,7 +91,7 @@ class PlanReview:
                 )
         viewable = permissions.viewable(self.request.user)
         left_out = [LeftOut(name, why) for name, why in reasons.items() if name in viewable]
-        # Who brings a file knows the names in it.
+        # A user who uploads a file already knows the names in it.
         if self.origin == "import" or permissions.views_all(self.request.user):
             unknown = _("There is no such setting.")
             left_out += [LeftOut(name, unknown) for name in plan.undeclared]

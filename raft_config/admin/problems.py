@@ -46,7 +46,7 @@ def problem_of(error: Exception) -> PageProblem:
     if isinstance(error, OutcomeUnknownError):
         return PageProblem(
             _("It is not known yet whether this was stored."),
-            "",  # the error speaks of a request id, which the page sends by itself
+            "",  # the error mentions a request id, which the page resends automatically
             _("Press the button again without changing anything: it will not take effect twice."),
             HTTPStatus.SERVICE_UNAVAILABLE,
         )
@@ -59,7 +59,7 @@ def problem_of(error: Exception) -> PageProblem:
 
 
 def outdated() -> PageProblem:
-    """The hidden fields of the page are wrong: it is of another release, or was made by hand."""
+    """The hidden fields of the page are wrong: it is from another release, or was made by hand."""
     return PageProblem(
         _("Nothing was stored."),
         _("This page is out of date."),

@@ -37,7 +37,7 @@ class ScheduleEntry:
     index: int
     author: Author
     values: Mapping[str, str]
-    """What was planned, as far as the log still has it; the texts are for people."""
+    """What was planned, as far as the log still has it; the texts are for display."""
     starts: str
     """Empty if only the end of a temporary change was planned or cancelled."""
     ends: str
@@ -46,7 +46,7 @@ class ScheduleEntry:
 
     @property
     def lines(self) -> list[tuple[str, str]]:
-        """The names and values; of a long value, both ends."""
+        """The names and values; long values are shortened in the middle."""
         parts = shortened([Part(NEW, text) for text in self.values.values()])
         return [(name, part.text) for name, part in zip(self.values, parts, strict=True)]
 
@@ -54,7 +54,7 @@ class ScheduleEntry:
 def schedule_entries(
     after: int, before: int | None, visible: Collection[str] | None, user: Any
 ) -> Iterator[ScheduleEntry]:
-    """Those between two indexes, about settings in `visible`, None for all; newest first."""
+    """The entries between two indexes, newest first, for `visible` settings (None: all)."""
     alias = get_config().database
     applied = stored_version(alias) + 1
     until = applied if before is None else min(before, applied)

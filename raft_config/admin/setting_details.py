@@ -42,7 +42,7 @@ ORIGINS: Final = {
 """Where a change came from, in words."""
 
 MAX_NAMED: Final = 3
-"""Settings that a title names, and conditions that a row shows."""
+"""The most settings in a title, and the most conditions in a row."""
 MAX_LINE: Final = 200
 PAST_CHANGES: Final = 5
 DAYS_PER_WEEK: Final = 7
@@ -50,7 +50,7 @@ DAYS_PER_WEEK: Final = 7
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One setting before and after a change; the texts are for people, and mask secrets."""
+    """One setting before and after a change; the texts are for display, and mask secrets."""
 
     name: str
     old: str
@@ -66,20 +66,20 @@ class Step:
 
     @property
     def columns(self) -> tuple[list[Part], list[Part]]:
-        """The same as two texts, the old and the new one."""
+        """The difference as two texts, the old and the new one."""
         parts = self.parts
         old = [part for part in parts if part.kind != NEW]
         return old, [part for part in parts if part.kind != OLD]
 
     @property
     def shortened(self) -> list[Part]:
-        """The same for a line of a list."""
+        """The difference, shortened for a list."""
         return list(shortened(self.parts))
 
 
 @dataclass(frozen=True, slots=True)
 class Planned:
-    """What a setting will become, when, and who wants that."""
+    """What a setting will become, when, and who scheduled it."""
 
     at: datetime | None
     value: list[Part]
@@ -120,7 +120,7 @@ class Author:
 
 @dataclass(frozen=True, slots=True)
 class SettingDetails:
-    """One setting; the texts are for people, and mask secrets."""
+    """One setting; the texts are for display, and mask secrets."""
 
     name: str
     setting: Setting[Any]
@@ -129,7 +129,7 @@ class SettingDetails:
     set_at: int
     """The index that set the stored value, 0 for none."""
     changed_at: int
-    """The index of the last change in the history, be it a reset; 0 for none."""
+    """The index of the last change in the history, which may be a reset; 0 for none."""
     author: Author | None
     planned: Sequence[Planned] = ()
     conditional: Conditional | None = None
@@ -197,7 +197,7 @@ def past_changes(name: str) -> list[PastChange]:
 def details_of(
     settings: Mapping[str, Setting[Any]], stored: Mapping[str, Value]
 ) -> Iterator[SettingDetails]:
-    """Of each setting, in order; two queries, however many they are."""
+    """The details of each setting, in order. Takes two queries for any number of settings."""
     latest = history.latest(settings.keys())
     planned = _planned(stored)
     for name, setting in settings.items():
@@ -259,7 +259,7 @@ def value_display(setting: Setting[Any], value: object) -> str:
 
 
 def stored_values() -> dict[str, Value]:
-    """The stored values by the present names of their settings."""
+    """The stored values by the current names of their settings."""
     stored = get_node().storage.values()
     former = {name: stored_name_of(name, stored) for name in declared()}
     return stored | {name: stored[each] for name, each in former.items() if each is not None}
@@ -270,7 +270,7 @@ def author_of(note: Note) -> Author:
 
 
 def moment(at: float | None) -> datetime | None:
-    """A time of the log in the present time zone; None if it has no date."""
+    """A time of the log in the current time zone; None if it has no date."""
     try:
         return datetime.fromtimestamp(at, get_current_timezone()) if at else None
     except (ValueError, OverflowError, OSError):
@@ -322,7 +322,7 @@ def step_of(name: str, old: str | None, new: str | None) -> Step:
 
 
 def coming_step(name: str, old: str | None, new: str | None) -> Step:
-    """The same for the future. It names the default, which is not known for the past."""
+    """Like `step_of`, for a future change. It shows the default, which is unknown for the past."""
     step, setting = step_of(name, old, new), declared().get(name)
     if new is not None or setting is None or setting.is_secret:
         return step

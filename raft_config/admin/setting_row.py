@@ -35,7 +35,7 @@ class Row:
 
     @property
     def control(self) -> str:
-        """The field as the list has it, where the name of the setting is no label."""
+        """The widget for the list, which has no `<label>` for it."""
         if self.value is None:
             return ""
         attributes: dict[str, str | bool] = {"aria-label": self.details.name}
@@ -50,7 +50,7 @@ class Row:
 
     @property
     def limits(self) -> str:
-        """Between which values it has to be."""
+        """The allowed range, for display."""
         validators = self.details.setting.validators
         least, most = _limit(validators, MinValueValidator), _limit(validators, MaxValueValidator)
         if None not in (least, most):

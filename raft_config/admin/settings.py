@@ -46,7 +46,7 @@ class Group:
 
 
 class SettingsAdmin(FilesAdmin):
-    """Who may view or change a group sees that group alone."""
+    """Users see only the groups that they may view or change."""
 
     def has_change_permission(self, request: HttpRequest, obj: Model | None = None) -> bool:
         return bool(permissions.changeable(request.user))
@@ -130,7 +130,7 @@ class SettingsAdmin(FilesAdmin):
 
 
 def _by_group(settings: Settings) -> list[tuple[str, Setting[Any]]]:
-    """Groups in the order of their first setting; one that is declared in parts comes together."""
+    """Groups in the order of their first setting; a group declared in parts is merged."""
     order: dict[str, int] = {}
     for setting in settings.values():
         order.setdefault(setting.group, len(order))

@@ -36,7 +36,7 @@ NOTICE_SECONDS: Final = 600.0
 
 @contextmanager
 def saving(request: HttpRequest, names: Iterable[str], request_id: str) -> Iterator[None]:
-    """Around a proposal about these settings, whose errors it passes on.
+    """Wrap a proposal that changes these settings; remember it if its outcome is unknown.
 
     Without a majority it raises UnavailableError at once, instead of waiting in vain. If the same
     request was sent before without an answer, a failure does not prove that nothing was stored.

@@ -3,11 +3,11 @@
 The project mounts them: path("api/settings/", include("raft_config.api.urls"))
 
 fields         JSON taken literally, and the base that refuses unknown fields
-serializers    every shape that is accepted or answered; here secrets are masked
+serializers    every shape that is accepted or returned; secrets are masked here
 parsing        bodies as strict JSON
 problems       every refusal as one shape of `application/problem+json`
 etags          ETag, If-None-Match, If-Match
-base           what all views share: who may, how fresh, how errors are answered
+base           what all views share: permissions, freshness, error responses
 writes         from the body of a request to a proposal, and to the answer
 settings       list, detail, public subset, meta
 history        history, difference, revert, restore, schedules

@@ -67,7 +67,7 @@ class MaySeeSettings(BasePermission):
 
 
 class SettingsView(APIView):
-    """One resource."""
+    """The base class of all API views."""
 
     renderer_classes = (JSONRenderer,)
     parser_classes = (StrictJSONParser,)
@@ -91,7 +91,7 @@ class SettingsView(APIView):
             return super().dispatch(request, *args, **kwargs)
 
     def visitor_context(self) -> AbstractContextManager[None]:
-        """The visitor for whom settings are read: none, because managers see the values for all."""
+        """Read settings for no visitor: the people who manage them need the general values."""
         return for_no_visitor()
 
     def get_permissions(self) -> list[Any]:
@@ -131,7 +131,7 @@ class SettingsView(APIView):
     def requested_names(self) -> list[str] | None:
         """Return the visible names that `group` and `name` select.
 
-        None means all names, also those that are not declared here any more.
+        None means all names, even those that are not declared here any more.
         """
         groups, names = self.query.get("group"), self.query.get("name")
         if names is None and groups is None and permissions.views_all(self.request.user):
@@ -230,13 +230,13 @@ def answer_to(error: Exception, request: HttpRequest | Request) -> Response:
     )
     response["Cache-Control"] = "no-store"
     response.exception = True
-    if problem.status_code > HTTPStatus.INTERNAL_SERVER_ERROR:  # no bug, and clients try again
+    if problem.status_code > HTTPStatus.INTERNAL_SERVER_ERROR:  # not a bug, and clients try again
         log_quietly(request, response)
     return response
 
 
 def wait_until_fresh(query: Mapping[str, Any]) -> None:
-    """Wait until this node has applied what the read must see. Raises as `read_index` does."""
+    """Wait until this node has applied what the read must see. Raises like `read_index` does."""
     begun_at = time.monotonic()
     needed = query.get("at_least", 0)
     if query.get("consistency") == "linearizable":

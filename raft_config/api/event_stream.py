@@ -95,14 +95,14 @@ class EventsView(WaitingView):
         return HttpResponse(text, content_type=CONTENT_TYPE, headers={"Cache-Control": "no-store"})
 
     async def _stream(self, index: int) -> AsyncIterator[str]:
-        """Yield events. The place is taken here, because a client may leave before this begins."""
+        """Yield events. The slot is taken here, because a client may leave before this begins."""
         try:
             with WAITERS.slot():
                 yield ": connected\n\n"
                 async for text in self._events(index):
                     yield text
         except Problem:
-            pass  # others took the last places in the meantime; the browser connects again
+            pass  # others took the last slots in the meantime; the browser connects again
         except Exception as error:
             # The status was sent long ago; the browser connects again.
             if not is_fault_of_database(error):
@@ -113,7 +113,7 @@ class EventsView(WaitingView):
         is_known = False
         while (now := time.monotonic()) < ends_at and not is_server_stopping():
             try:
-                if not is_known:  # it may be of a former cluster, and never come here
+                if not is_known:  # an index of a former cluster may never be reached
                     await sync_to_async(require_of_this_cluster)(index)
                 since, found = await self.changes_after(index)
                 is_known = True
@@ -127,7 +127,7 @@ class EventsView(WaitingView):
             if found.changes:  # there may be more at once
                 continue
             if not await wait_for_change(since, min(ends_at, now + KEEP_ALIVE_SECONDS)):
-                # An id alone is no event, but the browser remembers it.
+                # An id alone is not an event, but the browser remembers it.
                 yield f": nothing new\nid: {index}\n\n"
 
 
@@ -138,7 +138,7 @@ def _changes(found: NewChanges) -> Iterator[str]:
 
 
 def _event(index: int, kind: str, data: Any) -> str:
-    # One line: JSON escapes those that values have.
+    # The data is one line, because JSON escapes line breaks.
     return f"id: {index}\nevent: {kind}\ndata: {json.dumps(data)}\n\n"
 
 

@@ -95,7 +95,7 @@ class Number(s.IntegerField):
 
 
 class Instant(s.DateTimeField):
-    """Answered in UTC, from seconds since the epoch; accepted with any offset, but with one."""
+    """Output is in UTC, from seconds since the epoch. Input must have a UTC offset."""
 
     default_error_messages = {  # noqa: RUF012 - as in DRF
         "invalid": _('Write an instant with its offset, like "2030-01-31T08:00:00Z".')

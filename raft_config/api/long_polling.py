@@ -40,7 +40,7 @@ POLL_SECONDS: Final = 0.05
 """How often the token is compared."""
 
 WINDOW_ENTRIES: Final = 1000
-"""Entries of the log whose changes are answered at once, at most."""
+"""The most log entries that one response covers."""
 
 ASK_SECONDS: Final = 2.0
 """How long to ask the leader whether an index belongs to this cluster."""
@@ -56,7 +56,7 @@ class Waiters:
         self.count = 0
 
     def require_free_slot(self) -> None:
-        """Raise Problem 503 if all places are taken."""
+        """Raise Problem 503 if all slots are taken."""
         if self.count >= get_config().watch_max_waiters:
             detail = _("As many clients as are allowed (%d) wait for changes here already.")
             raise Problem(
@@ -68,7 +68,7 @@ class Waiters:
 
     @contextmanager
     def slot(self) -> Iterator[None]:
-        """Take a place while the block runs. Raises Problem 503."""
+        """Hold a slot while the block runs. Raises Problem 503."""
         with self._lock:
             self.require_free_slot()
             self.count += 1
@@ -80,7 +80,7 @@ class Waiters:
 
 
 WAITERS: Final = Waiters()
-"""Those of this process."""
+"""The clients that are waiting in this process."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -153,7 +153,7 @@ def is_server_stopping() -> bool:
 async def wait_for_change(since: int, deadline: float) -> bool:
     """Wait until something was applied after the token `since`.
 
-    Return False when the time is over, or when the server stops.
+    Return False at the deadline, or when the server stops.
     """
     file = version_file_of(get_config())
     while file.words[TOKEN] == since:

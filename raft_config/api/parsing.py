@@ -43,6 +43,6 @@ class StrictJSONParser(BaseParser):
 
 
 class FileParser(StrictJSONParser):
-    """Accepts a file as large as the command line does."""
+    """Has the same size limit as the command line."""
 
     max_bytes = MAX_FILE_BYTES

@@ -32,7 +32,7 @@ INVALID_SECRET: Final = _("This is not a valid value for the setting.")
 
 
 class Problem(drf.APIException):
-    """A refusal, with everything that is answered."""
+    """An error, with everything that its response needs."""
 
     def __init__(
         self,

@@ -1,7 +1,7 @@
 """The shapes of the API. Each checks what is sent or makes an answer, and is in the documentation.
 
     queries    the parameters of a URL
-    bodies     JSON, taken literally: the text "5" is no number, and 1 is not true
+    bodies     JSON, taken literally: the text "5" is not a number, and 1 is not true
     answers    secrets are masked here, so no view shows a value itself
 
 Queries and bodies refuse a field that they do not know, because a misspelt one would otherwise be
@@ -32,7 +32,7 @@ class CaseSerializer(StrictSerializer):
     value = s.JSONField(allow_null=True)
 
     def get_fields(self) -> dict[str, Any]:
-        """Add `if`, which is a keyword of Python."""
+        """Add `if`, which is a Python keyword."""
         condition = s.CharField(help_text="Such as `staff`, `10 %` or `country is CH`.")
         return {"if": condition, **super().get_fields()}
 
@@ -126,7 +126,7 @@ class DifferenceQuery(ReadQuery):
     to = Number("The index to compare with; by default the present one.")
 
     def get_fields(self) -> dict[str, Any]:
-        """Add `from`, which is a keyword of Python."""
+        """Add `from`, which is a Python keyword."""
         start = s.IntegerField(min_value=0, max_value=MAX_INDEX, help_text="Compare from here.")
         return {"from": start, **super().get_fields()}
 
@@ -145,7 +145,7 @@ class VisitorQuery(ReadQuery):
     user = Text("The name of the user who reads it; by default nobody is logged in.")
 
     def get_fields(self) -> dict[str, Any]:
-        """Add `with`, which is a keyword of Python."""
+        """Add `with`, which is a Python keyword."""
         known = s.ListField(
             child=Text(),
             required=False,
@@ -376,7 +376,7 @@ class StoredValueSerializer(s.Serializer[Any]):
     value = s.JSONField(allow_null=True)
 
     def get_fields(self) -> dict[str, Any]:
-        """Add `if`, which is a keyword of Python."""
+        """Add `if`, which is a Python keyword."""
         pair = s.ListField(child=s.JSONField(allow_null=True), min_length=2, max_length=2)
         conditions = s.ListField(
             child=pair, required=False, help_text="Conditions, each with its value."

@@ -28,7 +28,7 @@ PUBLIC_MAX_AGE_SECONDS: Final = 5
 
 
 def _row(request: Request, name: str, loaded: Loaded, last: Record | None) -> dict[str, Any]:
-    """A setting as it is in force on this node, for `serializers.Setting`."""
+    """A setting as it is in force on this node, for `SettingSerializer`."""
     setting = declared()[name]
     conditional = loaded.conditional.get(name)
     return {
@@ -149,7 +149,7 @@ class SettingDetailView(SettingsView):
         "reset", serializers.WrittenSerializer, 404, query=serializers.ResetQuery, header="If-Match"
     )
     def delete(self, request: Request, name: str) -> Response:
-        """Reset the setting to its declared default, also if that changes later."""
+        """Reset the setting to its declared default, even if that changes later."""
         self.require_known(name)
         self.require_changeable([name])
         found = dict(self.query)

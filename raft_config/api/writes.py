@@ -37,8 +37,8 @@ def submit(
 ) -> Response:
     """Propose valid values. Answer 200 when they are applied here, 202 when stored for later.
 
-    `conflict_status` is for the case that `expected` no longer holds: 412 if it came with If-Match.
-    `options` are the fields of `serializers.RequestSchedule`.
+    `conflict_status` is used when `expected` no longer holds: 412 if it came with If-Match.
+    `options` are the fields of `RequestScheduleSerializer`.
     """
     _validate_names(values, reset)
     try:
@@ -58,9 +58,9 @@ def _answered(index: int, options: Mapping[str, Any]) -> Response:
 
 
 def once(respond: Callable[[], Response], options: Mapping[str, Any]) -> Response:
-    """Return the response; to a retry of a change that took effect, the answer of that time.
+    """Return the response. A retry of a change that took effect gets the original one.
 
-    This is for requests whose check depends on the present values: a retry would be refused because
+    This is for requests whose check depends on the current values: a retry would be refused because
     of its own change.
     """
     try:
@@ -110,7 +110,7 @@ def _conflict(error: ConflictError, expected: Mapping[str, int], status: HTTPSta
 
 
 def note_of(sent: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the fields of `serializers.RequestNote` among those that were sent."""
+    """Return the fields of `RequestNoteSerializer` among those that were sent."""
     return {name: sent[name] for name in ("comment", "request_id") if name in sent}
 
 

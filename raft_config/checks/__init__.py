@@ -18,16 +18,17 @@ and a warning for a single node, which has no votes to lose. An id always means 
                     E/W010 in memory   E/W013 synchronous_commit off   E015 router
                     E016 not migrated there   E017 a mirror of another alias
                     I030 a connection for each request   E031 autocommit off
-    live            E/W011 not WAL   E/W012 not FULL   E/W013 synchronous_commit off
+    online          E/W011 not WAL   E/W012 not FULL   E/W013 synchronous_commit off
                     E/W014 fsync off   E/W018 another node's tables   E029 another engine's
                     W034 a database that does not answer
                     W036 PEERS and the members differ
     deployment      W035 a SQLite with the WAL-reset fault
     celery          W023 a queue that is not this node's own
 
-The live ones, in `database_online`, ask the database: with `manage.py check --database default`, or
-`migrate`. Since Django 6.1 `check --tag raft_config` does so too. Those of the deployment run with
-`check --deploy`. The one about Celery is in `queues`, and `base` has what all of them share.
+The online checks, in `database_online`, ask the database: with `manage.py check --database
+default`, or `migrate`. Since Django 6.1 `check --tag raft_config` does so too. The deployment check
+runs with `check --deploy`. The one about Celery is in `queues`, and `base` has what all of them
+share.
 """
 
 from collections.abc import Sequence

@@ -65,7 +65,7 @@ def check_autocommit(config: RaftConfig) -> Iterator[CheckMessage]:
 @checks.add
 def check_connections_are_kept(config: RaftConfig) -> Iterator[CheckMessage]:
     """I030: each message of another node opens a connection, which takes longer than the answer."""
-    # A pool keeps them too, although Django accepts no other CONN_MAX_AGE than 0 with it.
+    # A pool keeps them too, although Django requires CONN_MAX_AGE = 0 with it.
     is_closed = connection_of(config).settings_dict.get("CONN_MAX_AGE", 0) == 0
     if may_have_peers(config) and is_closed and not options_of(config).get("pool"):
         yield Info(

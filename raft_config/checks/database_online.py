@@ -137,7 +137,7 @@ def check_peers_are_the_members(config: RaftConfig) -> Iterator[CheckMessage]:
     owner, members = _owner(config)
     if owner is None or config.engine == ETCD:
         return
-    from ..conf.peers import differences  # noqa: PLC0415 - the core, at each start
+    from ..conf.peers import differences  # noqa: PLC0415 - keeps startup fast
 
     for each in differences(config, members):
         yield Warning(each.problem, hint=each.hint, id="raft_config.W036")
@@ -145,7 +145,7 @@ def check_peers_are_the_members(config: RaftConfig) -> Iterator[CheckMessage]:
 
 def _owner(config: RaftConfig) -> tuple[str | None, Any]:
     """The node that the tables belong to, and the members it knows; None before the first start."""
-    from ..storage.codec import decode_configuration  # noqa: PLC0415 - the core, at each start
+    from ..storage.codec import decode_configuration  # noqa: PLC0415 - keeps startup fast
 
     table = Node._meta.db_table  # noqa: SLF001 -- Django's API
     if table not in connection_of(config).introspection.table_names():

@@ -41,13 +41,13 @@ def check_clean(_config: RaftConfig) -> Iterator[CheckMessage]:
 
 @checks.add
 def check_declared(config: RaftConfig) -> Iterator[CheckMessage]:
-    """Whether each setting can be used, if all of them are declared well.
+    """Whether each setting can be used, if all of them are declared correctly.
 
     E019: a secret that this node could neither read nor write.
     E024: a variable that cannot be read as the type that is declared.
     E025: on_change that would fail only when the setting changes.
-    W027: settings that FIELDSETS forget.
-    W038: without a URL for files, each page that shows one carries it whole.
+    W027: settings missing from FIELDSETS.
+    W038: without a URL for files, each page that shows one has to embed it.
     """
     if schema.problems():
         return

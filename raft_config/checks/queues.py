@@ -14,7 +14,7 @@ from .base import Checks
 checks: Final = Checks()
 
 TICK: Final = "raft_config.tick"
-"""The name of `tasks.tick`, which is a sibling of this module."""
+"""The name of `tasks.tick`, which this layer must not import."""
 
 
 @checks.add

@@ -1,13 +1,13 @@
 """The cluster as a whole: what is known of all nodes, what is wrong, and what an operator can do.
 
 No node knows the whole cluster. Each keeps its own log and values, and knows the members by their
-ids, URLs and databases; only the leader hears all of them, and only a majority can agree on a
+ids, URLs and databases; only the leader hears from all of them, and only a majority can agree on a
 change. So to show the cluster, any node asks every member for its facts, and believes the leader
 about who is up. To change it, any node passes the operation to the one that decides: the leader, or
 the node that is named.
 
     status        what this node knows by itself          (public: `raft_config.status`)
-    facts         what a node says of itself; `survey` asks all members at once
+    facts         what a node says about itself; `survey` asks all members at once
     observation   both put together
     findings      everything that can be wrong, in words: change a text here; `finding` is its type
     diagnosis     which findings are true
@@ -23,7 +23,7 @@ the node that is named.
     driver        what keeps time for this node; `driver_check` says what is missing if nothing does
 
 An operation can be repeated safely: what is done already stays done. So after any failure it is
-tried again until the time is over.
+tried again until the timeout.
 """
 
 from __future__ import annotations

@@ -50,7 +50,7 @@ def take_backup(node: Node) -> Backup:
 
 
 def take_last_backup(node: Node) -> Backup:
-    """All that this node has, before it forgets it: also entries not known to be committed."""
+    """Back up a node before it is wiped, including entries not known to be committed."""
     with suppress(RaftConfigError):  # of a newer release, or damaged
         state, data = snapshot_through_end(node.config.database)
         return _backup(node, state, state.last_log_index, data)
@@ -72,7 +72,7 @@ def _backup(node: Node, state: NodeState, index: int, data: bytes) -> Backup:
 
 
 def encode_backup(backup: Backup) -> bytes:
-    """The file."""
+    """The bytes of the backup file."""
     names = [name for name in Backup.__dataclass_fields__ if name != "data"]
     header = {_KEY: FORMAT, **{name: getattr(backup, name) for name in names}}
     text = json.dumps(header, separators=(",", ":")).encode() + b"\n" + backup.data + b"\n"

@@ -50,7 +50,7 @@ class ConsistencyCheck:
 
 
 def _compares(node: Node) -> bool:
-    """The leader compares; also a former leader, because nobody else can end its alarm."""
+    """The leader compares. So does a former leader with an alarm, which only it can clear."""
     state = node.state
     is_responsible = state.is_leader or ETCD in state.configuration.by_id
     return is_responsible or bool(node.journal.rings.disagreement())
@@ -64,7 +64,7 @@ def hashes_of(node: Node) -> dict[int, int]:
 def compare_hashes(
     node: Node, before: Mapping[int, int], answers: Mapping[str, PeerAnswer]
 ) -> None:
-    """Compare with the hashes from before and after asking; note the begin and end of an alarm."""
+    """Compare with the hashes from before and after asking; raise or clear the alarm."""
     ours = {**before, **hashes_of(node)}
     known = node.journal.rings.disagreement()
     generation = node.state.configuration.generation
@@ -94,4 +94,4 @@ def compare_hashes(
 
 
 comparison: Final = ConsistencyCheck()
-"""Of this process."""
+"""The check of this process."""

@@ -22,7 +22,7 @@ from .finding import Finding, Level
 from .observation import MemberOverview, Observation
 
 SKEW_SECONDS = 1.0
-"""A smaller difference between clocks is no problem: only ages and schedules depend on them."""
+"""A smaller difference between clocks is harmless: only ages and schedules depend on them."""
 
 WORST_FIRST = (Level.ERROR, Level.WARNING, Level.UNKNOWN, Level.OK)
 

@@ -1,4 +1,4 @@
-"""Drives a node: does what is due at a certain time, and what no request starts.
+"""Drives a node: does the timed work that no request triggers, such as heartbeats.
 
 The driver is Celery, `raft_node` or `raft_tick`. While it is busy with a project's own tasks, has
 stopped, or was set up wrongly, web processes drive the node: a leader without heartbeats loses its
@@ -31,14 +31,14 @@ from .leadership import resume, resume_if_missed
 logger = logging.getLogger("raft_config")
 
 TAKEOVER_SECONDS = 1.0
-"""For how long a web process drives before it looks whether the driver is back."""
+"""How long a web process drives before it checks whether the driver is back."""
 
 LEADERLESS_SECONDS = 5.0
-"""For how long a node whose driver has stopped stays drained although no other node leads."""
+"""How long a node whose driver has stopped stays drained although no other node leads."""
 
 
 def drive(node: Node, seconds: float) -> None:
-    """Drive the node for this time, or wait if its database fails; what a driver keeps doing."""
+    """Drive the node for `seconds`, or wait if its database fails. Drivers call this in a loop."""
     problems = _problems_of(node)
     try:
         drive_or_raise(node, seconds)
@@ -77,7 +77,7 @@ class StandbyDriver:
     def start(self) -> None:
         """Start the thread, also after a fork; called with each request.
 
-        Not only with those of other nodes: after a restart of all, none of them may have a driver.
+        Requests from peers are not enough: after a full restart, there may be no driver at all.
         """
         if self._pid != os.getpid() and get_config().engine != ETCD:
             self._pid = os.getpid()
@@ -94,7 +94,7 @@ class StandbyDriver:
             time.sleep(seconds)
 
     def drive_if_overdue(self, node: Node) -> float:
-        """Drive the node if its driver does not; return after how many seconds to look again."""
+        """Drive the node if its driver does not; return the seconds until the next check."""
         interval = node.config.timing.heartbeat_interval_seconds
         grace = interval * (1 + node.jitter()) / 2  # or all web processes begin at once
         # Without a query. After a restart of the machine, the instant may lie far in the future.

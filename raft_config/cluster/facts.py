@@ -1,4 +1,4 @@
-"""What a node says of itself to the other nodes; no setting is named."""
+"""What a node says about itself to the other nodes; no setting is named."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from . import status
 
 @dataclass(frozen=True, slots=True)
 class Facts:
-    """What a node says of itself, at the time `clock_ms` of its own clock."""
+    """What a node says about itself, at the time `clock_ms` of its own clock."""
 
     node_id: str
     incarnation: str
@@ -42,7 +42,7 @@ class Facts:
     """The ids of its secrets."""
     members: tuple[str, ...]
     up: tuple[str, ...]
-    """On the leader: the members that answered lately, itself included."""
+    """On the leader: the members that answered recently, itself included."""
     values_hash: int | None = 0
     """The hash of the values at `last_applied`, equal on every node; None for an etcd."""
     checked_index: int = 0
@@ -56,7 +56,7 @@ class Facts:
     late_ms: int = 0
     """How late its driver was at most, in the last half minute."""
     is_late: bool = False
-    """So late that it can cost the leader its place."""
+    """So late that a leader could lose its leadership."""
     is_rolled_back: bool = False
     """Its database is an older copy of itself, so it takes no part in the cluster."""
     member_incarnations: tuple[str, ...] = ()
@@ -89,7 +89,7 @@ class Facts:
         return is_replaced and self.commit_index > leader.last_log_index
 
     def knows_another_database_of(self, node_id: str, incarnation: str) -> bool:
-        """Whether that member had another database when this node heard it first."""
+        """Whether that member had another database when this node first heard from it."""
         known = dict(zip(self.members, self.member_incarnations, strict=False))
         return known.get(node_id, "") not in ("", incarnation)
 

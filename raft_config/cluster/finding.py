@@ -1,4 +1,4 @@
-"""One finding about a node or its cluster: how serious it is, what is so, and what to do.
+"""One finding about a node or its cluster: how serious it is, what was found, and what to do.
 
 `findings` has all of them.
 """
@@ -33,7 +33,7 @@ class Finding:
     text: str
     remedy: str = ""
     stops_changes: bool = False
-    """No setting can be changed from this node while this is so."""
+    """No setting can be changed from this node while this lasts."""
 
     def __str__(self) -> str:
         line = f"{self.level.value.upper():8}{self.code}: {self.text}"
@@ -57,7 +57,7 @@ class Finding:
 
 @dataclass(frozen=True, slots=True)
 class FindingType:
-    """A finding as it stands in `findings`; called with the facts, it becomes a `Finding`."""
+    """A finding as it is defined in `findings`; called with the facts, it becomes a `Finding`."""
 
     level: Level
     code: str
@@ -66,7 +66,7 @@ class FindingType:
     stops_changes: bool = False
 
     def __call__(self, subject: str, *, remedy: str = "", **facts: object) -> Finding:
-        """`remedy` is another one than usual, if the situation asks for it."""
+        """Fill in the facts. `remedy` replaces the usual one."""
         remedy = remedy or self.remedy
         return Finding(
             self.code,
@@ -79,7 +79,7 @@ class FindingType:
 
 
 def as_sentence(text: str) -> str:
-    """With a full stop, which most errors of the system or of a database lack."""
+    """Add a full stop, which most system and database errors lack."""
     text = text.rstrip()
     return f"{text}." if text and text[-1] not in ".!?…。" else text
 

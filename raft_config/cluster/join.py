@@ -1,7 +1,7 @@
 """How a node finds its cluster, and how the cluster learns where the node is.
 
     JOIN     a new node asks the member at that URL to be added, as a learner first (thesis §4.2.1)
-    PEERS    these nodes found a cluster; but if one of them has a cluster already, they join that
+    PEERS    these nodes form a cluster; but if one of them has a cluster already, they join that
     URL      a member that has moved tells the others
 
 Two clusters of the same nodes would both accept changes. So a node without a log asks all others
@@ -33,11 +33,11 @@ FOUNDING_WAIT_SECONDS = 30.0
 """How long nodes without a log wait for a silent one: it may have a cluster, and be restarting."""
 
 RETRY_SECONDS = 10.0
-"""How often a member tries again what is not urgent."""
+"""How often a member retries steps that are not urgent."""
 
 
 def join_cluster() -> bool:
-    """Do the next step that the settings ask for; whether this node is a member of a cluster.
+    """Take the next step towards joining; return whether this node is a member of a cluster.
 
     The driver calls this each second.
     """
@@ -59,7 +59,7 @@ class Joining:
         self._retry_at = 0.0
         self._wait_deadline: float | None = None
         self._chosen = ""
-        """The generation that this process, and no operator, has decided to join."""
+        """The generation that this process, rather than an operator, has decided to join."""
         self._has_compared_peers = self._is_url_known = False
         node.before_founding = self._found_or_join
 
@@ -130,14 +130,14 @@ class Joining:
         self._log_once(logging.WARNING, f"Node {state.node_id} cannot join {why}")
 
     def _should_keep_waiting(self) -> bool:
-        """Whether to go on waiting for silent nodes; the time begins with the first call."""
+        """Whether to keep waiting for silent nodes; the wait starts with the first call."""
         now = self._node.monotonic()
         if self._wait_deadline is None:
             self._wait_deadline = now + FOUNDING_WAIT_SECONDS
         return now < self._wait_deadline
 
     def _ask_peers(self) -> tuple[list[Facts], list[str]]:
-        """Ask the nodes in PEERS: what those say that have a cluster, and who does not answer."""
+        """Return the facts of the PEERS that have a cluster, and the ids of the silent ones."""
         config = self._node.config
         answers = collect(begin_survey(self._node, config.rpc_timeout_seconds, config.peers))
         found = [each.facts for each in answers.values() if each.facts is not None]
@@ -239,7 +239,7 @@ class Joining:
 
 
 def ask_to_be_added(node: Node, member_id: str, url: str, seconds: float = 0.0) -> int:
-    """Ask a member to add this node, or to note its new URL; return the index of that."""
+    """Ask a member to add this node, or to note its new URL; return the entry's index."""
     config = node.config
     payload: dict[str, object] = {
         "node_id": config.node_id,
@@ -253,7 +253,7 @@ def ask_to_be_added(node: Node, member_id: str, url: str, seconds: float = 0.0) 
 
 
 def forget_all(node: Node, generation: str, *, unused: NodeState | None = None) -> bool:
-    """Make this node one without a log, which waits to be added to the cluster of `generation`.
+    """Wipe this node, so that it waits to be added to the cluster of `generation`.
 
     `unused` is as for `begin_as_newcomer`, and so is the answer.
     """
@@ -273,7 +273,7 @@ def forget_all(node: Node, generation: str, *, unused: NodeState | None = None) 
 def add_joining_node(
     node: Node, node_id: str, address: str, incarnation: str, *, promote: bool = True
 ) -> Accepted | None:
-    """Add a new node as a learner, or note that a member has moved; None if all is so already."""
+    """Add a new node as a learner, or note that a member has moved; None if nothing changes."""
     state = node.state
     if not state.is_leader:  # its list of members may be out of date
         raise NotLeaderError(state.leader_id, state.current_term)

@@ -55,7 +55,7 @@ def _wait_for_new_leader(node: Node, target: str) -> None:
 
 
 def transfer_leadership(node: Node) -> bool:
-    """If this node leads, let the voter with the most complete log take over; whether it did."""
+    """If this node leads, transfer to the most up-to-date voter; return whether that worked."""
     if not node.state.is_leader:
         return False
     _, effects = node.process(TransferLeadership())

@@ -1,8 +1,8 @@
-"""What is known of the cluster at one moment: from this node's own database and from the others.
+"""What is known about the cluster at one moment: from this node's own database and from the others.
 
 The leader decides who is up, so that every node says the same about the quorum. If it does not
-answer, the members that answered this node are up. A node with another database than the members
-know answers, but does not count. Everything here is pure.
+answer, the members that answered this node are up. A node whose database was replaced answers, but
+does not count. Everything here is pure.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ NO_ANSWER = PeerAnswer()
 
 @dataclass(frozen=True, slots=True)
 class MemberOverview:
-    """One member: what this node knows of it, and what it says of itself."""
+    """One member: what this node knows about it, and what it says about itself."""
 
     member: MemberStatus
     answer: PeerAnswer
@@ -30,7 +30,7 @@ class MemberOverview:
     """How old its applied values are; None if that is not known."""
     is_up: bool
     disagrees: bool
-    """It has applied other changes than most nodes at the same index."""
+    """Its values differ from those of most nodes at the same index."""
 
     @property
     def node_id(self) -> str:
@@ -159,7 +159,7 @@ def _up(
     facts: Mapping[str, Facts],
     counting: Mapping[str, Facts],
 ) -> set[str]:
-    """The members that the leader hears; without a leader, those that answered this node."""
+    """The members that the leader hears from; without a leader, those that answered this node."""
     if leader is None:
         return set(counting)
     up = set(leader.up)

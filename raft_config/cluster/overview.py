@@ -1,7 +1,7 @@
 """The cluster as the cluster page and raft_status show it.
 
 All members are asked at once, for less than a second. A member that does not answer is shown with
-what this node knows of it from its own database.
+what this node knows about it from its own database.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """What an operation does to the quorum, in words, and why it is refused: pure functions.
 
 `QuorumView` is what is known of the members; `PLANS` maps the name of an operation to the rule that
-plans it. `executor` finds out the one and does the other.
+plans it. `executor` builds the view and carries out the plan.
 """
 
 from __future__ import annotations
@@ -31,13 +31,13 @@ class Operation:
 
 @dataclass(frozen=True, slots=True)
 class QuorumView:
-    """What the deciding node knows of the members."""
+    """What the deciding node knows about the members."""
 
     configuration: Configuration
     leader_id: str | None
     last_log_index: int = 0
     up: frozenset[str] = frozenset()
-    """Members that answered lately, this node included."""
+    """Members that answered recently, this node included."""
     match_index: Mapping[str, int] = field(default_factory=dict)
     """The last entry that each member is known to store."""
     ineligible: frozenset[str] = frozenset()
@@ -82,7 +82,7 @@ def make_plan(view: QuorumView, operation: Operation) -> OperationPlan:
     """What this operation will do."""
     rule = PLANS[operation.name]
     if operation.name == "remove" and operation.node_id in view.configuration.removed:
-        # The first answer may have been lost, above all that of a leader that removed itself. A
+        # The first answer may have been lost, especially from a leader that removed itself. A
         # second attempt must not look like a failure.
         done = _("Node %(node)s is already removed.") % {"node": operation.node_id}
         return OperationPlan(done, is_done=True)

@@ -1,4 +1,4 @@
-"""What this node knows of the cluster, from its own database alone."""
+"""What this node knows about the cluster, from its own database alone."""
 
 from __future__ import annotations
 
@@ -13,15 +13,14 @@ from ..storage.version_file import version_file_of
 
 LATEST_SAMPLES = 3
 LATE_SHARE = 0.5
-"""A driver that is later than this share of an election timeout can cost the leader its place."""
-
+"""A driver that is later than this share of an election timeout can cause an election."""
 DRIVER_SECONDS = LATEST_SAMPLES * SAMPLE_SECONDS
 """A driver that was not seen for this long is not running."""
 
 
 @dataclass(frozen=True, slots=True)
 class MemberStatus:
-    """One member. Only the leader knows the values that may be None, once it got an answer."""
+    """One member. Only the leader knows the values that may be None, after a first answer."""
 
     node_id: str
     address: str
@@ -31,7 +30,7 @@ class MemberStatus:
     match_index: int | None
     lag_entries: int | None
     last_contact_seconds: float | None
-    """Since its last answer to the leader. Before the first one: since the leader was elected."""
+    """Time since its last answer to the leader, or since the election if there was none."""
     is_up: bool | None
 
 
@@ -58,22 +57,22 @@ class ClusterStatus:
     leader_since: float | None
     """When this node learned who leads, or that nobody does; None if that was long ago."""
     heard_seconds: float | None
-    """Since the leader's last message; None without a leader, and on the leader itself."""
+    """Time since the leader's last message; None without a leader, and on the leader itself."""
     hears_leader: bool
     """Another node has led within an election timeout, so a majority reaches that node."""
     log_entries: int
     log_bytes: int
     snapshot_bytes: int
     driver_age_seconds: float | None
-    """Since the driver was last seen; None if it never was."""
+    """Time since the driver was last seen; None if it never was."""
     lateness_seconds: float
     """How late the driver was at most, in the last half minute."""
     is_late: bool
-    """So late that it can cost the leader its place."""
+    """So late that a leader could lose its leadership."""
     disagreement: str
-    """The node that was found to have applied other changes, an alarm; "" if there is none."""
+    """The node whose values were found to differ from the others'; "" if there is none."""
     next_change_in_seconds: float | None = None
-    """Until the next scheduled change; below 0 it is overdue, and None means there is none."""
+    """Time until the next scheduled change; negative if it is overdue, None if there is none."""
 
     @property
     def is_driven(self) -> bool:
@@ -130,7 +129,7 @@ def read() -> ClusterStatus:
 
 
 def _driver_age(node: Node, now: float) -> float | None:
-    """Since the driver was last seen on this machine, or by the database on another one."""
+    """Time since the driver was last seen on this machine, or by the database on another one."""
     here = version_file_of(node.config).driver_age()
     driven_at = node.journal.rings.last_driven(now)
     if here is not None and driven_at is not None and driven_at <= now - here:

@@ -58,7 +58,7 @@ def verify(
 
 
 def check(found: Examined, on_progress: ProgressListener = ignore_progress) -> list[Finding]:
-    """This node alone."""
+    """Check this node without asking its peers."""
     tables = _wrong_tables(found, on_progress)
     checks = (
         ("indexes", _wrong_indexes(found), _("in order")),

@@ -1,6 +1,6 @@
 """`settings.RAFT_CONFIG` as one frozen, typed object.
 
-Read on access (`get_config()`), kept until `setting_changed` announces another RAFT_CONFIG. A wrong
+Read on access (`get_config()`), kept until `setting_changed` announces a new RAFT_CONFIG. A wrong
 value raises a ConfigurationError that names the setting as the project wrote it and says what to
 do; an unknown key is refused, because a misspelt one would silently mean its default.
 

@@ -133,7 +133,7 @@ def _build(raw: object) -> tuple[RaftConfig, list[ConfigurationError]]:
 
 
 def _unknown_key(key: object) -> ConfigurationError:
-    # Its repr: the quotes show a blank at the end, or that the key is no string.
+    # The quotes reveal a trailing space, and their absence a key that is not a string.
     name = name_of(key) if isinstance(key, str) else f"RAFT_CONFIG[{key!r}]"
     hint = parsers.did_you_mean(str(key), KEYS)
     return ConfigurationError(name, f"is not a key of raft_config. {hint}")

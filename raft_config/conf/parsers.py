@@ -45,7 +45,7 @@ class WrongValueError(Exception):
 
 
 def did_you_mean(name: str, known: Mapping[str, object] | tuple[str, ...]) -> str:
-    """The ending of a message about an unknown name: the nearest one, or all if they are few."""
+    """A hint for an unknown name: the closest known one, or all if there are only a few."""
     found = difflib.get_close_matches(name.upper(), [each.upper() for each in known], n=1)
     near = next((each for each in known if found and each.upper() == found[0]), None)
     if near:

@@ -29,7 +29,7 @@ def new_peers(config: RaftConfig, configuration: Configuration) -> list[str]:
 
 
 def differences(config: RaftConfig, configuration: Configuration) -> Iterator[PeersMismatch]:
-    """Compare PEERS with the members; nothing differs where either is empty."""
+    """Compare PEERS with the members; yield nothing if either is empty."""
     if not (config.peers and configuration.members):
         return
     if new := ", ".join(new_peers(config, configuration)):

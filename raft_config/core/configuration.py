@@ -14,7 +14,7 @@ REMEMBERED_REMOVALS = 64
 """How many removed ids a configuration keeps, so that a removed node can be informed."""
 
 FIRST_VERSION = 1
-"""The protocol version that is assumed of a member until it has answered."""
+"""The protocol version that is assumed for a member until it has answered."""
 
 
 @dataclass(frozen=True, slots=True)

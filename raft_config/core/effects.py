@@ -115,7 +115,7 @@ class Refusal(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Refused:
-    """Nothing was stored, for certain."""
+    """It is certain that nothing was stored."""
 
     refusal: Refusal
     leader_id: str | None = None
@@ -125,7 +125,7 @@ TEMPORARY_REFUSALS = (Refusal.OVERLOADED, Refusal.TRANSFERRING, Refusal.CHANGE_P
 
 
 def error_for(refused: Refused, term: int) -> RaftConfigError:
-    """The error to raise where a proposal was refused."""
+    """The error to raise when a proposal was refused."""
     text = noop("Not stored: %(reason)s.")
     if refused.refusal is Refusal.NOT_LEADER:
         return NotLeaderError(refused.leader_id, term)
@@ -138,7 +138,7 @@ def error_for(refused: Refused, term: int) -> RaftConfigError:
 
 @dataclass(frozen=True, slots=True)
 class RoleChanged:
-    """This node has another role."""
+    """This node's role has changed."""
 
     role: str
     term: int
@@ -170,7 +170,7 @@ class PeerRejected:
 
 @dataclass(frozen=True, slots=True)
 class Removed:
-    """The cluster has removed this node, says the member `by`. It has to be added again."""
+    """The member `by` reports that this node was removed. It has to be added again."""
 
     by: str
 

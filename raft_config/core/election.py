@@ -4,8 +4,8 @@
 
 Two rules make elections safe: a node has one vote per term, and it votes only for a candidate whose
 log is at least as complete as its own. The others protect a working leader: a node asks first
-whether it could win (pre-vote, thesis §9.6), voters that hear a leader refuse (§6), and a leader
-that hears no majority steps down (check quorum, thesis §6.2).
+whether it could win (pre-vote, thesis §9.6), voters in contact with a leader refuse (§6), and a
+leader that cannot reach a majority steps down (check quorum, thesis §6.2).
 """
 
 from __future__ import annotations
@@ -111,7 +111,7 @@ def handle_request_vote(context: StepContext, sender: str, message: RequestVote)
         and not _has_forgotten(context, message)
     )
     if granted and state.voted_for is None:
-        # Granting a vote restarts the election timer, as a message of the leader does (§5.2).
+        # Granting a vote restarts the election timer, as a message from the leader does (§5.2).
         context.update(role=Follower(context.next_election_deadline()), voted_for=sender)
     context.reply(RequestVoteResponse(state.current_term, vote_granted=granted))
 
@@ -151,7 +151,7 @@ def is_up_to_date(state: NodeState, last_log_index: int, last_log_term: int) -> 
 
 
 def hears_leader(context: StepContext) -> bool:
-    """Whether there is a working leader: its last message is younger than an election timeout (§6).
+    """Whether a message from a working leader arrived within the last election timeout (§6).
 
     If this node leads, it counts as working only while it sends its heartbeats in time.
     """

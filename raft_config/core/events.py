@@ -103,7 +103,7 @@ class Remove:
 
 @dataclass(frozen=True, slots=True)
 class ChangeAddress:
-    """A member has another address now."""
+    """Change the address of a member."""
 
     node_id: str
     address: str

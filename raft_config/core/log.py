@@ -1,8 +1,8 @@
 """The log as the core sees it: entries, and a read-only view of the stored ones.
 
 The core never loads the whole log. Its state holds the last index and term, and it asks the view
-only for anything else; a database answers each question with one indexed query. Writing is
-an effect (`effects.Append`, `effects.Compact`).
+for everything else; a database answers each question with one indexed query. Writing is an effect
+(`effects.Append`, `effects.Compact`).
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import Protocol
 from .configuration import Configuration
 
 ENTRY_OVERHEAD_BYTES = 64
-"""Counted for each entry beside its command when a batch is bounded by bytes."""
+"""Counted for each entry, in addition to its command, towards the size of a batch."""
 
 
 @dataclass(frozen=True, slots=True)

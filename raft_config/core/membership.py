@@ -1,4 +1,4 @@
-"""Changes of the members, one node at a time, through the log (thesis §4).
+"""Membership changes, one node at a time, through the log (thesis §4).
 
 A configuration is used as soon as it is stored, so for a while some nodes use the old one and some
 the new one. This is safe because the two differ by one voter at most, and then any majority of one
@@ -59,7 +59,7 @@ def promote_learners(context: StepContext) -> None:
     """Make a learner a voter once it has caught up (thesis §4.2.1).
 
     It must have stored the entry that added it, and may lag by one batch: under steady writes it
-    might never be level.
+    might never catch up completely.
     """
     configuration = context.state.configuration
     for node_id, progress in context.leader.progress.items():

@@ -137,10 +137,10 @@ class RequestTermResponse:
 
 
 class Rejection(Enum):
-    """Why a node uses nothing of a message."""
+    """Why a node rejects a whole message."""
 
     WRONG_INCARNATION = "wrong_incarnation"
-    """The message was meant for another database than the one that this node has now."""
+    """The message was meant for a different database from the one that this node has now."""
     OTHER_GENERATION = "other_generation"
     """Sender and receiver belong to different generations: see `Configuration.generation`."""
     TERM_TOO_FAR = "term_too_far"

@@ -2,7 +2,7 @@
 
 A read must see every change that was acknowledged before it began. The danger is a leader that has
 been replaced and does not know it. So the leader notes an index, then asks the others for their
-term. If a majority, itself included, names no later term, it was still the leader when the read
+term. If a majority, itself included, reports no later term, it was still the leader when the read
 began: a later leader would have been elected by a majority that stored its term before voting (Raft
 §5.2), and any two majorities share a node. A node that has applied through the index may answer.
 
@@ -86,7 +86,7 @@ class ReadRound:
         """Raise RolledBackError if our database is an older copy, which may lack what was written.
 
         A peer may know of saves that we have made since the round began. So the count is compared
-        with that of the present state, which `load` returns.
+        with that of the current state, which `load` returns.
         """
         if self.known_saves > self.state.durable_saves:
             require_saves(load(), self.state.incarnation, self.known_saves)

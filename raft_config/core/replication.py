@@ -82,14 +82,14 @@ def send_heartbeats(context: StepContext) -> None:
 
 
 def _is_ready(context: StepContext, progress: Progress) -> bool:
-    """Whether to send entries or a chunk: the peer is answering, and no other one is under way."""
+    """Whether to send entries or a chunk: the peer is answering, and none is in flight."""
     retry = context.settings.append_retry_seconds
     awaits_answer = context.is_running(progress.awaiting_deadline, retry)
     return context.is_recent(progress.contact_at) and not awaits_answer
 
 
 def _send_append(context: StepContext, peer: str, progress: Progress) -> None:
-    """Send the next entries or chunk to a peer that is ready, otherwise a mere heartbeat."""
+    """Send the next entries or chunk to a peer that is ready, otherwise only a heartbeat."""
     is_ready = _is_ready(context, progress)
     prev_log_index = progress.next_index - 1
     prev_log_term = context.term_at(prev_log_index)

@@ -11,7 +11,7 @@ from .step_context import StepContext
 
 
 def become_follower(context: StepContext, term: int, leader_id: str | None = None) -> None:
-    """Follow `leader_id` in `term`, or wait for a leader. In a new term the vote is free (§5.1).
+    """Follow `leader_id` in `term`, or wait for a leader. A new term clears the vote (§5.1).
 
     A message from a leader restarts the election timer; a higher term alone does not. Otherwise a
     candidate that cannot win could delay the election of one that can.

@@ -1,6 +1,6 @@
 """Snapshots: shortening the log, and sending a snapshot to a peer (Raft §7, figure 13).
 
-A log cannot grow for ever. A snapshot holds the values as of one index, and the entries before it
+A log cannot grow forever. A snapshot holds the values as of one index, and the entries before it
 can be deleted. A peer that needs deleted entries receives the snapshot instead, in chunks. It asks
 for the next byte that it needs, so a lost chunk is the only one sent again, and a new leader with
 the same snapshot continues where the old one stopped.
@@ -59,7 +59,7 @@ def take_snapshot(context: StepContext) -> None:
 
 
 def _is_sending_snapshot(context: StepContext) -> bool:
-    """Whether a peer is receiving the present snapshot, which a new one would replace."""
+    """Whether a peer is receiving the current snapshot, which a new one would replace."""
     role = context.state.role
     return isinstance(role, Leader) and any(
         progress.snapshot is not None and context.is_recent(progress.contact_at)

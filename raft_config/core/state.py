@@ -66,7 +66,7 @@ class Follower:
     election_deadline: float
     leader_id: str | None = None
     heard_at: float | None = None
-    """When the last message of this term's leader came."""
+    """When this node last heard from the leader of this term."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,7 +111,7 @@ class IncomingSnapshot:
 
 @dataclass(frozen=True)
 class NodeState:
-    """last_applied <= commit_index <= last_log_index; current_term never falls."""
+    """last_applied <= commit_index <= last_log_index; current_term never decreases."""
 
     node_id: str
     role: Role
@@ -137,7 +137,7 @@ class NodeState:
     drained: bool = False
     """True while an operator does not want this node to lead; see `events.Drain`."""
     durable_saves: int = 0
-    """How many steps of this database had to be saved durably. It never falls: see `fencing`."""
+    """How many steps this database has saved durably. It never decreases: see `fencing`."""
     peer_saves: Mapping[str, int] = field(default_factory=dict)
     """The same count for the other members, as far as this node knows, by incarnation."""
 
@@ -170,7 +170,7 @@ def new_node(
     version: int = PROTOCOL_VERSION,
     election_deadline: float = 0.0,
 ) -> NodeState:
-    """The state of a node with an empty log. A node that is to join gets an empty configuration."""
+    """The state of a node with an empty log. A joining node gets an empty configuration."""
     return NodeState(
         node_id=node_id,
         role=Follower(election_deadline),

@@ -61,7 +61,7 @@ class StepContext:
         self.state = self.state.with_changes(**changes)
 
     def set_role(self, role: Role) -> None:
-        """Change the role, or the fields of the present one."""
+        """Change the role, or the fields of the current one."""
         self.state = self.state.with_changes(role=role)
 
     @property
@@ -207,7 +207,7 @@ class StepContext:
 def envelope_from(
     state: NodeState, recipient: str, recipient_incarnation: str, message: Message
 ) -> Envelope:
-    """A message of the node that is in this state."""
+    """Address a message from the node that has this state."""
     return Envelope(
         sender=state.node_id,
         sender_incarnation=state.incarnation,

@@ -1,4 +1,4 @@
-"""The instants that a heartbeat changes: deadlines, and when this node last heard from another.
+"""The timestamps that a heartbeat changes: deadlines, and when this node last heard from another.
 
 They need not be stored. A node that forgets them campaigns or steps down too early, which is safe
 (Raft §5.6: timing never affects safety). So a runtime may keep them in memory, and store nothing
@@ -16,7 +16,7 @@ from .state import Follower, Leader, NodeState, Role
 
 
 def timers_of(role: Role) -> tuple[float, ...]:
-    """The timers of a role; 0.0 if no leader was heard yet."""
+    """The timers of a role; 0.0 for a leader that has not been heard from yet."""
     if isinstance(role, Leader):
         contacts = [each.contact_at for each in role.progress.values()]
         return role.heartbeat_deadline, *contacts

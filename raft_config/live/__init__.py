@@ -38,7 +38,7 @@ __all__ = ["CONSISTENCIES", "Config", "DeclaredConfig", "Meta", "config", "wait_
 
 
 def __getattr__(name: str) -> Any:
-    # Late: this package may be imported before Django's settings can be read.
+    # Imported lazily: this package may be imported before Django's settings can be read.
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     return getattr(import_module(".writer", __name__), name)

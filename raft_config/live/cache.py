@@ -7,7 +7,7 @@
 If nothing can be loaded (before `migrate`, without the database, in a test that must not use it),
 reads get the values that were loaded last, or the declared defaults.
 
-What may *not* live here: `config` itself (`reader`, `writer`), and writes (`proposals`).
+`config` itself is in `reader` and `writer`; writes are in `proposals`.
 """
 
 from __future__ import annotations
@@ -66,7 +66,7 @@ NO_TOKEN: Final = -1
 
 
 class ValuesForVisitor(dict[str, Any]):
-    """The values in force. One with conditions is missing, so each read looks for the visitor's."""
+    """The current values. Conditional ones are left out, and resolved per visitor on each read."""
 
     def __init__(self, values: Mapping[str, Any], conditional: Mapping[str, Conditional]) -> None:
         super().__init__((name, each) for name, each in values.items() if name not in conditional)
@@ -97,14 +97,14 @@ class Loaded:
     conditional: Mapping[str, Conditional] = field(default_factory=dict)
     """The settings that have other values for some visitors."""
     for_visitor: Mapping[str, Any] = field(init=False)
-    """`values`, but with those of the present visitor where there are conditions."""
+    """`values`, but with those of the current visitor where there are conditions."""
 
     def __post_init__(self) -> None:
         found = ValuesForVisitor(self.values, self.conditional) if self.conditional else self.values
         object.__setattr__(self, "for_visitor", found)
 
     def stored_value(self, name: str) -> Value | None:
-        """The stored value of a declared setting, also if it is under a former name."""
+        """The stored value of a declared setting, even if it is under a former name."""
         under = stored_name_of(name, self.stored)
         return None if under is None else self.stored[under]
 
@@ -126,7 +126,7 @@ class Pin:
 
     def __init__(self, loaded: Loaded | None = None) -> None:
         self.loaded = loaded
-        # Not shared: a process forked while another request holds it would wait for ever.
+        # Not shared: a process forked while another request holds it would wait forever.
         self.lock = threading.Lock()
         self.for_visitor: Mapping[str, Any] = {} if loaded is None else loaded.for_visitor
 

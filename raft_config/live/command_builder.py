@@ -19,7 +19,7 @@ from .cache import latest, may_have_conditions
 from .visitors import check_attributes
 
 MAX_TIMESTAMP = datetime.fromisoformat("9999-01-01T00:00:00+00:00").timestamp()
-"""A later time may have no date in the time zone of a reader."""
+"""A later time could overflow `datetime` in some time zones."""
 
 
 def known_setting(name: str) -> Setting:
@@ -33,7 +33,7 @@ def known_setting(name: str) -> Setting:
 
 
 def with_conditions(values: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, int]]:
-    """The values with their present conditions, and the indexes that last set these.
+    """The values with their current conditions, and the indexes that last set these.
 
     A plain value replaces the one for everybody, and keeps the values for some visitors. Raises
     ValidationError for a condition on an unknown attribute.
@@ -131,7 +131,7 @@ def period(
 ) -> tuple[float | None, float | None]:
     """Both times as seconds since the epoch. Raises InvalidCommandError.
 
-    Those of a retry may be in the past, because it has to find the answer to its first attempt.
+    On a retry they may be in the past, because it has to find the answer to its first attempt.
     """
     starts_at, ends_at = _instant("apply_at", apply_at), _instant("expires_at", expires_at)
     for name, instant in (("apply_at", starts_at), ("expires_at", ends_at)):
@@ -147,7 +147,7 @@ def period(
 def _instant(name: str, moment: object) -> float | None:
     if moment is None:
         return None
-    # Without USE_TZ, every datetime of a project is naive, also timezone.now().
+    # Without USE_TZ, every datetime of a project is naive, even timezone.now().
     needs_zone = timezone.is_aware(timezone.now())
     if not isinstance(moment, datetime) or (needs_zone and timezone.is_naive(moment)):
         raise InvalidCommandError(

@@ -24,7 +24,7 @@ class Explanation:
     source: str
     """As `config.source`: "environment", "cluster" or "default"."""
     reason: str
-    """In words."""
+    """A translated phrase, for display."""
     condition: str = ""
     """The condition that decides; "" if none holds."""
 

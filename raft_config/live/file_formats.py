@@ -73,14 +73,14 @@ def read_settings(data: bytes, name: str = "") -> SettingsFile:
 
 
 def too_large(size: int) -> InvalidImportError:
-    """The refusal of a file, which need not have been read."""
+    """The error for a file of this size, which can be refused without reading it."""
     problem = _("the file has %(size)s bytes, and %(limit)s are the most that is read")
     facts = {"size": f"{size:,}", "limit": f"{MAX_FILE_BYTES:,}"}
     return InvalidImportError(problem % facts)
 
 
 def settings_in_text(text: str, name: str = "") -> SettingsFile:
-    """As `read_settings`, of a text that is decoded already."""
+    """Like `read_settings`, for text that is already decoded."""
     if not text.strip():  # what a failed export leaves; with --prune it would reset everything
         raise InvalidImportError(_("the file is empty"))
     return _READERS[_format_of(text, name)](text)
@@ -231,11 +231,11 @@ def _read_env(text: str) -> SettingsFile:
 
 
 def _read_csv(text: str) -> SettingsFile:
-    """Two columns; of more, those that a header names."""
+    """Read names and values. With more than two columns, a header must say which they are."""
     first_line = re.match(r"sep=(.)\n", text)  # as Excel writes and reads it
     skipped = 1 if first_line else 0
     found = first_line or re.match(r"\s*(?:\"[^\"]*\"|[^\",;\t\n]*)([,;\t])", text)
-    # The limit is the process's own, and lower than that of a value.
+    # This limit is process-wide, and by default lower than the limit for a value.
     csv.field_size_limit(max(csv.field_size_limit(), len(text)))
     reader = csv.reader(
         io.StringIO(text.split("\n", skipped)[-1]),

@@ -1,4 +1,4 @@
-"""Brings the content of files to all nodes, before the change that refers to them."""
+"""Replicates the content of files to all nodes, before the change that refers to them."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ _OVERHEAD_BYTES: Final = 1000
 
 
 def store_contents(texts: Iterable[str], submit: Callable[[MachineCommand], Any]) -> None:
-    """Replicate the contents that the nodes lack. Raises as `propose`."""
+    """Replicate the contents that the nodes lack. Raises like `propose`."""
     files = {
         digest: (name, int(size))
         for text in texts

@@ -2,7 +2,7 @@
 
 A scheduled change may find other values than today's: an earlier one may come first, and the end of
 a temporary change does not touch a setting that was changed since. So the state machine itself
-applies them, one after the other, to a copy of the present values.
+applies them, one after the other, to a copy of the current values.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ class Forecast:
 
     scheduled: Scheduled
     texts: Mapping[str, Texts]
-    """Of each name in the scheduled change. Both are equal where it will change nothing."""
+    """Old and new text for each name. They are equal if the setting will not change."""
     is_pending: bool
     """False for the end of a temporary change that has not begun: it cannot be cancelled yet."""
 

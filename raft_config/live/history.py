@@ -33,7 +33,7 @@ Reversal = tuple[Texts, tuple[str, ...], dict[str, int]]
 """Texts to set, names to reset, and the indexes that set them last: what `propose` expects."""
 
 NameState = tuple[str | None, str | None, int]
-"""Of a name: its text at some index, its present text, and the index that set the latter."""
+"""A setting's text at some index, its current text, and the index that set the current one."""
 NameStates = Mapping[str, NameState]
 
 
@@ -175,7 +175,7 @@ def _reversal(states: NameStates) -> Reversal:
 
 
 def _by_present_name(states: NameStates) -> NameStates:
-    """The states by present names. Of a renamed setting, the name with a value counts."""
+    """The states by current name. For a renamed setting, the name with a value counts."""
     found = dict(states)
     for name, setting in declared().items():
         known = [found.pop(each) for each in (name, *setting.renamed_from) if each in found]
@@ -189,7 +189,7 @@ def _by_present_name(states: NameStates) -> NameStates:
 def _states_at(index: int) -> NameStates:
     """The state of each name after the entry at `index`.
 
-    One query reads the present values and the first later change of each name, so no entry can be
+    One query reads the current values and the first later change of each name, so no entry can be
     applied in between.
     """
     later = _rows().filter(index__gt=index)

@@ -100,7 +100,7 @@ def export(names: Iterable[str] | None = None, *, with_secrets: bool = False) ->
 def to_text(data: Mapping[str, Any], *, ascii_only: bool = False) -> str:
     """The file: the same settings give the same text, a few lines each, so that a diff is readable.
 
-    `ascii_only` is for where another program may change the encoding on the way.
+    `ascii_only` helps when another program may change the encoding.
     """
     return json.dumps(data, indent=2, sort_keys=True, ensure_ascii=ascii_only) + "\n"
 

@@ -45,7 +45,7 @@ PART_SECONDS: Final = 24 * 3600.0
 """An older part of a large change is left over, and is cancelled."""
 
 _MAX_BYTES_PER_CHARACTER: Final = 4
-"""A rare character in UTF-8 has so many, and so has a quotation mark in JSON within JSON."""
+"""The worst cases: a rare character in UTF-8, or a quotation mark in JSON within JSON."""
 
 
 def parts_of(command: Command, max_bytes: int) -> list[Command]:
@@ -81,7 +81,7 @@ def parts_of(command: Command, max_bytes: int) -> list[Command]:
 def submit_in_parts(
     command: Command, parts: Sequence[Command], submit: Callable[[AnyCommand], Answer]
 ) -> Answer:
-    """Store the parts, which changes nothing yet, then apply all at once. Raises as `propose`."""
+    """Store the parts, which changes nothing yet, then apply all at once. Raises like `propose`."""
     stored: list[int] = []
     try:
         for part in parts:

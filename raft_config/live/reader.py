@@ -1,6 +1,6 @@
 """Reads the declared settings, as attributes and items of `config`.
 
-What may *not* live here: how values are loaded and pinned (`cache`), and writes (`writer`).
+`cache` loads and pins the values; `writer` adds the methods that change them.
 """
 
 from __future__ import annotations
@@ -75,7 +75,7 @@ class Reader:
             return self[name]
 
     def _context(self, request: HttpRequest | None = None, **known: Any) -> ContextReader:
-        """Read for a given visitor, also without a request: `config.context(user=user).NAME`.
+        """Read for a given visitor, even without a request: `config.context(user=user).NAME`.
 
         `known` has the user and other attributes that conditions use.
         """
@@ -183,7 +183,7 @@ class ContextReader:
 
 
 class _Pinned:
-    """`pinned` as a decorator too. That of contextlib would not wait for a coroutine function."""
+    """`pinned` as a decorator too. contextlib's decorator does not await coroutine functions."""
 
     def __enter__(self) -> Loaded:
         self._entered = pinned()

@@ -68,7 +68,7 @@ def plan_revert(index: int) -> RevertPlan:
 
 
 def plan_restore(index: int) -> RevertPlan:
-    """Bring everything back to how it was after the entry at `index`. Raises as `plan_revert`."""
+    """Bring everything back to how it was after the entry at `index`. Raises like `plan_revert`."""
     return _plan(*history.restoring(index))
 
 

@@ -23,7 +23,7 @@ EXPORT_FORMAT: Final = 1
 
 @dataclass(frozen=True, slots=True)
 class GivenValue:
-    """What a file says of one setting."""
+    """What a file says about one setting."""
 
     value: Any
     line: int | None = None

@@ -41,7 +41,7 @@ VISITOR_COOKIE: Final = "raft_config_visitor"
 
 
 class Visitor:
-    """What is known of one visitor. `known` comes before what the request says.
+    """The attributes of one visitor. Those in `known` take precedence over the request.
 
     `user` is a user, or only the name of one.
     """
@@ -66,7 +66,7 @@ class Visitor:
     def value_of(self, name: str, conditional: Conditional) -> Any:
         """The value of a setting for this visitor; kept until the user or language changes."""
         user = self._given_user
-        if user is None:  # written out, as is the rest: a page may ask a hundred times
+        if user is None:  # inlined for speed: a page may ask a hundred times
             user = getattr(self._request, "user", None)
         known = self._values.get(name)
         if known is not None and known[0] is conditional and known[1] is user:
@@ -117,7 +117,7 @@ class Visitor:
                 vars(self).pop(name, None)
 
     def keep_user(self) -> None:
-        """Let nobody replace the user: Django REST framework does, where a view needs no login."""
+        """Pin the user. Django REST framework replaces it in views without authentication."""
         self._given_user = self._user
 
     @property
@@ -271,11 +271,11 @@ def check_attributes(values: Mapping[str, Any]) -> None:
 
 
 def value_for_visitor(name: str, conditional: Conditional) -> Any:
-    """The value for the present visitor, or for everybody if there is none."""
+    """The value for the current visitor, or for everybody if there is none."""
     visitor = current_visitor.get()
     return conditional.value if visitor is None else visitor.value_of(name, conditional)
 
 
 def salt_of(name: str) -> str:
-    """The text that spreads visitors over the shares of this setting; a new name keeps it."""
+    """The salt that assigns visitors to the shares of this setting. It survives a rename."""
     return (name, *declared()[name].renamed_from)[-1]

@@ -41,7 +41,7 @@ logger = logging.getLogger("raft_config")
 WATCH_SECONDS: Final = 0.1
 
 MAX_RECORDS: Final = 10_000
-"""The most changes that are reported at once; of more, only the latest."""
+"""The most changes that are reported at once; older ones are dropped."""
 
 
 class Watcher:
@@ -96,7 +96,7 @@ class Watcher:
     def _catch_up(self) -> bool:
         """Announce all changes; return False if that failed and has to be tried again.
 
-        It raises nothing: the change is made, and a listener's failure is not that of the writer.
+        It raises nothing: the change is made, and a listener's failure must not affect the writer.
         """
         try:
             return self._announce_all()
@@ -192,5 +192,5 @@ def _call_listeners(facts: Mapping[str, Any]) -> None:
 
 
 watcher: Final = Watcher()
-"""The one of this process."""
+"""The watcher of this process."""
 os.register_at_fork(after_in_child=watcher.forget_parent)

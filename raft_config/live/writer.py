@@ -35,7 +35,7 @@ class Meta:
     leader_id: str | None
     """None: no leader is known, so nobody can change anything at present."""
     age_seconds: float | None
-    """Since this node last heard of the leader; 0 on the leader, None without one."""
+    """Time since this node last heard from the leader; 0 on the leader, None without one."""
 
 
 class DeclaredConfig(Reader):
@@ -44,7 +44,7 @@ class DeclaredConfig(Reader):
     Writes return the index of their entry, once it is applied here.
 
     ValidationError, InvalidCommandError, ConflictError, NotLeaderError, UnavailableError and
-    EntryLostError mean that certainly nothing was changed. After OutcomeUnknownError, try again
+    EntryLostError guarantee that nothing was changed. After OutcomeUnknownError, try again
     with its request id to find out. Within `transaction.atomic()` writes are refused: the cluster
     cannot take part in a rollback.
 
@@ -76,7 +76,7 @@ class DeclaredConfig(Reader):
     ) -> int:
         """Change several settings, and reset others: one entry, all or nothing."""
         answer = _proposals().propose(
-            dict(values),  # of pairs too, as with a dict's own update()
+            dict(values),  # also accepts pairs, like dict.update()
             reset=reset,
             expected=expected,
             request_id=request_id,
@@ -89,7 +89,7 @@ class DeclaredConfig(Reader):
         return int(answer.index)
 
     def reset(self, *names: str, **options: Any) -> int:
-        """Return to the declared defaults, also if a later release changes them."""
+        """Return to the declared defaults, even if a later release changes them."""
         return self.update({}, reset=names, **options)
 
     def compare_and_set(self, name: str, old_value: Any, new_value: Any, **options: Any) -> bool:
@@ -151,7 +151,7 @@ class DeclaredConfig(Reader):
                 raise unknown_attribute(name)
             self.set(name, value)
 
-    # -- the same from asynchronous code
+    # -- asynchronous versions
 
     async def aset(self, name: str, value: Any, **options: Any) -> int:
         """See `set`."""
@@ -209,7 +209,7 @@ def _proposals() -> ModuleType:
 
 
 for _write in (Config.set, Config.update, Config.reset, Config.compare_and_set, Config.areset):
-    vars(_write)["alters_data"] = True  # Django's word for what no template may call
+    vars(_write)["alters_data"] = True  # templates must not call these
 on_load(watcher.listen)
 config = Config()
 """See `Config`."""

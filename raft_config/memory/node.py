@@ -79,7 +79,7 @@ class MemoryNode:
 
     @property
     def state(self) -> NodeState:
-        """The present state."""
+        """The current state."""
         return self.storage.state
 
     @property

@@ -24,8 +24,8 @@ To add a type of setting, start in `kinds`. Otherwise read in this order:
     declarative    `Settings`: the settings of an app, as attributes of a class
     declarations   all settings by name, and what is wrong with them
     resolution     which value is in force: environment, stored, or default
-    display        values for people
-    files          pictures and files as values
+    display        values formatted for display
+    files          images and files as values
     callables, encryption, masking, strict_json, constance, stubs
 """
 

@@ -11,7 +11,7 @@ from ..exceptions import ConfigurationError
 
 
 def load(given: Any, place: str) -> Any:
-    """What a dotted path names; anything else as it is. Raises ConfigurationError for `place`."""
+    """Import a dotted path; return anything else as is. Raises ConfigurationError for `place`."""
     if not isinstance(given, str):
         return given
     try:

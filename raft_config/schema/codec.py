@@ -4,7 +4,7 @@
       "1.50"   -- parse -->  Decimal("1.50")  -- encode -->  {"type":"decimal","value":"1.50"}
                <-- write --                   <-- decode --
 
-**Towards people** there is one parser and one writer per type (see `text`). `clean` also accepts
+**For people** there is one parser and one writer per type (see `text`). `clean` also accepts
 Python values, and `clean_json` what programs send as JSON. All of them validate, and raise
 ValidationError.
 
@@ -74,7 +74,7 @@ if TYPE_CHECKING:
     from typing_extensions import TypeVar
 
     T = TypeVar("T", default=Any)
-else:  # defaults of type variables are Python 3.13's
+else:  # type variable defaults need Python 3.13
     from typing import TypeVar
 
     T = TypeVar("T")
@@ -121,14 +121,14 @@ class Codec(Generic[T]):
     # -- text
 
     def encode(self, value: Any) -> str:
-        """The text that travels and is stored. Raises SchemaError for any but a cleaned value.
+        """The text to replicate and store. Raises SchemaError unless the value is cleaned.
 
-        That of a secret differs each time: to compare two, use `encode_plain`.
+        A secret's text differs each time: to compare two, use `encode_plain`.
         """
         return self.seal(self.encode_plain(value))
 
     def encode_plain(self, value: Any) -> str:
-        """The same without encryption: that of a secret must not leave the process."""
+        """Like `encode`, without encryption. A secret's plain text must not leave the process."""
         return self._round_trip(value)[1]
 
     def seal(self, text: str) -> str:
@@ -144,7 +144,7 @@ class Codec(Generic[T]):
         return cast("T", self.decode_given(text) if cases else self.decode(text)), text
 
     def decode(self, text: str) -> T:
-        """The value in the text for everybody. Raises SchemaError, and nothing else."""
+        """The value in a stored text, ignoring conditions. Raises only SchemaError."""
         token = token_of(text)
         if token is None and not self.secret:
             return self._load(*parse_typed(text))
@@ -162,7 +162,7 @@ class Codec(Generic[T]):
         The text may be from a file or the history. It may only be encrypted if the setting is a
         secret. Otherwise anybody with an encrypted text could show it in another setting.
         """
-        if self.secret:  # which has no conditions
+        if self.secret:  # a secret has no conditions
             return self.decode(text)
         if token_of(text) is not None:
             raise SchemaError(noop("is encrypted, and the setting is no secret; set it by hand"))
@@ -266,7 +266,7 @@ class Codec(Generic[T]):
         return self.clean_with_text(value)[0]
 
     def clean_with_text(self, value: Any) -> tuple[T, str]:
-        """The same, and its text as `encode_plain` gives it."""
+        """Like `clean`, but also return the text that `encode_plain` would."""
         with self._masking_errors(value):
             return self._clean(plain_value(value))
 
@@ -275,14 +275,14 @@ class Codec(Generic[T]):
         with self._masking_errors(text):
             if self.kind.stored == "json":
                 return self._clean(JSONField(required=False).clean(text))[0]
-            # None is written as an empty text, but people may type the word.
+            # None is written as an empty string, but people may type the word.
             is_none = self.nullable and self.kind.stored != "text" and text.strip().lower() in _NONE
             return self._clean(None if is_none else text)[0]
 
     def formfield(self, **options: Any) -> forms.Field:
         """A new form field; `encode` accepts its cleaned value.
 
-        That of a secret shows nothing, and counts as unchanged while it is blank.
+        A secret's field shows nothing, and counts as unchanged while it is blank.
         """
         field = setting_field(self._field(**options), last=[self._validate_storable])
         if not self.secret:
@@ -326,7 +326,7 @@ class Codec(Generic[T]):
 
     @cached_property
     def _constant_field(self) -> forms.Field | None:
-        """The field that cleans values; None for one of a project, or if its choices may change."""
+        """A reusable field to clean values; None for a custom field, or if choices may change."""
         is_ours = self.kind is BUILTIN.get(self.kind_name)
         is_constant = is_ours and isinstance(self.choices, list | tuple | dict | type)
         return self._field() if is_constant else None
@@ -348,7 +348,7 @@ class Codec(Generic[T]):
 
     @property
     def _is_required(self) -> bool:
-        """Whether an empty text is no value of this setting."""
+        """Whether an empty string is invalid for this setting."""
         if self.choices:
             blank = self.kind_name == "choices" or "" in choice_keys(self.choices)
             return not (self.nullable or blank)

@@ -1,7 +1,7 @@
 """Compares an attribute of a visitor with the operands of a condition, which are texts.
 
 The attribute's type says how an operand is read: as a flag, a number or a date. An attribute that
-is a text itself, as from a header, is read like the operand. Digits with points are a version then:
+is a text itself, as from a header, is read like the operand. Dotted numbers are then versions:
 "2.10" comes after "2.9". What cannot be compared does not match.
 """
 
@@ -55,7 +55,7 @@ def is_limit(operand: str) -> bool:
 
 
 def is_surely_at_least(limit: str, other: str) -> bool:
-    """Whether it is so for every attribute: 2.10 is above 2.9 as a version, but not as a number."""
+    """Whether `limit >= other` however they are read: 2.10 is above 2.9 only as a version."""
     with suppress(ArithmeticError):
         if Decimal(limit) < Decimal(other):
             return False

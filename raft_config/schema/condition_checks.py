@@ -35,7 +35,7 @@ _OPPOSITES: Final = {
 
 
 def distinct_conditions(texts: Iterable[str]) -> list[str]:
-    """The conditions as they are stored. Raises SchemaError, also for one that never decides."""
+    """The conditions as they are stored. Raises SchemaError if one is invalid or unreachable."""
     found: list[Condition] = []
     for text in texts:
         if _OR.search(re.sub(QUOTED, "_", text)):

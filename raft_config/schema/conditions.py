@@ -55,7 +55,7 @@ _NEEDS_QUOTES: Final = re.compile(
     r"""[",“„]|^[\s']|\s$|\s(and|or)(\s|$)|^(not|one\s+of|at\s+least|before)(\s|$)""", re.IGNORECASE
 )
 _DOUBLE_FULL_STOP: Final = re.compile(r"([.!?…。])[.。]$")
-"""Of a sentence whose last word is a value that is one too."""
+"""Occurs when a sentence ends in a value that has its own closing punctuation."""
 
 _CLAUSE: Final = re.compile(
     rf"""\s*(?:
@@ -69,14 +69,14 @@ _CLAUSE: Final = re.compile(
 
 
 class VisitorFacts(Protocol):
-    """For whom a setting is read."""
+    """The visitor that a setting is read for."""
 
     @property
     def visitor_id(self) -> str:
         """The same text for the same person, which decides who belongs to a share; "" for none."""
 
     def attribute(self, name: str) -> Any:
-        """What is known by that name; a list has several, and None is nothing."""
+        """The attribute's value: a list if there are several, None if it is unknown."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,7 +96,7 @@ class Clause:
         return f"{self.attribute} {self.operator} {operands}"
 
     def holds(self, visitor: VisitorFacts) -> bool:
-        """Whether it is so for this visitor; not for a share, which `Conditional` decides."""
+        """Whether the clause is true of this visitor. Shares are decided by `Conditional`."""
         found = visitor.attribute(self.attribute)
         if not self.operands:
             return is_true(found) is not bool(self.operator)
@@ -132,17 +132,17 @@ class Condition:
 
     @cached_property
     def share(self) -> float | None:
-        """For how many per cent of the visitors it is; None if it names no share."""
+        """The percentage of visitors that it applies to; None if it has no share."""
         shares = [float(each.operands[0]) for each in self.clauses if each.attribute == SHARE]
         return min(shares, default=None)
 
     @cached_property
     def comparisons(self) -> tuple[Clause, ...]:
-        """The clauses beside the share."""
+        """The clauses other than the share."""
         return tuple(each for each in self.clauses if each.attribute != SHARE)
 
     def is_meant_for(self, visitor: VisitorFacts) -> bool:
-        """Whether all of it is so for this visitor, apart from the share."""
+        """Whether the visitor matches every clause, ignoring the share."""
         return all(clause.holds(visitor) for clause in self.comparisons)
 
 
@@ -191,7 +191,7 @@ class Conditional:
 
     @cached_property
     def attributes(self) -> frozenset[str]:
-        """What the conditions ask for."""
+        """The names of the attributes that the conditions use."""
         conditions = [parse_condition(text) for text, _value in self.cases]
         return frozenset(clause.attribute for each in conditions for clause in each.clauses)
 
@@ -206,7 +206,7 @@ class Conditional:
         return " ".join(_DOUBLE_FULL_STOP.sub(r"\1", each) for each in sentences)
 
     def written(self, write: Callable[[Any], str]) -> str:
-        """For people: “staff: on; 10 %: on; else: off”."""
+        """The short form: “staff: on; 10 %: on; else: off”."""
         if not self.cases:
             return write(self.value)
         cases = [f"{text}: {write(value)}" for text, value in self.cases]
@@ -236,7 +236,7 @@ class Conditional:
 
 
 def for_everybody(value: Any) -> Any:
-    """The value that holds where no condition does."""
+    """The value that applies when no condition matches."""
     return value.value if isinstance(value, Conditional) else value
 
 
@@ -271,7 +271,7 @@ def _quoted(operand: str) -> str:
 
 
 def _percentile_of(visitor_id: str, salt: str) -> float:
-    """Where the visitor stands from 0 to 100, evenly spread, and differently for each setting."""
+    """The visitor's position from 0 to 100: evenly distributed, and different for each salt."""
     if not visitor_id:
         return math.inf
     digest = hashlib.sha256(f"{salt}:{visitor_id}".encode()).digest()

@@ -50,7 +50,7 @@ def present_names() -> Mapping[str, str]:
 def _declarations(
     config: RaftConfig, classes: tuple[type[Settings], ...]
 ) -> tuple[Mapping[str, Setting], Mapping[str, str]]:
-    """The settings by name, and their present names by former ones."""
+    """The settings by name, and their current names by former ones."""
     found, errors = _read(config, classes)
     if errors:
         raise errors[0]

@@ -66,7 +66,7 @@ class SettingsType(type):
 
 
 class Settings(ValueReader, metaclass=SettingsType):
-    """The settings of an app. `prefix` begins their names, `group` is where people find them."""
+    """The settings of an app. Their names start with `prefix`, and they are listed in `group`."""
 
     def __init_subclass__(
         cls, *, prefix: str | None = None, group: str | None = None, **options: Any
@@ -86,7 +86,7 @@ class Settings(ValueReader, metaclass=SettingsType):
 
     @classmethod
     def clean(cls, values: Mapping[str, Any]) -> None:
-        """Raise ValidationError if the values do not fit together. They come by their full names.
+        """Raise ValidationError if the values, keyed by full name, are inconsistent.
 
         It is called before a setting of this class is changed. `values` has all settings as they
         would be after the change.

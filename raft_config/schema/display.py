@@ -41,7 +41,7 @@ def display(setting: Setting, value: object) -> str:
 
 
 def display_text(name: str, text: str | None) -> str:
-    """A stored text, also of a former name, or of a name or a type that is not declared here.
+    """Display a stored text, even if its setting was renamed, removed or given another type.
 
     None stands for the default. An encrypted value stays masked, even where it can be decrypted.
     """

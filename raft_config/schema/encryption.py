@@ -74,7 +74,7 @@ def needs_reencryption(text: str) -> bool:
 
 
 def obstacle() -> str:
-    """Why this process cannot keep secrets; "" if it can."""
+    """Why this process cannot encrypt secrets; "" if it can."""
     if find_spec("cryptography") is None:
         return "needs the package cryptography: pip install 'raft_config[secrets]'"
     if not get_config().encryption_keys:

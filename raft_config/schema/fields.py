@@ -113,7 +113,7 @@ class SettingField(forms.Field):
     def _parse(self, parser: Callable[[str], Any], value: str) -> Any:
         if not isinstance(self, forms.CharField):
             value = value.strip()
-        # An empty text is neither yes nor no, unless None is a value too.
+        # An empty string is neither yes nor no, unless None is a value too.
         is_null = isinstance(self, forms.NullBooleanField)
         is_yes_or_no = isinstance(self, forms.BooleanField) and not is_null
         if value in self.empty_values and not is_yes_or_no:
@@ -171,7 +171,7 @@ def _site_time_zone(field: forms.Field) -> AbstractContextManager[object]:
     if isinstance(field, (forms.CharField, forms.IntegerField, forms.BooleanField)):
         return nullcontext()
     site = timezone.get_default_timezone()
-    # Most callers are in it already, and to enter it takes as long as to clean a number.
+    # It is usually active already, and activating it takes as long as cleaning a number.
     return nullcontext() if timezone.get_current_timezone() is site else timezone.override(site)
 
 
@@ -328,7 +328,7 @@ def _submitted_text(value: Any) -> str:
 
 
 def add_missing_choices(field: forms.ChoiceField, values: Iterable[Any]) -> None:
-    """Let the page show these too, though `clean` may refuse them.
+    """Add these values to the widget's choices, although `clean` may refuse them.
 
     If no option is selected, a browser sends the first one, although nobody chose it.
     """

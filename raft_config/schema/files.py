@@ -6,8 +6,8 @@
 The log, the values in memory and the history only have what identifies a file. Its content is
 replicated once, before the value (see `live.files`), no matter how many settings have it.
 
-As text, a file is a data URL (RFC 2397) that also has the name. So it passes every door that takes
-text: the command line, the API, a form's hidden field, an export.
+As text, a file is a data URL (RFC 2397) that also has the name. So it works wherever text is
+accepted: the command line, the API, a form's hidden field, an export.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ SIGNATURES: Final[Mapping[str, re.Pattern[bytes]]] = {
     "image/svg+xml": re.compile(rb"[\xef\xbb\xbf\s]*<(?=.{0,2000}<?svg[\s>])", re.DOTALL),
     "application/pdf": re.compile(rb"%PDF-"),
 }
-"""How the contents begin. The name of a file may be wrong."""
+"""The first bytes of each type of file. A file's extension cannot be trusted."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,7 +76,7 @@ class StoredFile:
 
     @property
     def url(self) -> str:
-        """Where visitors get it. Another content has another URL, so browsers may keep it.
+        """The public URL. It changes with the content, so browsers can cache it.
 
         Without `raft_config.urls`, which W038 reports, it is the whole file, as a data URL.
         """
@@ -103,7 +103,7 @@ class StoredFile:
         return as_data_url(self.content_type, self.name, self.read())
 
     def described(self) -> str:
-        """For people."""
+        """The name and size, for display."""
         return f"{self.name} ({filesizeformat(self.size)})"
 
 
@@ -116,7 +116,7 @@ def as_data_url(content_type: str, name: str, content: bytes) -> str:
 
 
 _given: Final[dict[str, bytes]] = {}
-"""The last contents by digest, up to MAX_GIVEN_BYTES: the most that one change can bring."""
+"""Recent uploads by digest, up to MAX_GIVEN_BYTES: the most that one change can contain."""
 MAX_GIVEN_BYTES: Final = 32 * MAX_FILE_BYTES
 
 
@@ -126,7 +126,7 @@ def given_content(digest: str) -> bytes | None:
 
 
 def forget_content(digest: str) -> None:
-    """It is replicated now."""
+    """Drop an upload from memory."""
     _given.pop(digest, None)
 
 
@@ -201,13 +201,13 @@ def _stored_file(name: str, content: bytes) -> StoredFile:
 
 
 def content_type_of(content: bytes, name: str) -> str:
-    """What the content shows, or else what the name says."""
+    """Detect the type from the content, or else guess it from the name."""
     known = next((each for each, form in SIGNATURES.items() if form.match(content)), None)
     return known or mimetypes.guess_type(name)[0] or "application/octet-stream"
 
 
 def check_image(file: StoredFile) -> None:
-    """Raise ValidationError if browsers cannot show it; Pillow, if installed, looks closer."""
+    """Raise ValidationError if browsers cannot show it; Pillow, if installed, verifies it."""
     problem = ValidationError(
         _("This is no picture that browsers show: use PNG, JPEG, GIF, WebP, AVIF, ICO or SVG."),
         code="invalid_image",
@@ -249,12 +249,12 @@ def load_file(raw: Any) -> StoredFile:
 
 
 class FileWidget(forms.FileInput):
-    """Takes a file, and sends back as text the one that it shows, like any other input."""
+    """A file input that also submits the current file, in a hidden field."""
 
     needs_multipart_form = True
 
     def format_value(self, value: Any) -> Any:
-        """A file that the nodes have as JSON; any other as the text that was sent."""
+        """Format a stored file as JSON; leave submitted text unchanged."""
         return json.dumps(asdict(value)) if isinstance(value, StoredFile) else value or ""
 
     def value_from_datadict(self, data: Any, files: Any, name: str) -> Any:
@@ -276,7 +276,7 @@ class FileWidget(forms.FileInput):
 
 
 def file_preview(file: StoredFile) -> SafeString:
-    """The picture, or else a link to the file; also of one that is not stored yet."""
+    """A thumbnail of an image, or a link to any other file. It need not be stored yet."""
     is_stored = given_content(file.digest) is None
     url, text = file.url if is_stored else file.data_url, file.described()
     if is_stored and url.startswith("data:"):  # a page may show many files
@@ -296,7 +296,7 @@ class FileField(forms.Field):
         return None if value in self.empty_values else file_of(value)
 
     def bound_data(self, data: Any, initial: Any) -> Any:
-        """What the page shows again: not a file that was refused, but the one before."""
+        """Redisplay the previous file if the new one was refused."""
         try:
             self.clean(data)
         except ValidationError:
@@ -308,10 +308,10 @@ class FileField(forms.Field):
 
 
 class ImageField(FileField):
-    """A picture that browsers show."""
+    """An image that browsers can display."""
 
     default_validators = [check_image]  # noqa: RUF012 - as Django types it
 
 
 FILES: Final = (StoredFile, File, Path)
-"""What is taken besides text."""
+"""The types that are accepted in addition to strings."""

@@ -51,7 +51,7 @@ class Kind:
     field: Callable[..., forms.Field]
     """Builds the form field, which must clean both text and the types in `accepts`."""
     may_be_blank: bool = False
-    """Whether an empty text is a valid value."""
+    """Whether an empty string is a valid value."""
 
 
 def _canonical_reader(

@@ -67,7 +67,7 @@ def kind_of_value(value: object) -> str | None:
     value = plain_value(value)
     if isinstance(value, str) and "\n" in value:
         return "text"
-    # Those of projects first: one may be a subclass of ours.
+    # Custom types first: one may be a subclass of ours.
     ordered = sorted(_types, key=lambda each: each in PYTHON_TYPES)
     return next((_types[each] for each in ordered if isinstance(value, each)), None)
 

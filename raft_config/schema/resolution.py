@@ -28,7 +28,7 @@ Found = TypeVar("Found")
 
 
 def own(value: Any) -> Any:
-    """A list or dict as a copy that the caller may change; translations in it become text."""
+    """Copy a list or dict so that the caller may change it; lazy translations become strings."""
     return _copy(value) if isinstance(value, list | dict) else value
 
 
@@ -46,7 +46,7 @@ def stored_name_of(name: str, texts: Mapping[str, object]) -> str | None:
 
 
 def setting_of(stored_name: str) -> Setting | None:
-    """The setting with this present or former name; None if none is declared here."""
+    """The setting with this current or former name; None if none is declared here."""
     return declared().get(present_names().get(stored_name, stored_name))
 
 
@@ -91,7 +91,7 @@ def listeners(name: str) -> list[Callable[..., Any]]:
 def clean_together(changed: Mapping[str, Any], in_force: Callable[[], Mapping[str, Any]]) -> None:
     """Ask the project whether the values fit together. Raises ValidationError, by name.
 
-    `changed` are the new values, with the default for a reset; `in_force` gives the present values
+    `changed` are the new values, with the default for a reset; `in_force` gives the current values
     of all settings, and is called only if there is a check. RAFT_CONFIG["CLEAN"] is always asked,
     the `clean` of a class when one of its settings changes. A value that only some visitors get is
     checked against the values for everybody.

@@ -33,7 +33,7 @@ class ValueReader:
 
 
 class Options(TypedDict, total=False):
-    """The further options of every `Setting`, for type checkers."""
+    """The other options of every `Setting`, for type checkers."""
 
     group: str
     validators: Sequence[Callable[[Any], None]]
@@ -182,7 +182,7 @@ class Setting(Codec[T]):
         """Whether this process has the variable, readable or not."""
         if not self.env or self.env not in os.environ:
             return False
-        # Docker Compose passes a variable without a value as an empty text.
+        # Docker Compose passes a variable without a value as an empty string.
         may_be_empty = self.kind.stored == "text" and not self._is_required and not self.secret
         return may_be_empty or bool(os.environ[self.env].strip())
 

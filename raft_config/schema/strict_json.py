@@ -132,13 +132,13 @@ def typed_text(stored: str, raw: Any, cases: Sequence[tuple[str, Any]] = ()) -> 
 
 
 def parse_typed(text: str) -> tuple[Any, Any]:
-    """The type that the text states, and what it holds of that type for everybody."""
+    """The type and the raw value in a stored text, ignoring conditions."""
     stored, raw, _cases = parse_cases(text)
     return stored, raw
 
 
 def parse_cases(text: str) -> tuple[Any, Any, list[tuple[str, Any]]]:
-    """The same, and the other values by their conditions."""
+    """Like `parse_typed`, but also return each condition with its raw value."""
     found = parse_json(text)
     if not isinstance(found, dict) or found.keys() - {"if"} != {"type", "value"}:
         raise SchemaError(noop("is not of the form that raft_config writes"))

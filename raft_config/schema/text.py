@@ -56,7 +56,7 @@ _BOOLEANS: Final = {
 
 
 def parse_boolean(text: str) -> bool:
-    """As people, YAML, systemd and JavaScript write it."""
+    """Accept the spellings of people, YAML, systemd and JavaScript."""
     try:
         return _BOOLEANS[text.strip().lower()]
     except KeyError as error:
@@ -64,7 +64,7 @@ def parse_boolean(text: str) -> bool:
 
 
 def parse_integer(text: str) -> int:
-    """Also `20.0`, as spreadsheets write a whole number."""
+    """Also accepts `20.0`, which is how spreadsheets write a whole number."""
     text = text.strip()
     if found := _AMBIGUOUS_NUMBER.fullmatch(text):
         whole, rest = found.groups()
@@ -151,7 +151,7 @@ def duration_in_json(raw: object) -> object:
 
 
 def parse_lines(text: str) -> str:
-    """Lines end as they do in Python; browsers and Windows send CR LF."""
+    """Normalise line endings: browsers and Windows send CR LF."""
     return text.replace("\r\n", "\n")
 
 
@@ -195,7 +195,7 @@ def write(value: Any) -> str:
 
 
 def as_site_datetime(moment: dt.datetime) -> dt.datetime:
-    """The datetime itself; with USE_TZ = False a naive one, like all others of such a site."""
+    """Make the datetime naive if USE_TZ is False; otherwise return it unchanged."""
     if _has_aware_datetimes():
         return moment
     return timezone.make_naive(moment, timezone.get_default_timezone())

@@ -64,7 +64,7 @@ class FireSchedule:
 
 @dataclass(frozen=True, slots=True)
 class CancelSchedule:
-    """Cancel a scheduled change. Without its end, a temporary change becomes permanent."""
+    """Cancel a scheduled change. Cancelling an expiry makes a temporary change permanent."""
 
     request_id: str
     schedule_id: int

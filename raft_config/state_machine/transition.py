@@ -99,7 +99,7 @@ def _combine(state: State, command: CombineParts, index: int) -> Changes:
 
 
 def _note_machine(state: State, command: MachineCommand, index: int) -> Changes:
-    """What else the command does is up to the project's state machine."""
+    """Record that the project's state machine is in use; it applies the command itself."""
     used = state.used_machines
     if command.machine in used:
         return Changes(Answer(index))
@@ -150,7 +150,7 @@ def _set(
 def _lasting_text(state: State, name: str) -> str | None:
     """The value to which this name returns after a temporary change.
 
-    If the present value is itself temporary, this is the value before that one. So nothing
+    If the current value is itself temporary, this is the value before that one. So nothing
     temporary remains, no matter which of the two changes ends first.
     """
     value = state.values.get(name)

@@ -1,6 +1,6 @@
 """The forms of the admin's pages.
 
-settings  some settings, which knows what was changed since it was shown, and by whom
+settings  edits settings, and detects what others have changed since it was shown
 comment   what every page that changes something asks for
 when      now, later or temporarily
 fields    what they are made of

@@ -16,7 +16,7 @@ class CommentForm(forms.Form):
     """What every page that changes something asks for."""
 
     nonce = forms.UUIDField(widget=forms.HiddenInput)
-    """A random text of the page, so that pressing its button twice has one effect."""
+    """Unique to each page, so that pressing its button twice has one effect."""
     comment = forms.CharField(
         required=False,
         max_length=MAX_COMMENT_CHARACTERS,
@@ -30,5 +30,5 @@ class CommentForm(forms.Form):
         self.initial["nonce"] = uuid.uuid4()
 
     def request_id(self, *content: object) -> str:
-        """The same id for the same content of the same page, also with another comment."""
+        """The same id for the same content of the same page, even with another comment."""
         return uuid.uuid5(self.cleaned_data["nonce"], repr(content)).hex

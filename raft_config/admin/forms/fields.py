@@ -43,7 +43,7 @@ class ShownField(forms.Field):
 
 
 def dump_shown(shown: Mapping[str, Shown]) -> str:
-    """As a page carries it."""
+    """Serialize for a hidden field."""
     return json.dumps({name: [each.index, each.text] for name, each in shown.items()})
 
 
@@ -80,11 +80,11 @@ class SecretEditorField(forms.CharField):
 
 
 def field_of(name: str, setting: Setting[Any], value: Any) -> forms.Field:
-    """What edits the setting, and shows the value unless it is a secret."""
+    """The form field for a setting. It shows the value, unless that is a secret."""
     found = SecretEditorField(setting) if setting.is_secret else setting.formfield()
     found.label = name
     if isinstance(found.widget, forms.EmailInput):
-        # Chromium sends the domain of type="email" in Punycode, also if nobody touched it.
+        # Chromium sends the domain of type="email" in Punycode, even if nobody touched it.
         found.widget = forms.TextInput({**found.widget.attrs, "inputmode": "email"})
     if isinstance(found, forms.MultipleChoiceField):
         add_missing_choices(found, value or ())
@@ -94,7 +94,7 @@ def field_of(name: str, setting: Setting[Any], value: Any) -> forms.Field:
 
 
 def moment_field(label: Any, help_text: Any) -> forms.DateTimeField:
-    """An instant to come, in the time zone of the admin, or none."""
+    """An optional date and time, in the admin's time zone."""
     return DateTimeField(
         required=False,
         label=label,

@@ -61,7 +61,7 @@ class SettingsForm(WhenForm):
 
     shown = ShownField()
     conflicts = ShownField(required=False)
-    """Of each setting that somebody else changed too: what the page had shown before."""
+    """For each setting that somebody else changed too: what the page had shown before."""
 
     def __init__(
         self,
@@ -88,7 +88,7 @@ class SettingsForm(WhenForm):
             self._add(name, settings[name])
 
     def present(self) -> dict[str, Shown]:
-        """What a page shows that is made now."""
+        """What a freshly loaded page would show."""
         return {name: shown_of(each, self.stored.get(name)) for name, each in self.settings.items()}
 
     def overtaken(self, names: Iterable[str]) -> list[str]:
@@ -135,7 +135,7 @@ class SettingsForm(WhenForm):
         return super().clean() or self.cleaned_data
 
     def ask_for_choices(self) -> None:
-        """In the editor, where they are not made yet: a missing choice is no error there."""
+        """Drop the errors about missing choices: the user has not been asked for them yet."""
         for name in self.conflicting:
             self.errors.pop(CHOICE + name, None)
 
@@ -167,7 +167,7 @@ class SettingsForm(WhenForm):
         )
 
     def own_changes(self) -> FormChanges:
-        """What was changed as if every conflict were decided for yours; for display only."""
+        """The changes if the user chose "Yours" in every conflict; for display only."""
         reset = tuple(name for name in self.seen if self.cleaned_data.get(RESET + name))
         values = {
             name: self.cleaned_data[VALUE + name]
@@ -219,7 +219,7 @@ class SettingsForm(WhenForm):
     # -- from page to page
 
     def carries(self) -> dict[str, str]:
-        """The fields of a page that the person does not see."""
+        """The hidden fields of the page."""
         nonce = self.cleaned_data.get("nonce") if self.is_bound else None
         return {
             "nonce": str(nonce or self.initial["nonce"]),
@@ -236,7 +236,7 @@ class SettingsForm(WhenForm):
                     yield name, value
 
     def only_touched(self) -> SettingsForm:
-        """The same about the settings that were touched, if there are any."""
+        """A copy of the form with only the settings that were touched, if there are any."""
         touched = [
             name
             for name in self.seen
@@ -255,7 +255,7 @@ class SettingsForm(WhenForm):
         return form
 
     def after_conflict(self, names: Collection[str]) -> SettingsForm:
-        """The same, typed over what is in force now; it asks for a choice about these names."""
+        """A copy based on the current values, which asks for a choice about these names."""
         present = self.present()
         data = self.posted.copy()
         data["shown"] = dump_shown(
