@@ -9,7 +9,7 @@ anything else; a text, which says what is so; and a remedy, which says what to d
 remedy is written as it is typed, after the node to type it on ("On node b: `manage.py ...`"): tests
 copy and run it.
 
-Below each finding stands what it means and what to avoid, for docs/operations.md (`tools.pages`).
+Below each finding stands what it means and what to avoid, for docs/messages.md (`tools.pages`).
 
 No remedy may cost the only copy of a setting. So none lets a node forget its database before the
 text says which other node has the settings, and commands that forget a database back it up first.
@@ -94,11 +94,16 @@ NOTHING_TO_RECOVER: Final = noop(
 ETCD_ANSWERS: Final = ok("etcd", noop("etcd keeps the log and answers; this node follows it."))
 ETCD_DOWN: Final = error(
     "etcd-down",
-    noop("etcd does not answer: no change can be made until it does. %(problem)s"),
-    noop("Check etcd with `etcdctl endpoint health`, and RAFT_CONFIG['ETCD'] on this node."),
+    noop("This node cannot follow etcd, so no change can be made from here. %(problem)s"),
+    noop(
+        "Check etcd with `etcdctl endpoint health`, and RAFT_CONFIG['ETCD'] on this node. If both "
+        "are in order, the log of this node's driver says what to do."
+    ),
     stops_changes=True,
 )
-"""Pages keep showing the last values; only changes wait."""
+"""etcd is down, refuses the login, or no longer has the log that this node followed: see
+[etcd](#with-etcd). Do not delete the node's database: it may be the only copy.
+"""
 
 # -- a database that cannot be written
 
@@ -113,7 +118,8 @@ DATABASE_READ_ONLY: Final = error(
     stops_changes=True,
 )
 """SQLite says `attempt to write a readonly database`. Usually `migrate` or another command was run
-as root, or the disk was mounted read-only after an error.
+as root, or the disk was mounted read-only after an error. Do not run `migrate` again, or the node
+as root.
 """
 DATABASE_FULL: Final = error(
     "database-full",
@@ -147,7 +153,7 @@ DATABASE_AWAY: Final = error(
     stops_changes=True,
 )
 """SQLite says `unable to open database file`. Pages keep showing the values that each process has
-already loaded.
+already loaded. Do not give the node a new, empty database: the members would refuse it.
 """
 DATABASE_WITHOUT_TABLES: Final = error(
     "database-without-tables",
@@ -157,7 +163,7 @@ DATABASE_WITHOUT_TABLES: Final = error(
 )
 """The database says `no such table` or `relation … does not exist`, or it lacks a column since an
 upgrade. If the node had settings before and has none now, this is another database: check
-`DATABASES` first.
+`DATABASES` first. Do not run `migrate` as root.
 """
 DATABASE_FAULTS: Final[Mapping[str, FindingType]] = {
     WriteFault.READ_ONLY: DATABASE_READ_ONLY,
@@ -194,7 +200,9 @@ NOT_A_MEMBER: Final = warning(
     ),
     stops_changes=True,
 )
-"""This is normal for a new node during its first seconds."""
+"""This is normal for a new node during its first seconds. Do not send visitors to it yet: it shows
+the defaults.
+"""
 NOTHING_TO_JOIN: Final = noop(
     "Set RAFT_CONFIG['JOIN'] to the URL of a member and start the driver, `raft_node`; or run "
     "`raft_recover --join` with that URL."
@@ -205,7 +213,9 @@ JOIN_FAILS: Final = error(
     noop("Start the node at %(url)s, or correct RAFT_CONFIG['JOIN']."),
     stops_changes=True,
 )
-"""The node keeps asking, and joins as soon as that URL answers."""
+"""The node keeps asking, and joins as soon as that URL answers. Do not remove `JOIN`: a new node
+without it is a cluster of its own.
+"""
 NAME_IN_USE: Final = error(
     "name-in-use",
     noop(
@@ -230,7 +240,9 @@ REMOVED: Final = error(
     ),
     stops_changes=True,
 )
-"""Somebody ran `raft_members remove`, or pressed Remove on the cluster page."""
+"""Somebody ran `raft_members remove`, or pressed Remove on the cluster page. Do not send visitors
+to it: its settings no longer change.
+"""
 LEADER_NOT_HEARD: Final = error(
     "leader-not-heard",
     noop("Node %(leader)s leads, but this node does not hear from it."),
@@ -239,8 +251,8 @@ LEADER_NOT_HEARD: Final = error(
         "%(leader)s: it says why."
     ),
 )
-"""This node can call the leader, but the leader cannot call this node. Its settings may be out
-of date.
+"""This node can call the leader, but the leader cannot call this node. Its settings may be out of
+date. Do not run `raft_recover`: the cluster works.
 """
 
 # -- databases that cannot be trusted: the node needs to join again, without losing a setting
@@ -333,8 +345,8 @@ NODE_UNREACHABLE: Final = error(
         "`raft_members set-url`; if it is lost for good, `raft_members remove`."
     ),
 )
-"""Nothing is listening at the node's URL, or a firewall is in the way. The other nodes continue
-as long as a majority is up.
+"""Nothing is listening at the node's URL, or a firewall is in the way. The other nodes continue as
+long as a majority is up. Do not stop another node meanwhile.
 """
 NODE_SILENT: Final = error(
     "node-silent",
@@ -345,15 +357,16 @@ NODE_SILENT: Final = error(
     ),
 )
 """The web server of that node is busy or failing: the reason is in its log. With `status 502` it is
-stopped, and only its proxy answers: start it.
+stopped, and only its proxy answers: start it. Do not remove the node: it catches up by itself.
 """
 NODE_REFUSES: Final = error(
     "node-refuses",
     noop("Node %(node)s refuses this node. %(problem)s"),
     noop("Correct what the message names; the mistake may be on either node."),
 )
-"""The secrets, the clocks, the cluster ids or `ALLOWED_HOSTS` of the two nodes do not match, or
-a proxy between them refuses the message. See [messages about other nodes](#between-nodes).
+"""The secrets, the clocks, the cluster ids or `ALLOWED_HOSTS` of the two nodes do not match, or a
+proxy between them refuses the message. See [messages about other nodes](#between-nodes). Do not
+remove either node: nothing is lost.
 """
 NODE_NOT_HEARD: Final = warning(
     "node-not-heard",
@@ -363,14 +376,16 @@ NODE_NOT_HEARD: Final = warning(
         "both."
     ),
 )
-"""This node reaches it, but the leader does not. The node's settings may be out of date."""
+"""This node reaches it, but the leader does not. The node's settings may be out of date. Do not
+stop another node: this one does not count for the quorum.
+"""
 HALTED: Final = error(
     "halted",
     noop("Node %(node)s has stopped applying changes. %(reason)s"),
     noop("If the message names no other remedy, upgrade the node."),
 )
 """The node serves the last values that it could apply. Usually it runs an older release than the
-others.
+others. Do not edit its log, or let it join again: it would stop at the same change.
 """
 DRAINED: Final = warning(
     "drained",
@@ -378,7 +393,7 @@ DRAINED: Final = warning(
     noop("To end that: `manage.py raft_drain %(node)s --off`"),
 )
 """It still votes and stores changes. A driver that is stopped drains its node: start it again,
-which ends the drain.
+which ends the drain. Do not drain all voters.
 """
 SAME_SECRETS: Final = ok("same-secrets", noop("Node %(node)s has the same SECRETS."))
 OTHER_SECRETS: Final = warning(
@@ -395,13 +410,15 @@ OTHER_RELEASE: Final = warning(
     noop("Node %(node)s runs release %(theirs)s, this node %(ours)s."),
     noop("Complete the upgrade on all nodes."),
 )
-"""This is normal during a deploy."""
+"""This is normal during a deploy. Do not run `raft_config stale --prune` before it is complete."""
 PEERS_NOT_JOINED: Final = warning(
     "peers-not-joined",
     noop("PEERS names %(nodes)s, which this cluster does not have as members."),
     noop("Start them. If they are running and do not join, run `raft_doctor` on them."),
 )
-"""This is normal while new nodes start. If it lasts, they may have a cluster of their own."""
+"""This is normal while new nodes start. If it lasts, they may have a cluster of their own. Do not
+empty their databases before you have compared their settings.
+"""
 
 EXPECTED_DURING_A_DEPLOY: Final = frozenset(
     {OTHER_SECRETS.code, OTHER_RELEASE.code, PEERS_NOT_JOINED.code}
@@ -417,7 +434,9 @@ OWN_URL_FAILS: Final = error(
     noop("This node does not answer at its own URL, so it will not lead. %(problem)s"),
     noop("Start its web server, or correct RAFT_CONFIG['URL']."),
 )
-"""The other nodes use the same URL, so they cannot reach it either."""
+"""The other nodes use the same URL, so they cannot reach it either. Do not use the address of a
+load balancer: the URL must lead to this node alone.
+"""
 OTHER_SETTINGS: Final = noop(
     "Correct what the message names. The web server may run with other settings than this command."
 )
@@ -426,7 +445,7 @@ NOT_AT_OWN_URL: Final = warning(
     noop("Node %(node)s does not answer at its own URL, so it will not lead."),
     noop("Run `raft_doctor` on node %(node)s: it says why."),
 )
-"""The other nodes may not reach it either."""
+"""The other nodes may not reach it either. Do not stop the leader unless a third node can lead."""
 WAY_BACK: Final = ok("way-back", noop("Node %(node)s reaches this node at %(url)s."))
 NO_WAY_BACK: Final = error(
     "no-way-back",
@@ -434,14 +453,15 @@ NO_WAY_BACK: Final = error(
     noop("Check the network between them. If this node has moved, see `raft_members set-url`."),
 )
 """Messages get through in one direction only. If the message names a reason, correct that first.
-The other node uses the URL in its member list, not the one in the settings of this node.
+The other node uses the URL in its member list, not the one in the settings of this node. Do not
+remove the node to change its address.
 """
 WAY_BACK_UNKNOWN: Final = unknown(
     "way-back-unknown",
     noop("Node %(node)s did not say whether it reaches this node."),
     noop("Run `raft_doctor` again in a moment."),
 )
-"""The node was too busy to check."""
+"""The node was too busy to check. Do not change the network because of this alone."""
 
 # -- clocks
 
@@ -454,15 +474,17 @@ CLOCK_AHEAD: Final = warning(
     noop("The clock of node %(node)s is %(seconds).1f s ahead."),
     noop("Check its NTP service: from %(most)g s on, nodes refuse each other's messages."),
 )
-"""Scheduled changes and the times in the history are wrong by as much. Do not set the clock back
-by hand while the node is running; let NTP correct it.
+"""Scheduled changes and the times in the history are wrong by as much. The clock can be corrected
+while the node runs. Do not schedule a change for an exact time until then.
 """
 CLOCK_BEHIND: Final = warning(
     "clock-behind",
     noop("The clock of node %(node)s is %(seconds).1f s behind."),
     CLOCK_AHEAD.remedy,
 )
-"""The same as for a clock that is ahead."""
+"""While this node leads, scheduled changes are late by as much. Do not schedule a change for an
+exact time until the clock is right.
+"""
 
 # -- drivers and scheduled changes
 
@@ -479,7 +501,8 @@ NOT_DRIVEN: Final = error(
     noop("Start `raft_node` on it, or `raft_tick`, or its Celery worker and beat."),
 )
 """As long as other nodes reach the node's web server, its processes do the most urgent work. If the
-server stops as well, the node sends no heartbeats and begins no election.
+server stops as well, the node sends no heartbeats and begins no election. Do not leave it so
+because changes still work.
 """
 DRIVER_LATE: Final = warning(
     "driver-late",
@@ -492,19 +515,25 @@ DRIVER_LATE: Final = warning(
         "-Q raft.%(node)s -c 1`. Check what else keeps the machine busy."
     ),
 )
-"""Other tasks in the same queue or on the same machine delay the heartbeats."""
+"""Other tasks in the same queue or on the same machine delay the heartbeats. It is also reported
+for half a minute after a restart, or an outage of etcd. Do not restart the node for it.
+"""
 SCHEDULE_NEEDS_DRIVER: Final = warning(
     "schedule-needs-driver",
     noop("A change is scheduled, but no driver is running that applies it on time."),
     NOT_DRIVEN.remedy,
 )
-"""A single node needs a driver only for scheduled changes."""
+"""A single node needs a driver only for scheduled changes. Do not expect visits to apply the
+change: a read never writes.
+"""
 CHANGE_OVERDUE: Final = error(
     "change-overdue",
     noop("A scheduled change is overdue: it was due %(seconds)d s ago."),
     noop("It is applied as soon as settings can be changed again. See the other findings."),
 )
-"""The old value is still in force. If that cannot wait, change the setting by hand."""
+"""The old value is still in force. If that cannot wait, change the setting by hand. Do not schedule
+it again: it is still stored.
+"""
 OVERDUE_WITHOUT_DRIVER: Final = noop(
     "No driver is running: start `raft_node` on node %(node)s, or `raft_tick`, or its Celery "
     "worker and beat."
@@ -524,7 +553,9 @@ BROKER_DOWN: Final = error(
     noop("The Celery broker does not answer. %(problem)s"),
     noop("Start it, or correct the broker URL of the Celery app."),
 )
-"""The ticks of this node go through the broker. `raft_node` needs no broker."""
+"""The ticks of this node go through the broker. `raft_node` needs no broker. Do not run
+`raft_recover`: the broker holds no settings.
+"""
 NO_WORKER: Final = error(
     "no-worker",
     noop("No Celery worker uses the queue %(queue)s; %(waiting)d ticks are waiting."),
@@ -533,7 +564,9 @@ NO_WORKER: Final = error(
         "queues."
     ),
 )
-"""Ticks arrive in the queue, but nobody takes them out."""
+"""Ticks arrive in the queue, but nobody takes them out. Do not let the worker of another node take
+them: it cannot drive this one.
+"""
 NO_WORKER_NOR_BEAT: Final = noop(
     "Start a worker with `celery -A PROJECT worker -Q %(queue)s`, in addition to its other queues. "
     "Start celery beat as well: it has sent nothing."
@@ -546,7 +579,7 @@ NO_BEAT: Final = error(
         "serves several nodes, give it their ids: `beat_schedule('a', 'b')`."
     ),
 )
-"""Celery beat sends the ticks."""
+"""Celery beat sends the ticks. Do not start more workers."""
 
 # -- etcd
 
@@ -559,14 +592,16 @@ ETCD_ENDPOINT_FAILS: Final = error(
         "RAFT_CONFIG['ETCD']."
     ),
 )
-"""The node uses the other endpoints meanwhile."""
+"""One endpoint of etcd does not answer, or has an alarm; the node uses the others. `alarm:NOSPACE`
+is [the quota](#with-etcd), and stops all changes. Do not restart another member of etcd meanwhile.
+"""
 ETCD_LAG: Final = ok("etcd-lag", noop("This node is %(lag)d of %(tail)d entries behind etcd."))
 ETCD_LAG_UNKNOWN: Final = error(
     "etcd-lag-unknown",
     noop("It is not known how far this node is behind etcd. %(problem)s"),
-    noop("Once etcd answers, this node catches up by itself."),
+    noop("Correct what the message names. The node then catches up by itself."),
 )
-"""Pages keep showing the last values."""
+"""This follows from `etcd-down`. Do not rely on this node's values being the latest."""
 
 # -- the project
 

@@ -285,6 +285,14 @@ def test_what_etcd_has_lost_is_brought_back_by_a_node(use):
     assert config.LIMIT == 40
 
 
+def test_move_that_only_repairs_does_not_ask_for_a_restart(use):
+    use("etcd")
+    fill()
+    out = io.StringIO()
+    call_command("raft_config", "move", "--to", "etcd", stdout=out)
+    assert out.getvalue().endswith("compare the digests.\n")
+
+
 def test_remedy_for_a_restored_etcd_does_what_it_says(use):
     use("etcd")
     fill()

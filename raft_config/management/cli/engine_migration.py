@@ -21,6 +21,9 @@ NEXT: Final = noop(
     "Run the same command on every other node and compare the digests. Then set ENGINE to %(to)r "
     "in the RAFT_CONFIG of every node, and restart its processes. Until then, changes are refused."
 )
+NEXT_WITH_SAME_ENGINE: Final = noop(
+    "Run the same command on every other node and compare the digests."
+)
 CONFIRMATION: Final = "bring back what this node has"
 
 
@@ -66,10 +69,11 @@ def _run(terminal: Terminal, options: Namespace) -> Exit:
     else:
         done = engine_migration.move_to_raft(cast("EtcdNode", node), plan)
     facts = {"count": done.settings, "index": done.index, "digest": done.digest}
+    is_repair = node.config.engine == options.to
     lines = [
         plan.text,
         _("%(count)d settings as of index %(index)d, digest %(digest)s.") % facts,
-        _(NEXT) % {"to": options.to},
+        _(NEXT_WITH_SAME_ENGINE) if is_repair else _(NEXT) % {"to": options.to},
     ]
     terminal.answer({"step": plan.step, "index": done.index, "digest": done.digest}, lines)
     return Exit.DONE
