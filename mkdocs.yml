@@ -42,6 +42,7 @@ nav:
   - Running nodes:
       - deployment.md
       - operations.md
+      - messages.md
       - monitoring.md
       - security.md
       - etcd.md

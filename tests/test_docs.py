@@ -24,7 +24,6 @@ from markdown.extensions.toc import slugify
 
 from benchmarks import fast_settings
 from raft_config import context_processors
-from raft_config.core.effects import Refusal, Refused, error_for
 from raft_config.schema import Setting, registry
 from raft_config.schema.declarative import registry as classes
 from raft_config.schema.kinds import BUILTIN
@@ -241,19 +240,6 @@ def test_map_of_a_room_names_each_of_its_modules(page: Path) -> None:
 def test_readme_leads_to_every_page() -> None:
     readme = (ROOT / "README.md").read_text()
     assert [page for page in PAGES_OF_DOCS if f"({page})" not in readme] == []
-
-
-def test_operator_finds_messages_that_are_put_together_from_parts() -> None:
-    refusals = [Refused(each) for each in Refusal if each is not Refusal.NOT_LEADER]
-    pasted = [
-        *(str(error_for(each, term=1)) for each in refusals),
-        "It redirects.",
-        "has a signature that does not match",
-        "rows differ from a replay of the log",
-        "there is no terminal to ask on",
-    ]
-    page = (ROOT / "docs/operations.md").read_text()
-    assert [each for each in pasted if each not in page] == []
 
 
 def test_option_with_a_meaning_of_its_own_is_listed_with_its_command() -> None:

@@ -59,7 +59,7 @@ def texts() -> dict[Text, list[str]]:
     found: dict[Text, list[str]] = {}
     for path in sorted(PACKAGE.rglob("*")):
         if path.suffix in (".py", ".html"):
-            said = _in_python if path.suffix == ".py" else _in_template
+            said = _in_python if path.suffix == ".py" else in_template
             for text in said(path.read_text("utf-8")):
                 found.setdefault(text, []).append(path.relative_to(PACKAGE).as_posix())
     return found
@@ -76,7 +76,8 @@ def _in_python(source: str) -> Iterator[Text]:
             yield Text(*words)
 
 
-def _in_template(source: str) -> Iterator[Text]:
+def in_template(source: str) -> Iterator[Text]:
+    """The texts of a template that are marked for translation."""
     for name, one, many in IN_TEMPLATE.findall(templatize(source)):
         counts = name == "ngettext"
         yield Text(ast.literal_eval(one), ast.literal_eval(many) if counts else "")

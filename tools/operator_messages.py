@@ -1,243 +1,156 @@
-"""What operators may read on a screen or in a log, found in the code, for docs/operations.md.
+"""Every sentence of the package has an entry in docs/messages.md, or a reason why it needs none.
 
-A placeholder becomes "…", as on the page. Messages about a value that somebody typed are left out:
-they say what is wrong with it.
+Errors are put together in too many ways to recognise them by their form. So all sentences are
+collected, and a new one fails a test until it stands below an entry of the page, or below a reason
+in `without_entry.txt`. `make fix` follows a sentence that was reworded or deleted, in both files.
+
+A placeholder becomes "…", as on the page.
 """
 
 from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Iterable, Iterator, Mapping
-from functools import cache
-from itertools import pairwise
+from collections.abc import Iterator, Mapping
+from difflib import SequenceMatcher
+from fnmatch import fnmatch
+from itertools import pairwise, product
 from pathlib import Path
+from typing import Final
 
-PACKAGE = Path(__file__).resolve().parent.parent / "raft_config"
-PLACEHOLDER = re.compile(r"%\(\w+\)[.\d]*[a-z]|%[.\d]*[a-z]")
-LOGGED = frozenset({"warning", "error", "critical", "exception"})
-MARKS = frozenset({"_", "noop", "gettext_lazy"})
-REFUSING = re.compile(r"_why|_refus|_no_member|_owner_of|_problem|refusal")
-"""Functions that return why an operation cannot be done, and the variable for it."""
+from .messages import PACKAGE, in_template
 
-FRAMED = "InvariantViolatedError"
-"""Its sentence is on the page; what is filled in is for those who read a report of the bug."""
+PAGE: Final = PACKAGE.parent / "docs" / "messages.md"
+WITHOUT_ENTRY: Final = Path(__file__).with_name("without_entry.txt")
+LISTED: Final = re.compile(r"^    - (.+)\n", re.MULTILINE)
+"""A sentence in one of these two files."""
 
-SAYS_MORE = re.compile(r"(\b[a-z]{2,}\b.*){3}", re.DOTALL)
-"""A message of its own, and not the frame of another one."""
+PLACEHOLDER: Final = re.compile(r"%(\(\w+\))?[.\d]*[a-z]")
+WORD: Final = re.compile(r"(?<!\S)[A-Za-z][a-z]+(?![\w=(-])")
+LEVELS: Final = frozenset({"unknown", "warning", "error"})
+"""Of the findings that are no good news."""
 
-INDIRECT = (
-    ("refusal", "Not stored: %s.", "core/effects.py", "Refusal"),
-    ("refusal", "%s", "management/cli/operator_command.py", "confirm_by_typing|answer_to"),
-    ("refusal", "%s", "node/etcd/status.py", "OWN_TOOLS"),
-    ("refusal", "%s", "storage/fixtures.py", "make_room"),
-    ("PeerRejectedError", "%s", "node/etcd/client.py", "_failure"),
-    ("PeerRejectedError", "%s", "transport/client.py", "_failure"),
-    (
-        "PeerRejectedError",
-        "… %s",
-        "transport/client.py",
-        "_HINTS|_NO_WEB_SERVER|_REDIRECT|_NOT_A_NODE",
-    ),
-    (
-        "InvariantViolatedError",
-        "`raft_verify`: %s",
-        "cluster/verify.py",
-        "REJOIN|_wrong_.*|_differences",
-    ),
-)
-"""Messages that are not written where their error is raised.
+HARMLESS_CALLS: Final = frozenset({"logger.debug", "logger.info", "Action", "ok"})
+HELP: Final = frozenset({"help", "help_text"})
+CLUSTER_PAGE: Final = "templates/raft_config/admin/*cluster.html"
+MIN_SIMILARITY: Final = 0.6
 
-Each row has the kind of error to list them under, the text around them, their module, and a pattern
-for the names that contain them there.
-"""
+# -- what the package says
+
+
+def sentences(package: Path = PACKAGE) -> dict[str, str]:
+    """Each sentence, and a file in which it stands. The findings have `findings`."""
+    exempt = re.findall(r"^    in (\S+)$", WITHOUT_ENTRY.read_text("utf-8"), re.MULTILINE)
+    found: dict[str, str] = {}
+    for path in sorted(package.rglob("*.py")):
+        name = path.relative_to(package).as_posix()
+        tree = ast.parse(path.read_text("utf-8"))
+        places: list[ast.AST] = [tree]
+        if any(fnmatch(name, each) for each in exempt):
+            places = [each for each in ast.walk(tree) if _callee(each).startswith("logger.")]
+        elif name == "cluster/findings.py":
+            places = [each for each in tree.body if not _finding_in(each)]
+        found |= {text: name for each in places for text in _sentences_in(each)}
+    for path in sorted(package.glob(CLUSTER_PAGE)):
+        texts = [PLACEHOLDER.sub("…", each.one) for each in in_template(path.read_text("utf-8"))]
+        found |= dict.fromkeys(texts, path.relative_to(package).as_posix())
+    return found
+
+
+def _sentences_in(node: ast.AST) -> Iterator[str]:
+    """The texts of three words, or of two with a placeholder or a full stop."""
+    if _is_no_message(node):
+        return
+    if isinstance(node, ast.Constant | ast.JoinedStr):
+        text = _text_of(node)
+        if len(WORD.findall(text)) >= (2 if "…" in text or text.endswith(".") else 3):
+            yield text
+    for each in ast.iter_child_nodes(node):
+        if not (isinstance(node, ast.JoinedStr) and isinstance(each, ast.Constant)):
+            yield from _sentences_in(each)
+
+
+def _is_no_message(node: ast.AST) -> bool:
+    """Whether it is a docstring, a help text, good news, or a line of the log below WARNING."""
+    if isinstance(node, ast.Expr):
+        return isinstance(node.value, ast.Constant)
+    if isinstance(node, ast.keyword):
+        return node.arg in HELP
+    if isinstance(node, ast.Assign):
+        return ast.unparse(node.targets[0]) in HELP
+    return _callee(node) in HARMLESS_CALLS
+
+
+def _callee(node: ast.AST) -> str:
+    return ast.unparse(node.func) if isinstance(node, ast.Call) else ""
+
+
+def _text_of(node: ast.AST) -> str:
+    if isinstance(node, ast.Call):  # marked for translation
+        return _text_of(node.args[0])
+    parts = node.values if isinstance(node, ast.JoinedStr) else [node]
+    values = [each.value if isinstance(each, ast.Constant) else "…" for each in parts]
+    text = "".join(
+        each.decode("latin-1") if isinstance(each, bytes) else str(each) for each in values
+    )
+    return " ".join(PLACEHOLDER.sub("…", text).replace("%%", "%").split())
+
+
+# -- the findings
 
 
 def findings() -> str:
-    """An entry for each finding that is no good news: its text, its code, and what to do."""
+    """An entry for each finding, from its texts and the string below it."""
     entries = []
     remedies: dict[str, str] = {}
-    for node, below in pairwise(_tree(PACKAGE / "cluster" / "findings.py").body):
-        if not isinstance(node, ast.AnnAssign) or not isinstance(call := node.value, ast.Call):
-            continue
-        if (level := ast.unparse(call.func)) not in {"ok", "unknown", "warning", "error"}:
+    tree = ast.parse((PACKAGE / "cluster" / "findings.py").read_text("utf-8"))
+    for node, below in pairwise([*tree.body, ast.Pass()]):
+        if not isinstance(node, ast.AnnAssign) or not (call := _finding_in(node)):
             continue
         code, text, *rest = call.args
-        remedy = remedies.get(ast.unparse(rest[0]), text_of(rest[0])) if rest else ""
-        remedy += "." if remedy.endswith("`") else ""
+        remedy = "Follow [the remedy that it names](#remedies-that-depend-on-the-situation)."
+        if rest:
+            remedy = remedies.get(ast.unparse(rest[0]), _text_of(rest[0])).removesuffix(".") + "."
         remedies[f"{ast.unparse(node.target)}.remedy"] = remedy
-        if level == "ok":
-            continue
-        said = ast.literal_eval(below.value) if isinstance(below, ast.Expr) else ""
-        meaning, is_found, avoid = " ".join(said.split()).partition("Do not ")
-        advice = [
-            meaning.strip(),
-            remedy and f"**Do:** {remedy}",
-            is_found and f"**Do not** {avoid}",
-        ]
-        title = f"- **{text_of(text)}** (`{text_of(code)}`)"
-        entries.append(" ".join(filter(None, [title, *advice])))
+        advice = ast.literal_eval(below.value) if isinstance(below, ast.Expr) else ""
+        meaning, _, avoid = " ".join(advice.split()).partition("Do not ")
+        entry = f"- **{_text_of(text)}** (`{_text_of(code)}`) {meaning.strip()} **Do:** {remedy}"
+        entries.append(f"{entry} **Do not** {avoid}" if avoid else entry)
     return "\n".join(entries)
 
 
-def errors(*kinds: str) -> str:
-    """A list of the messages of these errors; "refusal" stands for what a plan refuses."""
-    found = {text for kind, text in (*_errors(), *_indirect()) if kind in kinds}
-    return "\n".join(f"- {text}" for text in sorted(found))
+def _finding_in(node: ast.AST) -> ast.Call | None:
+    value = node.value if isinstance(node, ast.AnnAssign) else None
+    return value if isinstance(value, ast.Call) and _callee(value) in LEVELS else None
 
 
-def error_kinds() -> set[str]:
-    """Every kind of error that has a message of its own."""
-    return {kind for kind, _text in _errors()}
+# -- what is listed
 
 
-def _errors() -> Iterator[tuple[str, str]]:
-    kinds = {
-        each.name: each.name
-        for each in _tree(PACKAGE / "exceptions.py").body
-        if isinstance(each, ast.ClassDef)
-    }
-    for path in PACKAGE.rglob("*.py"):
-        tree = _tree(path)
-        known = kinds | {
-            each.name: base.id  # an error of its module alone counts as what it is derived from
-            for each in tree.body
-            if isinstance(each, ast.ClassDef)
-            for base in each.bases
-            if isinstance(base, ast.Name) and base.id in kinds and each.name not in kinds
-        }
-        yield from _put_into_a_variable(tree, tree.body, known)
-        for node in ast.walk(tree):
-            if isinstance(node, ast.ClassDef) and node.name in kinds:  # its sentence is its own
-                yield from ((node.name, text) for text in _marked(node))
-            elif isinstance(node, ast.Call) and node.args:
-                kind = getattr(node.func, "id", "")
-                text = text_of(node.args[0])
-                if kind in known and kind != FRAMED and SAYS_MORE.search(text):
-                    yield known[kind], text
-                elif (path.name, kind) == ("auth.py", "_refuse"):
-                    yield "AuthenticationError", f"A message … {text_of(node.args[1])}"
-            elif path.parent.name == "cluster" and _refuses(node):
-                yield from (("refusal", text) for text in _marked(node))
-            elif isinstance(node, ast.FunctionDef):
-                yield from _put_into_a_variable(node, ast.walk(node), known)
+def listed() -> list[str]:
+    """The sentences on the page, and those that need no entry."""
+    return LISTED.findall(PAGE.read_text("utf-8") + WITHOUT_ENTRY.read_text("utf-8"))
 
 
-def _indirect() -> Iterator[tuple[str, str]]:
-    for kind, frame, module, names in INDIRECT:
-        places = [each for each in _tree(PACKAGE / module).body if re.fullmatch(names, _name(each))]
-        if not places:
-            raise LookupError(f"{module} no longer has {names}: correct INDIRECT in {__file__}.")
-        yield from ((kind, frame % text) for each in places for text in _sentences(each))
-
-
-def _name(node: ast.AST) -> str:
-    """The name that a statement defines; "" if there is none."""
-    if isinstance(node, ast.Assign | ast.AnnAssign):
-        return ast.unparse(node.targets[0] if isinstance(node, ast.Assign) else node.target)
-    return node.name if isinstance(node, ast.FunctionDef | ast.ClassDef) else ""
-
-
-def _sentences(node: ast.AST) -> Iterator[str]:
-    """The messages within it, without docstrings and prompts."""
-    if isinstance(node, ast.Constant | ast.JoinedStr):
-        if SAYS_MORE.search(text := text_of(node)) and not text.endswith(":"):
-            yield text
-    elif not (isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)):
-        for each in ast.iter_child_nodes(node):
-            yield from _sentences(each)
-
-
-def _put_into_a_variable(
-    place: ast.AST, assignments: Iterable[ast.AST], known: Mapping[str, str]
-) -> Iterator[tuple[str, str]]:
-    """The errors whose sentence was put into a variable or a constant first."""
-    made = {
-        node.args[0].id: getattr(node.func, "id", "")
-        for node in ast.walk(place)
-        if isinstance(node, ast.Call) and node.args and isinstance(node.args[0], ast.Name)
-    }
-    for node in assignments:
-        if isinstance(node, ast.Assign | ast.AnnAssign):
-            kind = made.get(_name(node), "")
-            if kind in known:
-                yield from ((known[kind], text) for text in _marked(node))
-
-
-def _refuses(node: ast.AST) -> bool:
-    name = node.name if isinstance(node, ast.FunctionDef) else ""
-    if isinstance(node, ast.Assign):
-        name = ast.unparse(node.targets[0])
-    return bool(REFUSING.match(name))
-
-
-def _marked(tree: ast.AST) -> Iterator[str]:
-    """The texts within it that are marked for translation."""
-    for node in ast.walk(tree):
-        is_marked = isinstance(node, ast.Call) and getattr(node.func, "id", "") in MARKS
-        if is_marked and SAYS_MORE.search(text := text_of(node)):
-            yield text
-
-
-def logged() -> set[str]:
-    """What the loggers say at WARNING and above, even if most of it is filled in."""
-    found: set[str] = set()
-    for path in PACKAGE.rglob("*.py"):
-        for node in ast.walk(_tree(path)):
-            if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
-                found.update(_logged_by(node))
-            elif isinstance(node, ast.AnnAssign) and ast.unparse(node.target) == "REJECTED":
-                found.update(
-                    f"Node … {text_of(each)}" for each in getattr(node.value, "values", ())
-                )
-    return {text for text in found if re.search("[a-z]", text.removeprefix("Node"))}
-
-
-def _logged_by(function: ast.AST) -> Iterator[str]:
-    texts = {
-        ast.unparse(each.targets[0]): each.value
-        for each in ast.walk(function)
-        if isinstance(each, ast.Assign)
-    }
-    may_warn = re.search("WARNING|ERROR", ast.unparse(function))
-    for node in ast.walk(function):
-        if not isinstance(node, ast.Call) or not isinstance(node.func, ast.Attribute):
-            continue
-        name, arguments = ast.unparse(node.func), node.args
-        if name in {"logger.log", "self._log_once"}:
-            level, *arguments = arguments
-            if not may_warn or ast.unparse(level) == "logging.INFO":
-                continue
-        elif name.removeprefix("logger.") not in LOGGED:
-            continue
-        yield text_of(texts.get(ast.unparse(arguments[0]), arguments[0]))
-
-
-def events() -> str:
-    """A list of what the cluster page says among its events, and the reasons that it gives."""
-    texts = [
-        text_of(each)
-        for node in _tree(PACKAGE / "admin" / "event_text.py").body
-        if isinstance(node, ast.AnnAssign) and isinstance(node.value, ast.Dict)
-        for each in node.value.values
+def rewordings(old: set[str], new: set[str]) -> dict[str, str]:
+    """For each sentence that is gone, the new one that is most like it; "" if none is."""
+    successors = dict.fromkeys(old - new, "")
+    pairs = [
+        (SequenceMatcher(None, gone, added, autojunk=False).ratio(), gone, added)
+        for gone, added in product(old - new, new - old)
     ]
-    return "\n".join(f"- {text}" for text in texts if SAYS_MORE.search(text))
+    for similarity, gone, added in sorted(pairs, reverse=True):
+        is_free = not successors[gone] and added not in successors.values()
+        if is_free and similarity >= MIN_SIMILARITY:
+            successors[gone] = added
+    return successors
 
 
-def text_of(value: ast.AST) -> str:
-    """The text of an expression, with "…" for what is filled in."""
-    if isinstance(value, ast.JoinedStr):
-        return "".join(
-            str(each.value) if isinstance(each, ast.Constant) else "…" for each in value.values
-        )
-    if isinstance(value, ast.Call) and getattr(value.func, "id", "") in MARKS:
-        return text_of(value.args[0])
-    if isinstance(value, ast.BinOp):
-        return text_of(value.left)
-    text = value.value if isinstance(value, ast.Constant) else ""
-    return PLACEHOLDER.sub("…", str(text))
+def reworded(text: str, successors: Mapping[str, str]) -> str:
+    """The text of one of the two files, with each sentence as the package has it now."""
 
+    def line(match: re.Match[str]) -> str:
+        sentence = successors.get(match[1], match[1])
+        return f"    - {sentence}\n" if sentence else ""
 
-@cache
-def _tree(path: Path) -> ast.Module:
-    return ast.parse(path.read_text("utf-8"))
+    return LISTED.sub(line, text)

@@ -19,10 +19,7 @@ from .command_reference import commands, common_options
 
 ROOT = Path(__file__).resolve().parent.parent
 PACKAGE = ROOT / "raft_config"
-PLACE = re.compile(
-    r"(<!-- made by tools/pages.py: (\w+)([\w ]*) -->\n\n).*?(\n\n<!-- end -->)", re.DOTALL
-)
-"""The name of a table, and words for it."""
+PLACE = re.compile(r"(<!-- made by tools/pages.py: (\w+) -->\n\n).*?(\n\n<!-- end -->)", re.DOTALL)
 
 CHECK = r"(E/W|E|W|I)(\d{3})"
 
@@ -124,38 +121,43 @@ def signals() -> str:
 
 # -- the pages
 
-TABLES: dict[str, Callable[..., str]] = {
+TABLES: dict[str, Callable[[], str]] = {
     "RaftConfig": lambda: keys(PACKAGE / "conf" / "options.py", "RaftConfig"),
     "RaftSettings": lambda: keys(PACKAGE / "core" / "settings.py", "RaftSettings"),
     "EtcdOptions": lambda: keys(PACKAGE / "conf" / "options.py", "EtcdOptions"),
     "checks": checks,
     "findings": operator_messages.findings,
-    "errors": operator_messages.errors,
-    "events": operator_messages.events,
     "signals": signals,
     "commands": commands,
     "common_options": common_options,
 }
-PAGES = ("reference.md", "checks.md", "cli.md", "signals.md", "operations.md")
+PAGES = ("reference.md", "checks.md", "cli.md", "signals.md", "messages.md")
 
 
 def made(text: str) -> str:
     """A page with its tables as the code says now."""
-    return PLACE.sub(lambda match: match[1] + TABLES[match[2]](*match[3].split()) + match[4], text)
+    return PLACE.sub(lambda match: match[1] + TABLES[match[2]]() + match[3], text)
 
 
 def main() -> int:
     """1 if a page is not what the code says."""
     wrong = 0
-    for path in (ROOT / "docs" / name for name in PAGES):
+    listed, sentences = set(operator_messages.listed()), operator_messages.sentences()
+    successors = operator_messages.rewordings(listed, set(sentences))
+    for path in (*(ROOT / "docs" / name for name in PAGES), operator_messages.WITHOUT_ENTRY):
         text = path.read_text("utf-8")
-        if text == made(text):
+        fresh = operator_messages.reworded(made(text), successors)
+        if text == fresh:
             continue
         if "--check" in sys.argv:
-            sys.stdout.write(f"docs/{path.name} is not what the code says: run `make fix`\n")
+            sys.stdout.write(f"{path.name} is not what the code says: run `make fix`\n")
             wrong = 1
         else:
-            path.write_text(made(text), "utf-8")
+            path.write_text(fresh, "utf-8")
+    for text in sorted(sentences.keys() - listed - set(successors.values())):
+        where = "docs/messages.md, or to tools/without_entry.txt"
+        sys.stdout.write(f"Add this line of {sentences[text]} to {where}:\n    - {text}\n")
+        wrong = 1
     return wrong
 
 

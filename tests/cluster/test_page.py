@@ -13,22 +13,10 @@ import pytest
 from django.core.management import get_commands
 
 from raft_config.cluster import describe
-from tools import operator_messages
 
 from ..cli.conftest import Stdin, run
 from ..peers import Clock, eventually
 from .conftest import let_take_over, newcomer
-
-ABOUT_A_VALUE = {
-    "CommandError",
-    "ConflictError",
-    "HistoryUnavailableError",
-    "InvalidCommandError",
-    "InvalidImportError",
-    "NotPendingError",
-    "RaftConfigError",  # by which `schema` says what is wrong with a stored value
-}
-"""Errors that say what is wrong with something that a person typed."""
 
 PAGE = Path(__file__).resolve().parent.parent.parent / "docs" / "operations.md"
 SESSION = re.compile(
@@ -140,16 +128,3 @@ def test_every_command_on_the_page_exists():
 
 def test_there_are_sessions_to_run():
     assert len(sessions()) > 7
-
-
-def test_page_has_every_line_of_the_log_and_no_other():
-    _, _, rest = text().partition("\n## Lines in the log\n")
-    table = re.findall(r"^\| (`.+?`) \|", rest.partition("\n## ")[0], re.MULTILINE)
-    listed = {each for row in table for each in re.findall("`(.+?)`", row)}
-    assert listed == operator_messages.logged()
-
-
-def test_every_kind_of_error_is_on_the_page():
-    """`python -m tools.pages` puts their messages there."""
-    listed = set(" ".join(re.findall(r"pages.py: errors ([\w ]+) -->", text())).split())
-    assert operator_messages.error_kinds() - listed == ABOUT_A_VALUE
