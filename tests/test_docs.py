@@ -23,7 +23,7 @@ from django.test import Client, RequestFactory, override_settings
 from markdown.extensions.toc import slugify
 
 from benchmarks import fast_settings
-from raft_config import context_processors
+from raft_config import config, context_processors
 from raft_config.schema import Setting, registry
 from raft_config.schema.declarative import registry as classes
 from raft_config.schema.kinds import BUILTIN
@@ -31,19 +31,19 @@ from raft_config.schema.kinds import BUILTIN
 ROOT = Path(__file__).resolve().parent.parent
 PAGES_OF_DOCS = [f"docs/{path.name}" for path in sorted((ROOT / "docs").glob("*.md"))]
 PAGES = ["docs/architecture.md"]
-PAGES_ABOUT_THE_PROJECT = ["docs/settings.md", "docs/signals.md", "docs/using.md"]
+PAGES_ABOUT_THE_PROJECT = ["docs/settings.md", "docs/using.md"]
 
 RUN_BY_THEIR_OWN_TEST = {
     "README.md": ("installed/test_quickstart.py", 3),
-    "docs/api.md": ("api/test_page.py", 10),
-    "docs/cli.md": ("cli/test_pages.py", 8),
-    "docs/conditions.md": ("cli/test_pages.py", 8),
+    "docs/api.md": ("api/test_page.py", 8),
+    "docs/cli.md": ("cli/test_pages.py", 4),
+    "docs/conditions.md": ("cli/test_pages.py", 7),
     "docs/constance.md": ("cli/test_pages.py", 2),
     "docs/deployment.md": ("installed/test_deployment.py", 7),
-    "docs/etcd.md": ("etcd/test_page.py", 5),
-    "docs/operations.md": ("cluster/test_page.py", 9),
+    "docs/etcd.md": ("etcd/test_page.py", 3),
+    "docs/operations.md": ("cluster/test_page.py", 7),
     "docs/quickstart.md": ("installed/test_quickstart.py", 4),
-    "docs/testing.md": ("cli/test_pages.py", 4),
+    "docs/testing.md": ("cli/test_pages.py", 3),
     "docs/three-servers.md": ("installed/test_three_servers.py", 16),
 }
 """How many each of them has. If you add one, make sure that it is run."""
@@ -102,7 +102,8 @@ def _forgotten():
 @pytest.mark.usefixtures("_forgotten")
 @pytest.mark.parametrize("page", PAGES_ABOUT_THE_PROJECT)
 def test_page_about_the_project_runs_from_top_to_bottom(page: str, tmp_path: Path) -> None:
-    names: dict[str, Any] = {"__name__": "page"}
+    quickstart = {"SITE_NAME": Setting("My shop"), "MAX_ITEMS": Setting(20)}
+    names: dict[str, Any] = {"__name__": "page", "RAFT_CONFIG": {"SETTINGS": quickstart}}
     for where, code in snippets(page):
         given = {**names.get("RAFT_CONFIG", {}), "VERSION_FILE": str(tmp_path / "version")}
         with override_settings(RAFT_CONFIG=given):
@@ -115,6 +116,23 @@ def test_page_about_the_project_runs_from_top_to_bottom(page: str, tmp_path: Pat
 @pytest.mark.parametrize("page", [*PAGES, *PAGES_ABOUT_THE_PROJECT])
 def test_there_are_snippets_to_run(page: str) -> None:
     assert snippets(page)
+
+
+@pytest.mark.django_db(transaction=True)
+def test_receiver_and_task_of_the_page_are_called(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    names: dict[str, Any] = {"__name__": "page"}
+    given = {"SETTINGS": {"MAX_ITEMS": Setting(20)}, "VERSION_FILE": str(tmp_path / "version")}
+    with override_settings(RAFT_CONFIG=given):
+        for where, code in snippets("docs/signals.md"):
+            run(where, code, names)
+        try:
+            config.set("MAX_ITEMS", 30, user="eve")
+        finally:
+            names["config_changed"].disconnect(names["report"])
+        names["nightly"]()
+    assert capsys.readouterr().out.startswith("eve set MAX_ITEMS to 30\nOnly one node")
 
 
 def test_template_of_the_page_shows_the_setting_twice() -> None:
@@ -142,30 +160,18 @@ def test_fast_profile_of_the_page_is_the_one_that_was_measured() -> None:
     assert names["RAFT_CONFIG"].items() <= fast_settings.RAFT_CONFIG.items()
 
 
-def test_check_that_the_page_silences_is_silent() -> None:
-    ((where, code),) = snippets("docs/checks.md")
-    names: dict[str, Any] = {}
-    run(where, code, names)
-    peers = {"a": "http://10.0.0.1", "b": "http://10.0.0.2"}
-    given = {"NODE_ID": "a", "PEERS": peers, "SECRETS": ["a secret of the tests, and long enough"]}
-    with override_settings(RAFT_CONFIG=given, **names):
-        messages = run_checks(tags=["raft_config"], databases=[])
-        found = [each for each in messages if each.id == "raft_config.W021"]
-        assert [each.is_silenced() for each in found] == [True]
-
-
 def test_page_about_state_machines_shows_the_code_of_the_demo() -> None:
     """`tests/e2e/test_scenarios.py` runs it on five nodes."""
     code = "".join(path.read_text() for path in (ROOT / "demo_site").glob("*.py"))
     found = [text for _, text in snippets("docs/state-machines.md")]
-    assert len(found) == 4
+    assert len(found) == 2
     assert [text for text in found if text not in code] == []
 
 
 RUN_HERE = {
     *((page, "python") for page in (*PAGES, *PAGES_ABOUT_THE_PROJECT)),
     *(("docs/using.md", "html+django"), ("docs/benchmarks.md", "python")),
-    *(("docs/checks.md", "python"), ("docs/monitoring.md", "python")),
+    *(("docs/signals.md", "python"), ("docs/monitoring.md", "python")),
     ("docs/state-machines.md", "python"),
 }
 

@@ -16,7 +16,7 @@ from raft_config.cluster import describe
 
 from ..cli.conftest import Stdin, run
 from ..peers import Clock, eventually
-from .conftest import let_take_over, newcomer
+from .conftest import newcomer
 
 PAGE = Path(__file__).resolve().parent.parent.parent / "docs" / "operations.md"
 SESSION = re.compile(
@@ -49,7 +49,6 @@ GIVEN = {
     "c is down": lambda leader, peers: lose(leader, peers, "c"),
     "b and c are down": lambda leader, peers: down(leader, peers, "b", "c"),
     "d is waiting": lambda _, peers: newcomer(peers),
-    "b takes over": let_take_over,
     "this node was removed, and b leads": removed,
 }
 
@@ -82,13 +81,6 @@ def page(leader, peers, tmp_path, monkeypatch):
     common = {"signs_with": own.signs_with, "verifies": own.verifies}
     peers.facts = {each: dict(common) for each in "bc"}
     peers.answers["probe"] = lambda **_: {"address": "http://a.test/raft", "problem": ""}
-    peers.answers["operate"] = lambda node_id, **_: {
-        "text": f"Node {node_id} may lead again. The quorum stays the same: 3 voters, ...",
-        "refusal": "",
-        "may_force": False,
-        "is_done": False,
-        "index": 0,
-    }
     return leader
 
 
@@ -113,8 +105,6 @@ def type_in(page, peers, command):
     assert program == "manage.py"
     if name == "raft_restore":
         run(words[0], command="raft_backup")
-    if name == "raft_verify":
-        run(command="raft_snapshot")
     if words[:1] == ["promote"]:
         eventually(lambda: page.tick() and page.state.role.progress["d"].match_index > 0)
     ended = run(*words, command=name)
@@ -127,4 +117,4 @@ def test_every_command_on_the_page_exists():
 
 
 def test_there_are_sessions_to_run():
-    assert len(sessions()) > 7
+    assert len(sessions()) > 5

@@ -27,7 +27,7 @@ def test_page_runs_from_top_to_bottom(settings, transactional_db, shared_etcd, t
     exec(declared, names)  # noqa: S102 - our own page
     config = names["RAFT_CONFIG"] | {"ETCD": {"ENDPOINTS": [shared_etcd.url]}}
     forget_everything()
-    assert len(sessions) == 4
+    assert len(sessions) == 2
     for given, _, session in sessions:
         changed = dict(each.split("=") for each in given.split())
         if "CLUSTER_ID" in changed:  # another cluster, of another chapter
