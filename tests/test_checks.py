@@ -117,7 +117,7 @@ def test_nothing_is_said_of_a_node_as_it_should_be(ids, config, live):
 
 
 def test_the_database_is_asked_only_when_it_may_be(ids, database, monkeypatch):
-    monkeypatch.setattr(live, "_answer", lambda *_: pytest.fail("asked"))
+    monkeypatch.setattr(live, "_fetch_value", lambda *_: pytest.fail("asked"))
     assert ids() == []
 
 
@@ -425,7 +425,7 @@ def test_sqlite_is_asked_for_the_level_in_use(ids, django_db_blocker):
 )
 def test_postgresql_is_asked_what_it_does(ids, database, monkeypatch, answers, found):
     node = database(**POSTGRESQL)
-    monkeypatch.setattr(live, "_answer", lambda _, question: answers.get(question[5:], "on"))
+    monkeypatch.setattr(live, "_fetch_value", lambda _, question: answers.get(question[5:], "on"))
     monkeypatch.setattr(node.introspection, "table_names", list)
     assert ids(live=True) == found
     assert ids(ALONE, live=True) == [each.replace("E", "W") for each in found]
