@@ -158,6 +158,6 @@ def view(request: HttpRequest) -> HttpResponse:
         require_readable(get_config().database)
         return HttpResponse(generate_latest(registry()), content_type=CONTENT_TYPE_LATEST)
     except DatabaseFailure:
-        text = "The database of this node fails. Run manage.py raft_doctor.\n"
+        text = "The database of this node is failing. Run manage.py raft_doctor.\n"
         response = HttpResponse(text, "text/plain", status=HTTPStatus.SERVICE_UNAVAILABLE)
         return log_quietly(request, response)

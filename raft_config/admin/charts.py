@@ -118,7 +118,7 @@ def _kind(seen: MemberOverview, *, is_leader: bool) -> tuple[str, str]:
     if seen.is_rolled_back:
         return "down", _("older copy")
     if not seen.is_up:
-        silence = _("not heard") if seen.facts else _("no answer")
+        silence = _("no contact") if seen.facts else _("no answer")
         return "down", _("refuses this node") if seen.refuses else silence
     if is_leader:
         return "leader", _("leader")

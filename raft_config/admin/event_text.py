@@ -41,13 +41,13 @@ SENTENCES: Final = {
     "operator": gettext_lazy("%(detail)s"),
 }
 REASONS: Final = {
-    "wrong_incarnation": gettext_lazy("It has another database than the members know."),
+    "wrong_incarnation": gettext_lazy("Its database is not the one that the members expect."),
     "other_generation": gettext_lazy("Its database belongs to another cluster."),
     "AuthenticationError": gettext_lazy("Its signature is missing or wrong: compare SECRETS."),
     "ClockSkewError": gettext_lazy("It was signed too long ago, or in the future: compare clocks."),
     "ReplayedError": gettext_lazy("The same message was received before."),
-    "WrongClusterError": gettext_lazy("It belongs to a cluster of another CLUSTER_ID."),
-    "MisdirectedError": gettext_lazy("It meant another node: compare the URLs."),
+    "WrongClusterError": gettext_lazy("It belongs to a cluster with a different CLUSTER_ID."),
+    "MisdirectedError": gettext_lazy("Its message was for another node: compare the URLs."),
     "UnknownNodeError": gettext_lazy("It is not a member."),
     "RemovedNodeError": gettext_lazy("It was removed from the cluster."),
     "InvalidMessageError": gettext_lazy("Its message was malformed: compare the releases."),

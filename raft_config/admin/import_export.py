@@ -122,7 +122,7 @@ def _plan(text: str, name: str, *, prune: bool, user: Any) -> RevertPlan:
 
 
 def _too_large(size: int) -> PageProblem:
-    headline = _("The file has %(size)s. This page takes up to %(limit)s.")
+    headline = _("The file is %(size)s. This page accepts up to %(limit)s.")
     facts = {"size": filesizeformat(size), "limit": filesizeformat(MAX_BYTES)}
     advice = _("Import it on the command line: `manage.py raft_config import FILE`")
     return PageProblem(headline % facts, "", advice, HTTPStatus.REQUEST_ENTITY_TOO_LARGE)

@@ -186,8 +186,8 @@ def _operation_problem(error: RaftConfigError | DatabaseFailure) -> PageProblem:
         return PageProblem(
             _("Nothing was changed."), localized_message(error), "", HTTPStatus.CONFLICT
         )
-    advice = _("Look at the cluster page; an operation that was done already may be repeated.")
-    headline = _("This could not be done, or it is not known whether it was.")
+    advice = _("Check the cluster page. It is safe to repeat the operation.")
+    headline = _("The operation failed, or its outcome is unknown.")
     return PageProblem(headline, localized_message(error), advice, HTTPStatus.SERVICE_UNAVAILABLE)
 
 

@@ -68,7 +68,7 @@ class PlanReview:
             problem = bad_request(_("Please correct what is marked below."))
             return self._show(form, plan, left_out, problem)
         if not plan.expected:
-            messages.info(self.request, _("Everything is like that already."))
+            messages.info(self.request, _("The settings already have these values."))
             return HttpResponseRedirect(self.page.url("changelist"))
         if self.request.POST["expected"] != _dump(plan.expected):
             return self._show(form, plan, left_out, _changed_meanwhile())

@@ -47,7 +47,7 @@ def problem_of(error: Exception) -> PageProblem:
         return PageProblem(
             _("It is not known yet whether this was stored."),
             "",  # the error mentions a request id, which the page resends automatically
-            _("Press the button again without changing anything: it will not take effect twice."),
+            _("Submit the form again, unchanged. The change is applied only once."),
             HTTPStatus.SERVICE_UNAVAILABLE,
         )
     if isinstance(error, ConflictError):
@@ -138,4 +138,4 @@ def visible_errors(error: ValidationError, user: Any) -> Iterator[tuple[str, str
         elif name in visible:
             yield name, text
         else:
-            yield "", _("It does not fit a setting that you may not see.")
+            yield "", _("It conflicts with a setting that you may not see.")

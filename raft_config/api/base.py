@@ -206,7 +206,7 @@ class SettingsView(APIView):
         errors = problems.errors_of(error)
         visible = {n: each for n, each in errors.items() if n not in declared() or self.may_view(n)}
         if len(visible) < len(errors):
-            hidden = _("It does not fit a setting that you may not see.")
+            hidden = _("It conflicts with a setting that you may not see.")
             visible[""] = [*visible.get("", ()), hidden]
         return problems.invalid(visible)
 

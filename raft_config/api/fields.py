@@ -98,7 +98,7 @@ class Instant(s.DateTimeField):
     """Output is in UTC, from seconds since the epoch. Input must have a UTC offset."""
 
     default_error_messages = {  # noqa: RUF012 - as in DRF
-        "invalid": _('Write an instant with its offset, like "2030-01-31T08:00:00Z".')
+        "invalid": _('Enter a date and time with its offset, like "2030-01-31T08:00:00Z".')
     }
 
     def to_internal_value(self, value: Any) -> dt.datetime:

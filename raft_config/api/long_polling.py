@@ -58,7 +58,7 @@ class Waiters:
     def require_free_slot(self) -> None:
         """Raise Problem 503 if all slots are taken."""
         if self.count >= get_config().watch_max_waiters:
-            detail = _("As many clients as are allowed (%d) wait for changes here already.")
+            detail = _("Too many clients are waiting for changes here; the limit is %d.")
             raise Problem(
                 HTTPStatus.SERVICE_UNAVAILABLE,
                 "too_many_waiters",
@@ -111,7 +111,7 @@ def changes_after(index: int, names: Collection[str] | None) -> NewChanges:
 
 def _require_kept(index: int) -> None:
     if index < history.oldest_index():
-        raise _gone(_("The changes after index %d are forgotten.") % index)
+        raise _gone(_("The changes after index %d are no longer in the history.") % index)
 
 
 def require_of_this_cluster(index: int) -> None:

@@ -30,7 +30,7 @@ class StrictJSONParser(BaseParser):
         try:
             body: bytes = stream.read(self.max_bytes + 1)  # the stated length may be wrong
         except UnreadablePostError as error:
-            raise ParseError(_("The connection ended within the body.")) from error
+            raise ParseError(_("The connection closed before the whole body arrived.")) from error
         if len(body) > self.max_bytes:
             raise Problem(413, "too_large", _("A body may have %d bytes at most.") % self.max_bytes)
         try:

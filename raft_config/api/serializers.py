@@ -170,7 +170,7 @@ class ResetQuery(RequestNoteSerializer):
 
 
 class ImportQuery(RequestNoteSerializer):
-    dry_run = s.BooleanField(required=False, help_text="Answer what would change; change nothing.")
+    dry_run = s.BooleanField(required=False, help_text="Show what would change; change nothing.")
     prune = s.BooleanField(required=False, help_text="Reset what is set here and not in the file.")
 
 
@@ -187,7 +187,7 @@ class UpdateSerializer(RequestScheduleSerializer):
     when = s.DictField(
         child=CaseSerializer(many=True),
         required=False,
-        help_text="Values for some visitors, by name. They replace the conditions that there are.",
+        help_text="Values for some visitors, by name. They replace the existing conditions.",
     )
     reset = s.ListField(child=Text(), required=False)
     expected = s.DictField(child=Index(), required=False)
@@ -195,9 +195,7 @@ class UpdateSerializer(RequestScheduleSerializer):
 
 class SetOneSerializer(RequestScheduleSerializer):
     value = s.JSONField(allow_null=True)
-    when = CaseSerializer(
-        many=True, required=False, help_text="Replaces the conditions that there are."
-    )
+    when = CaseSerializer(many=True, required=False, help_text="Replaces the existing conditions.")
     expected = Index(required=False)
 
 
@@ -278,8 +276,8 @@ class ExplanationSerializer(s.Serializer[Any]):
     name = s.CharField()
     value = s.JSONField(allow_null=True)
     source = s.ChoiceField(["default", "cluster", "environment"])  # type: ignore[assignment]
-    condition = s.CharField(help_text="The one that decides.", allow_null=True)
-    reason = s.CharField(help_text="The same for people.")
+    condition = s.CharField(help_text="The condition that matched.", allow_null=True)
+    reason = s.CharField(help_text="The explanation, for display.")
 
 
 class SettingsListSerializer(IndexedSerializer):

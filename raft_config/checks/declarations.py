@@ -99,5 +99,5 @@ def _check_variable(name: str, setting: schema.Setting) -> Iterator[CheckMessage
     except ValidationError as error:
         hint = "Correct the variable, or remove it: then what the cluster stores is in force."
         for problem in error.messages:
-            text = f"The environment variable {setting.env} is no value for the setting {name}: "
+            text = f"The environment variable {setting.env} is not valid for the setting {name}: "
             yield Error(text + problem, hint=hint, id="raft_config.E024")

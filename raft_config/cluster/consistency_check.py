@@ -84,7 +84,7 @@ def compare_hashes(
     if differing and known not in wrong:
         facts = {"node": node.node_id, "peer": differing[0]}
         logger.critical(
-            "Node %s has applied other changes than this node. Run raft_verify on both.",
+            "Node %s has applied different changes from this node. Run raft_verify on both.",
             differing[0],
             extra=facts,
         )

@@ -92,14 +92,14 @@ def _plan_founding(node: Node, where: str) -> MovePlan:
     }
     if _follows_etcd(node.state):
         text = _(
-            "etcd has lost the settings. Those of node %(node)s, as of index %(index)d, are copied "
-            "to %(where)s: %(settings)d settings, with their history and schedules."
+            "etcd has lost the settings. Those of node %(node)s (%(settings)d in all, as of index "
+            "%(index)d) are copied to %(where)s, with their history and schedules."
         )
         return MovePlan(ETCD, "bring back", text % facts)
     refusal = "" if node.config.engine != ETCD else _keep_engine("raft")
     text = _(
-        "All nodes refuse changes from now on. Then %(settings)d settings, with their history and "
-        "schedules, are moved to %(where)s."
+        "All nodes refuse changes from now on. Then the settings (%(settings)d in all) are moved "
+        "to %(where)s, with their history and schedules."
     )
     return MovePlan(ETCD, "move", text % facts, refusal)
 
@@ -118,7 +118,7 @@ def _why_not_follow(node: Node, page: LogPage) -> str:
         return ""
     return _(
         "This node has changes that were made after the settings were moved: it is at index "
-        "%(applied)d, and they are of index %(index)d. Delete what was moved (`etcdctl del "
+        "%(applied)d, and they were moved at index %(index)d. Delete what was moved (`etcdctl del "
         "--prefix %(prefix)s/`), and move again."
     ) % {"applied": node.state.last_applied, "index": page.identity.index, "prefix": prefix}
 
@@ -197,8 +197,8 @@ def plan_to_raft(node: Node) -> MovePlan:
         return MovePlan("raft", "follow", text, refusal or _why_other_members(node, moved))
     settings = len(node.storage.values())
     text = _(
-        "The log in etcd ends. %(settings)d settings, with their history and schedules, are moved "
-        "to a cluster of %(names)s."
+        "The log in etcd ends. The settings (%(settings)d in all) are moved to a cluster of "
+        "%(names)s, with their history and schedules."
     ) % {"settings": settings, "names": names}
     return MovePlan("raft", "move", text, refusal)
 

@@ -160,8 +160,8 @@ class Joining:
             if any(each.knows_another_database_of(node.node_id, state.incarnation) for each in own):
                 self._log_once(
                     logging.WARNING,
-                    f"Node {node.node_id} takes no part: the members know another database of it. "
-                    f"If that is lost, run on one of them: manage.py raft_members remove "
+                    f"Node {node.node_id} takes no part: the members expect a different database. "
+                    f"If that one is lost, run on a member: manage.py raft_members remove "
                     f"{node.node_id}. Then on this one: manage.py raft_recover --join {url}",
                 )
             elif not any(node.node_id in each.members for each in own):

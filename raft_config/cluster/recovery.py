@@ -122,7 +122,7 @@ def plan_recovery(node: Node) -> Recovery:
             ),
             node=node.node_id,
         )
-    others = _("has another database than the members know")
+    others = _("does not have the database that the members expect")
     silent = {
         each: localized_message(answer.error) if answer.error else others
         for each, answer in answers.items()
@@ -144,7 +144,7 @@ def _refusal(configuration: Configuration, own: Facts, left: Sequence[Facts]) ->
     if best.log > own.log:
         return _(
             "Node %(node)s has the more complete log, through index %(index)d. Run this on node "
-            "%(node)s. If that node is to be given up, stop it first."
+            "%(node)s. To abandon that node instead, stop it first."
         ) % {"node": best.node_id, "index": best.last_log_index}
     if own.halted_by and not own.is_rolled_back:
         return _("This node cannot apply its log to the end: %s. Upgrade it first.") % own.halted_by

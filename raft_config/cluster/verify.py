@@ -62,10 +62,10 @@ def check(found: Examined, on_progress: ProgressListener = ignore_progress) -> l
     tables = _wrong_tables(found, on_progress)
     checks = (
         ("indexes", _wrong_indexes(found), _("in order")),
-        ("log", _wrong_log(found), _("%d entries, without a gap") % len(found.entries)),
-        ("snapshot", _wrong_snapshot(found), _("as its digest says")),
-        ("members", _wrong_members(found), _("as the log says")),
-        ("tables", tables, _("as a replay of the log gives them")),
+        ("log", _wrong_log(found), _("no gaps between entries (%d in all)") % len(found.entries)),
+        ("snapshot", _wrong_snapshot(found), _("matches its digest")),
+        ("members", _wrong_members(found), _("match the log")),
+        ("tables", tables, _("match a replay of the log")),
     )
     findings: list[Finding] = []
     for subject, problems, text in checks:
@@ -122,7 +122,7 @@ def _wrong_snapshot(found: Examined) -> Iterator[str]:
         return
     if meta.last_included_index != state.snapshot_index:
         facts = {"found": meta.last_included_index, "wanted": state.snapshot_index}
-        yield _("it is of index %(found)d instead of %(wanted)d") % facts
+        yield _("it is at index %(found)d instead of %(wanted)d") % facts
     if (len(found.snapshot_data), digest_of(found.snapshot_data)) != (meta.size_bytes, meta.digest):
         yield _("its content does not match its checksum")
 
@@ -185,7 +185,8 @@ def _differences(expected: dict[str, Any], actual: dict[str, Any]) -> Iterator[s
             shown = ", ".join(names[:MAX_SHOWN]) + (", …" if len(names) > MAX_SHOWN else "")
             facts = {"section": section, "count": len(names), "names": shown}
             yield (
-                _("%(section)s: %(count)d rows differ from a replay of the log (%(names)s)") % facts
+                _("%(section)s: rows differ from a replay of the log (%(count)d in all: %(names)s)")
+                % facts
             )
 
 

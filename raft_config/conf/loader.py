@@ -148,14 +148,14 @@ def _contradictions(config: RaftConfig) -> Iterator[tuple[str, str]]:
     if (config.peers or config.join) and not config.secrets:
         yield "SECRETS", f"is needed as soon as there are PEERS or JOIN. {parsers.MAKE_KEY}"
     if config.join and not config.url:
-        yield "URL", "is needed with JOIN: write where the members reach this node."
+        yield "URL", "is needed with JOIN: set it to the address of this node."
     elif config.learner and not config.join:
         yield "LEARNER", "is for a node that joins: write the URL of a member in JOIN."
     elif config.join and config.join == config.url:
         yield "JOIN", "is this node's own URL: write the URL of a member instead."
     if ETCD in (config.node_id, *config.peers):
-        yield "NODE_ID", f"must not be {ETCD!r}: that is how the nodes call an etcd."
+        yield "NODE_ID", f"must not be {ETCD!r}: that id is reserved for the etcd engine."
     if config.engine == ETCD and not config.etcd.endpoints:
         yield "ETCD", f"is needed with this ENGINE. {parsers.ETCD_EXAMPLE}"
     if config.engine == ETCD and config.join:
-        yield "JOIN", "is for the engine raft; with etcd a new node needs ETCD alone."
+        yield "JOIN", "is for the engine raft; with etcd a new node needs only ETCD."

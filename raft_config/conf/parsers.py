@@ -53,7 +53,7 @@ def did_you_mean(name: str, known: Mapping[str, object] | tuple[str, ...]) -> st
     if not known:
         return "None is known yet."
     if len(known) > MAX_LISTED:
-        return f"None of the {len(known)} known names is like it."
+        return f"None of the {len(known)} known names is similar."
     return f"Choose from: {', '.join(sorted(known))}."
 
 
@@ -152,7 +152,7 @@ def _entry(node_id: object, parse: Callable[[object], str], value: object) -> st
 
 MAKE_KEY: Final = (
     'Make one with: python -c "import secrets; print(secrets.token_urlsafe(32))" '
-    "and give the same to every node."
+    "and give the same one to every node."
 )
 
 
@@ -171,7 +171,7 @@ def secrets(value: object) -> tuple[str, ...]:
         # As when one node strips the line that it reads from a file, and another does not.
         if secret != secret.strip():
             raise WrongValueError(
-                f"has a secret (number {number}) with white space at an end; strip() it."
+                f"has a secret (number {number}) with leading or trailing white space; strip() it."
             )
     if len(set(value)) < len(value):
         raise WrongValueError("has the same secret twice; remove one.")

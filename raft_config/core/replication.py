@@ -205,7 +205,7 @@ def _require_equal(context: StepContext, entries: Sequence[Entry]) -> None:
     for ours, theirs in zip(stored, entries, strict=False):  # none, if they are compacted here
         if ours.command != theirs.command:
             raise InvariantViolatedError(
-                f"Entry {ours.index} of term {ours.term} is another one here than on the leader, "
+                f"Entry {ours.index} of term {ours.term} differs from that of the leader, "
                 f"whose database may be an older copy."
             )
 

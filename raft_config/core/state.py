@@ -146,7 +146,7 @@ class NodeState:
         changed = object.__new__(NodeState)
         changed.__dict__.update(self.__dict__, **changes)
         if len(changed.__dict__) > len(self.__dict__):
-            raise TypeError(f"NodeState has not all of these fields: {', '.join(changes)}.")
+            raise TypeError(f"Not all of these are fields of NodeState: {', '.join(changes)}.")
         return changed
 
     @property

@@ -266,7 +266,7 @@ def _load(
         identity, stored = _query(config, file)
     except AppRegistryNotReady:
         text = (
-            "A setting is read while Django still imports the apps, so its default is used. "
+            "A setting is read while Django is still loading the apps, so its default is used. "
             "Read it in a function, not when a module is imported."
         )
         warnings.warn(text, RuntimeWarning, stacklevel=6)

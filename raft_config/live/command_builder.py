@@ -58,7 +58,7 @@ def encoded(values: Mapping[str, Any], reset: Sequence[str] = ()) -> dict[str, s
             raise InvalidCommandError(
                 noop(
                     "%(name)s is decided by the environment variable %(variable)s of this node. "
-                    "Change it there, or take the variable away."
+                    "Change it there, or remove the variable."
                 ),
                 name=name,
                 variable=setting.env,

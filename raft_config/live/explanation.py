@@ -61,7 +61,7 @@ def described_visitor(username: str | None, known: Iterable[str]) -> Visitor:
     pairs = [text.partition("=") for text in known]
     for attribute, sign, _value in pairs:
         if not sign or not attribute.isidentifier() or attribute in ("self", "request", "user"):
-            raise InvalidCommandError(noop("Write what is known as ATTRIBUTE=VALUE."))
+            raise InvalidCommandError(noop("Write each attribute as ATTRIBUTE=VALUE."))
     attributes: dict[str, Any] = {name: value for name, _sign, value in pairs}
     if not username:
         return Visitor(**attributes)

@@ -74,7 +74,7 @@ def read_settings(data: bytes, name: str = "") -> SettingsFile:
 
 def too_large(size: int) -> InvalidImportError:
     """The error for a file of this size, which can be refused without reading it."""
-    problem = _("the file has %(size)s bytes, and %(limit)s are the most that is read")
+    problem = _("the file has %(size)s bytes; the limit is %(limit)s")
     facts = {"size": f"{size:,}", "limit": f"{MAX_FILE_BYTES:,}"}
     return InvalidImportError(problem % facts)
 
@@ -290,7 +290,7 @@ def _without_repetition(values: Iterator[tuple[str, GivenValue]]) -> SettingsFil
     for name, given in values:
         if name in found:
             facts = {"line": found[name].line, "again": given.line}
-            problem = _("stands in line %(line)s and again in line %(again)s") % facts
+            problem = _("appears on line %(line)s and again on line %(again)s") % facts
             raise InvalidImportError({name: problem})
         found[name] = given
     if not found:

@@ -263,7 +263,7 @@ def check_attributes(values: Mapping[str, Any]) -> None:
         with suppress(SchemaError):  # it is reported when the value is cleaned
             unknown = sorted(value.attributes - {SHARE} - (known or value.attributes))
             if unknown:
-                text = _("Nothing is known of visitors by the name %(name)s. %(hint)s")
+                text = _("Visitors have no attribute %(name)s. %(hint)s")
                 hint = did_you_mean(unknown[0], tuple(known or ()))
                 errors[name] = ValidationError(text, "unknown", {"name": unknown[0], "hint": hint})
     if errors:

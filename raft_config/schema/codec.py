@@ -103,7 +103,7 @@ class Codec(Generic[T]):
         found = kind_of_value(self.default) if self.type is None else kind_of_type(self.type)
         if found is None:
             shown = MASK if self.secret else repr(self.default)
-            raise SchemaError(f"has the default {shown}, which tells no type: add type=...")
+            raise SchemaError(f"has the default {shown}, whose type is not clear: add type=...")
         return "choices" if found == "list" and self.choices else found
 
     @cached_property
@@ -111,7 +111,7 @@ class Codec(Generic[T]):
         if not is_factory(self.type):
             return KINDS[self.kind_name]
         if self.choices:
-            raise SchemaError("has choices beside a form field, which has its own")
+            raise SchemaError("has both choices and a form field; put the choices in the field")
         return kind_with_field(self.type, self.kind_name)
 
     @property
@@ -165,7 +165,7 @@ class Codec(Generic[T]):
         if self.secret:  # a secret has no conditions
             return self.decode(text)
         if token_of(text) is not None:
-            raise SchemaError(noop("is encrypted, and the setting is no secret; set it by hand"))
+            raise SchemaError(noop("is encrypted, and the setting is not a secret; set it by hand"))
         stored, raw, cases = parse_cases(text)
         value = self._load(stored, raw)
         if not cases:

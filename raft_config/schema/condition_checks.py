@@ -80,7 +80,7 @@ def _check_after(earlier: Sequence[Condition], condition: Condition) -> None:
         taken = round(taken + (ALL if before.share is None else before.share), 9)
         if taken >= ALL:
             raise SchemaError(
-                noop("has the condition “%(text)s”, which never decides after “%(before)s”"),
+                noop("has the condition “%(text)s”, which is never reached after “%(before)s”"),
                 text=condition,
                 before=before,
             )

@@ -156,11 +156,13 @@ def _as_setting(declaration: object, config: RaftConfig) -> Setting:
 def _with_clean_default(setting: Setting, *, is_checked: bool) -> Setting:
     kind = setting.kind  # first, because cleaning a default of None does not need it
     if setting.env and not _VARIABLE.fullmatch(setting.env):
-        raise SchemaError(f"has env={setting.env!r}, which is no name of an environment variable")
+        raise SchemaError(
+            f"has env={setting.env!r}, which is not a valid name for an environment variable"
+        )
     if setting.secret and setting.public:
         raise SchemaError("is secret and public")
     if kind.stored == "file" and (setting.default is not None or setting.env or setting.secret):
-        raise SchemaError("is a file, which can have no default but None, no env and no secret")
+        raise SchemaError("is a file, so its default must be None, and it cannot use env or secret")
     # A translation stays lazy: each visitor reads it in their own language.
     if isinstance(setting.default, Promise) and kind.stored == "text":
         return setting

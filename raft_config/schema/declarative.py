@@ -60,7 +60,7 @@ class SettingsType(type):
         setting_name = found.name if isinstance(found, Attribute) else ""
         if setting_name:
             raise AttributeError(
-                f"{cls.__name__}.{name} is only read here. "
+                f"{cls.__name__}.{name} is read-only. "
                 f'Change it on every node with: config.set("{setting_name}", value).'
             )
 
@@ -76,7 +76,9 @@ class Settings(ValueReader, metaclass=SettingsType):
         for name, value in list(vars(cls).items()):
             if isinstance(value, Setting):
                 if name == "clean":
-                    raise TypeError(f"{cls.__name__}.clean checks the settings; name it otherwise.")
+                    raise TypeError(
+                        f"{cls.__name__}.clean checks the settings; choose another name."
+                    )
                 grouped = value.in_group(cls.__name__ if group is None else group)
                 type.__setattr__(cls, name, Attribute(f"{start}{name}", grouped))
         check = vars(cls).get("clean")

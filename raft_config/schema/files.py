@@ -177,7 +177,7 @@ def _of_data_url(text: str) -> StoredFile:
 def _check_size(size: int) -> None:
     if size > MAX_FILE_BYTES:
         raise ValidationError(
-            _("The file has %(size)s bytes, and %(limit)s are the most."),
+            _("The file has %(size)s bytes; the limit is %(limit)s."),
             code="max_size",
             params={"size": f"{size:,}", "limit": f"{MAX_FILE_BYTES:,}"},
         )
@@ -209,7 +209,7 @@ def content_type_of(content: bytes, name: str) -> str:
 def check_image(file: StoredFile) -> None:
     """Raise ValidationError if browsers cannot show it; Pillow, if installed, verifies it."""
     problem = ValidationError(
-        _("This is no picture that browsers show: use PNG, JPEG, GIF, WebP, AVIF, ICO or SVG."),
+        _("Browsers cannot show this as an image: use PNG, JPEG, GIF, WebP, AVIF, ICO or SVG."),
         code="invalid_image",
     )
     if not file.content_type.startswith("image/") or file.content_type not in SIGNATURES:

@@ -63,7 +63,8 @@ def kind_of_factory(factory: Factory, default: object) -> str:
         found = "list"
     if found is None:
         raise SchemaError(
-            f"has a {type(field).__name__} and the default {default!r}, which do not tell how its "
+            f"has a {type(field).__name__} and the default {default!r}, which do not determine how "
+            f"its "
             "values are stored: give another default, or register_kind() their type"
         )
     return found
@@ -115,7 +116,7 @@ def _make_field(factory: Factory) -> forms.Field:
     except (AttributeError, TypeError, ValueError) as error:
         raise SchemaError(f"has a form field that cannot be made: {error}") from error
     if not isinstance(field, forms.Field):
-        raise SchemaError(f"has a type that makes {field!r}, which is no form field")
+        raise SchemaError(f"has a type that makes {field!r}, which is not a form field")
     return field
 
 

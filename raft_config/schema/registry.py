@@ -27,7 +27,7 @@ def register_kind(name: str, kind: Kind, python_type: type | None = None) -> Non
     """
     name = name.lower()
     if _kinds.get(name, kind) != kind or name == "choice":
-        raise SchemaError(f"is the kind {name!r}, which there is already; choose another name")
+        raise SchemaError(f"is the kind {name!r}, which already exists; choose another name")
     if python_type is not None and _types.get(python_type, name) != name:
         raise SchemaError(
             f"has the type {python_type!r}, which {_types[python_type]!r} has already"

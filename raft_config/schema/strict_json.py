@@ -69,7 +69,9 @@ def _require_scalar(value: object) -> None:
         if isinstance(value, python_type):
             check(value)
             return
-    raise SchemaError(noop("holds a %(type)s, which JSON cannot"), type=type(value).__name__)
+    raise SchemaError(
+        noop("contains a %(type)s, which JSON cannot store"), type=type(value).__name__
+    )
 
 
 def require_bool(value: object) -> bool:
@@ -85,7 +87,7 @@ def require_text(value: object) -> str:
         raise SchemaError(noop("must be text"))
     is_half = not value.isascii() and any("\ud800" <= each <= "\udfff" for each in value)
     if is_half or "\0" in value:
-        raise SchemaError(noop("holds a NUL or half a character"))
+        raise SchemaError(noop("contains a NUL or an incomplete character"))
     return value
 
 
@@ -152,7 +154,7 @@ def parse_cases(text: str) -> tuple[Any, Any, list[tuple[str, Any]]]:
 def _no_duplicates(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     found = dict(pairs)
     if len(found) != len(pairs):
-        raise SchemaError(noop("has a name twice"))
+        raise SchemaError(noop("has a duplicate key"))
     return found
 
 

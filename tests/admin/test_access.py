@@ -150,7 +150,7 @@ def test_error_about_a_hidden_setting_does_not_name_it(staff, failing):
     changer = staff("change_group_look")
     failing(ValidationError({"LIMIT": ["4711 is too many."]}))
     page = text_of(changer.send(f"{EDIT}?group=Look", status=200, SITE_NAME="B"))
-    assert "It does not fit a setting that you may not see." in page
+    assert "It conflicts with a setting that you may not see." in page
     assert "LIMIT" not in page
     assert "4711" not in page
 

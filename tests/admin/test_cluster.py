@@ -158,7 +158,7 @@ def test_what_is_so_already_has_no_button(editor, plans):
     ("error", "status", "says"),
     [
         (MembershipError("Refused: too few."), 409, "Nothing was changed. Refused: too few."),
-        (UnavailableError("No majority."), 503, "it is not known whether it was. No majority."),
+        (UnavailableError("No majority."), 503, "its outcome is unknown. No majority."),
     ],
 )
 def test_failure_is_reported_and_audited(editor, plans, error, status, says):

@@ -38,7 +38,7 @@ def test_choosing_theirs_keeps_it_and_saves_the_rest(editor, elsewhere):
     data = editor.form(LOOK)
     elsewhere(SITE_NAME="Bakery")
     page = editor.post(LOOK, changed(data, SITE_NAME="Dairy", NOTE="x", comment="why"), status=409)
-    assert "Saved with it, as you changed it: NOTE." in text_of(page)
+    assert "Your other changes are saved with it: NOTE." in text_of(page)
     editor.send_again(page, choice__SITE_NAME="theirs")
     assert (config.SITE_NAME, config.NOTE) == ("Bakery", "x")
     last = history.changes()[0]

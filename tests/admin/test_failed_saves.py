@@ -53,7 +53,7 @@ def test_unknown_outcome_asks_a_person_for_nothing_but_the_button(editor, failin
     sent = changed(editor.form(LIMIT), LIMIT="30")
     failing(OutcomeUnknownError("r"))
     page = text_of(editor.post(LIMIT, sent, status=503))
-    assert "Press the button again without changing anything" in page
+    assert "Submit the form again, unchanged" in page
     assert "request id" not in page
 
 

@@ -59,7 +59,7 @@ def test_page_that_is_saved_untouched_keeps_the_picture(editor):
 
 @pytest.mark.parametrize(
     ("content", "text"),
-    [(b"<html>", "no picture"), (PNG + bytes(1024 * 1024), "has 1,048,646 bytes")],
+    [(b"<html>", "as an image"), (PNG + bytes(1024 * 1024), "has 1,048,646 bytes")],
 )
 def test_wrong_file_is_refused_and_the_rest_stays_typed(editor, content, text):
     data = {**editor.form(LIST), KEY: chosen(content), "value-LIMIT": "12", "_save": ""}
@@ -74,7 +74,7 @@ def test_page_does_not_show_a_refused_file_as_the_value(editor):
     data = {**editor.form(LOGO), KEY: chosen(b"notes", "notes.txt"), "_save": ""}
     response = editor.post(LOGO, data, 200)
     page = response.content.decode()
-    assert "no picture" in page
+    assert "as an image" in page
     assert "old.gif" in page
     assert "notes.txt" not in page
 

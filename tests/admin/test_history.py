@@ -316,7 +316,7 @@ def test_revert_twice_tells_that_it_is_like_that_already(editor, elsewhere):
     data = editor.form(revert(index))
     editor.post(revert(index), data)
     response = editor.post(revert(index), data, follow=True)
-    assert "Everything is like that already." in text_of(response)
+    assert "The settings already have these values." in text_of(response)
 
 
 def test_revert_without_a_quorum_says_so_and_keeps_the_comment(editor, elsewhere, failing):
@@ -366,7 +366,7 @@ def test_what_can_only_be_left_as_it_is_is_not_called_done(editor, settings, els
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"SITE_NAME": Setting(1)}}
     page = editor.text(revert(index))
     assert "Not changed:" in page
-    assert "everything is like that already" not in page
+    assert "the settings already have these values" not in page
 
 
 @pytest.mark.parametrize("index", [0, 1, 999, 2**63, 10**40])

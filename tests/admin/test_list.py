@@ -166,7 +166,7 @@ def test_conflict_in_the_list_asks_about_that_setting(editor, elsewhere):
     data = editor.form(LIST)
     elsewhere(LIMIT=20)
     page = editor.post(LIST, changed(data, LIMIT="30", NOTE="Hello"), status=409)
-    assert "Saved with it, as you changed it: NOTE." in text_of(page)
+    assert "Your other changes are saved with it: NOTE." in text_of(page)
     editor.send_again(page, **{"choice-LIMIT": "mine"})
     assert (config.LIMIT, config.NOTE) == (30, "Hello")
 

@@ -61,7 +61,7 @@ def problem_on(response):
     """It is no bare error page: it says what happened, in the admin's frame."""
     text = text_of(response)
     assert response.status_code in (409, 503), text
-    assert "Nothing was changed." in text or "it is not known whether it was." in text
+    assert "Nothing was changed." in text or "its outcome is unknown." in text
     return text
 
 
@@ -98,7 +98,7 @@ def test_leader_that_loses_its_peers_in_the_midst_of_it_says_that_it_is_not_know
         return send(envelope, base_url)
 
     node.transport.send = lose
-    assert "is not known" in problem_on(editor.client.post(page(action)))
+    assert "is unknown" in problem_on(editor.client.post(page(action)))
 
 
 def test_leader_that_is_deposed_in_the_midst_of_it_says_so(node, editor):

@@ -59,13 +59,16 @@ def test_temporary_change_applies_now_and_plans_its_end(editor):
     ("moments", "expected"),
     [
         ({"apply_at": "2001-01-01T00:00:00"}, "in the past"),
-        ({"expires_at": "2001-01-01T00:00:00"}, "end later"),
-        ({"apply_at": "9998-01-02T00:00:00", "expires_at": "9998-01-01T00:00:00"}, "end later"),
+        ({"expires_at": "2001-01-01T00:00:00"}, "after the start"),
+        (
+            {"apply_at": "9998-01-02T00:00:00", "expires_at": "9998-01-01T00:00:00"},
+            "after the start",
+        ),
         ({"apply_at": "tomorrow"}, "Enter a valid date/time."),
-        ({"when": "later"}, "Enter the time from which it is to apply."),
-        ({"when": "temporarily"}, "Enter the time at which it is to end."),
-        ({"when": "now", "apply_at": "9998-01-01T00:00:00"}, "does not fit the time below"),
-        ({"when": "later", "expires_at": "9998-01-01T00:00:00"}, "does not fit the time below"),
+        ({"when": "later"}, "Enter the time when the change starts."),
+        ({"when": "temporarily"}, "Enter the time when the change ends."),
+        ({"when": "now", "apply_at": "9998-01-01T00:00:00"}, "does not match the time below"),
+        ({"when": "later", "expires_at": "9998-01-01T00:00:00"}, "does not match the time below"),
     ],
 )
 def test_moments_that_make_no_sense_are_refused(editor, moments, expected):

@@ -65,7 +65,7 @@ def test_empty_row_removes_a_condition(editor):
 
 
 def test_what_is_wrong_is_reported_and_nothing_is_stored(editor):
-    for condition, problem in (("plan is pro", "Nothing is known of visitors"), ("=", "be read")):
+    for condition, problem in (("plan is pro", "Visitors have no attribute"), ("=", "be read")):
         data = typed(editor, "LIMIT", (condition, "5"))
         response = editor.post(PAGE + "LIMIT", data, status=200)
         assert problem in response.content.decode()

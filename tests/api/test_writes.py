@@ -299,7 +299,7 @@ def test_error_of_the_projects_check_about_a_hidden_setting_is_not_shown(logged_
     for response in (shopkeeper.put("MAX_ITEMS/", {"value": 1}), shopkeeper.post("import/", file)):
         assert problem(response, 400, "invalid")["errors"] == {
             "MAX_ITEMS": ["Too many."],
-            "": ["It does not fit a setting that you may not see."],
+            "": ["It conflicts with a setting that you may not see."],
         }
 
 

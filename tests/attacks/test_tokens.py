@@ -156,7 +156,7 @@ def test_the_past_of_a_former_secret_is_not_put_back_into_the_open(client, forme
     index = former + 1 if way == "revert" else former
     assert send(client, "POST", f"{way}/", {"index": index}).status_code == 400
     page = client.get(f"{HISTORY}{index}/{way}/")
-    assert "is encrypted, and the setting is no secret" in page.content.decode()
+    assert "is encrypted, and the setting is not a secret" in page.content.decode()
     client.post(f"{HISTORY}{index}/{way}/", read_form(page.content.decode()))
     with pytest.raises(CommandError, match="is encrypted"):
         call_command("raft_config", way, str(index))

@@ -254,7 +254,7 @@ def test_wiped_node_that_answers_is_no_survivor(written, peers):
     peers.down, peers.facts["b"] = {"c"}, {"incarnation": "another life"}
     shown = recover("--plan", "--json").json
     assert shown["refusal"] == ""
-    assert "another database" in shown["silent"]["b"]
+    assert "not have the database" in shown["silent"]["b"]
 
 
 def test_recovery_is_refused_where_another_survivor_has_the_longer_log(

@@ -75,7 +75,7 @@ def last():
         (lambda: Node.objects.update(values_hash=1), "tables", "stored hash"),
         (lambda: Member.objects.first().delete(), "members", r"table of members \(b, c\)"),
         (lambda: Snapshot.objects.all().delete(), "snapshot", "missing"),
-        (lambda: Snapshot.objects.update(last_included_index=1), "snapshot", "of index 1"),
+        (lambda: Snapshot.objects.update(last_included_index=1), "snapshot", "at index 1"),
         (lambda: SnapshotChunk.objects.update(data=b"{}"), "snapshot", "checksum"),
         (lambda: Node.objects.update(current_term=0), "indexes", "above 0"),
         (lambda: Node.objects.update(base_index=99), "indexes", "base .99. is above"),

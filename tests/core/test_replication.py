@@ -341,7 +341,7 @@ def test_follower_acknowledges_no_more_than_the_message_shows_to_agree():
 def test_other_content_under_the_same_index_and_term_stops_the_follower():
     """No leader makes two such entries (§5.3), unless it has forgotten the first one."""
     node = follower(term=2, log="1 2", commit=1)
-    with pytest.raises(InvariantViolatedError, match="Entry 2 of term 2 is another one"):
+    with pytest.raises(InvariantViolatedError, match="Entry 2 of term 2 differs"):
         node.receive("b", AppendEntries(2, 1, 1, (entry(2, 2, b"new"),), 1))
 
 

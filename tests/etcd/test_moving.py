@@ -149,8 +149,8 @@ def test_dry_run_changes_nothing(use):
     fill()
     message = move("--to", "etcd", "--dry-run")
     assert message["step"] == "move"
-    assert "2 settings" not in message["text"]
-    assert "1 settings" in message["text"]
+    assert "(2 in all)" not in message["text"]
+    assert "(1 in all)" in message["text"]
     config.set("LIMIT", 31)
     assert ETCD not in get_node().state.configuration.by_id
 

@@ -271,7 +271,7 @@ def test_revert_and_import_restore_conditions_exactly():
         (
             "CHECKOUT",
             Conditional(value=False, when={"staff": True, "5 % and staff": False}),
-            "never decides after",
+            "never reached after",
         ),
         ("CHECKOUT", Conditional(value=False, when={"0 %": True}), "never holds"),
         ("CHECKOUT", Conditional(value=False, when={"staff and not staff": True}), "never holds"),

@@ -149,7 +149,7 @@ def test_entry_of_an_env_file_that_does_not_fit_is_reported_with_its_line():
     assert "MAX_ITEMS: Enter a whole number (line 3)" in problem_of(ENV.replace("=30", "=many"))
     assert "line 2 is not of the form NAME=value" in problem_of("NOTE=x\nTAX\n")
     twice = "NOTE=x\nTAX=1\nNOTE=y"
-    assert "NOTE: stands in line 1 and again in line 3" in problem_of(twice)
+    assert "NOTE: appears on line 1 and again on line 3" in problem_of(twice)
 
 
 @pytest.mark.parametrize(
@@ -162,7 +162,7 @@ def test_entry_of_an_env_file_that_does_not_fit_is_reported_with_its_line():
         ("NOTE,x,y", "line 1 does not have two columns"),
         ("NOTE,x\nTAX,1,2", "line 2 does not have two columns"),
         ('NOTE,x\nTAX,"1', "line 2 cannot be read"),
-        ("NOTE,x\nTAX,1\nNOTE,y", "NOTE: stands in line 1 and again in line 3"),
+        ("NOTE,x\nTAX,1\nNOTE,y", "NOTE: appears on line 1 and again on line 3"),
         (b"NOTE=Caf\xe9", "Line 1 has a character that is not UTF-8"),
         ("", "the file is empty"),
         ("NAME,value", "the file holds no settings"),
@@ -180,7 +180,7 @@ def test_file_that_cannot_be_read_is_refused_with_the_place(content, problem):
 
 def test_file_that_is_too_large_is_refused_with_size_and_limit(monkeypatch):
     monkeypatch.setattr(file_formats, "MAX_FILE_BYTES", 1000)
-    assert "the file has 1,001 bytes, and 1,000 are the most" in problem_of(b"x" * 1001)
+    assert "the file has 1,001 bytes; the limit is 1,000" in problem_of(b"x" * 1001)
 
 
 @pytest.mark.parametrize(

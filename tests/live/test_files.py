@@ -88,11 +88,11 @@ def test_same_content_is_stored_once_and_the_log_has_only_its_digest():
 @pytest.mark.parametrize(
     ("name", "content", "text"),
     [
-        ("logo.png", b"<html>", "no picture"),
-        ("logo.png", PNG[:40], "no picture"),
+        ("logo.png", b"<html>", "as an image"),
+        ("logo.png", PNG[:40], "as an image"),
         ("logo.png", b"", "empty"),
-        ("logo.png", PNG + bytes(1024 * 1024), "1,048,576 are the most"),
-        ("terms.pdf", b"%PDF-1.7", "no picture"),
+        ("logo.png", PNG + bytes(1024 * 1024), "the limit is 1,048,576"),
+        ("terms.pdf", b"%PDF-1.7", "as an image"),
     ],
 )
 def test_file_that_is_no_picture_is_refused(name, content, text):
@@ -209,7 +209,7 @@ def test_visitors_can_have_other_pictures():
 
 def test_file_needs_the_default_none():
     wrong = {"LOGO": Setting("logo.png", type="image")}
-    with pytest.raises(Exception, match="no default but None"):
+    with pytest.raises(Exception, match="default must be None"):
         declared_with(wrong)
 
 

@@ -200,7 +200,7 @@ def test_fieldsets_that_cannot_be_right_are_refused(fieldsets, problem):
     [
         (["django.forms.NoSuchField"], "cannot be imported"),
         (["django.forms.CharField", {"widget": "django.NoSuchWidget"}], "cannot be imported"),
-        (["django.utils.timezone.now"], "no form field"),
+        (["django.utils.timezone.now"], "not a form field"),
         ([], "must be \\[dotted path"),
         ("django.forms.CharField", "must be \\[dotted path"),
     ],

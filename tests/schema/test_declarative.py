@@ -80,7 +80,7 @@ def test_a_setting_cannot_be_assigned_deleted_or_added_to_a_class():
     for owner in (Shop, Big):
         with pytest.raises(AttributeError, match=r'config\.set\("SHOP_MAX_ITEMS"'):
             owner.MAX_ITEMS = 3
-    with pytest.raises(AttributeError, match="only read here"):
+    with pytest.raises(AttributeError, match="read-only"):
         del Shop.MAX_ITEMS
     with pytest.raises(AttributeError, match="in the body"):
         Shop.MORE = Setting(5)
@@ -146,7 +146,7 @@ def test_a_wrong_declaration_names_its_class():
 
 
 def test_setting_cannot_be_named_clean():
-    with pytest.raises(TypeError, match="name it otherwise"):
+    with pytest.raises(TypeError, match="choose another name"):
 
         class Shop(Settings):
             clean = Setting(1)

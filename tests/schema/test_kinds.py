@@ -213,9 +213,9 @@ def test_a_form_field_is_required_unless_blank_is_the_default():
             "a row of the database",
         ),
         (Setting(None, type=forms.Field), "how its values are stored"),
-        (Setting("x", type=lambda: "no field"), "no form field"),
+        (Setting("x", type=lambda: "no field"), "not a form field"),
         (Setting("x", type=forms.CharField()), "which is unknown"),
-        (Setting("a", type=forms.CharField, choices=[("a", "A")]), "which has its own"),
+        (Setting("a", type=forms.CharField, choices=[("a", "A")]), "both choices and a form field"),
         (Setting("x", type=forms.IntegerField), "default that is not valid"),
     ],
 )

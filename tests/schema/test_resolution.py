@@ -113,7 +113,7 @@ def test_unreadable_variable_is_ignored_with_one_warning(monkeypatch, caplog):
 @pytest.mark.parametrize("name", ["A B", "1A", "A=B"])
 def test_a_variable_must_have_a_name_that_a_shell_can_set(name):
     with declare(A=Setting(5, env=name)):
-        assert "no name of an environment variable" in str(problems()[0])
+        assert "not a valid name for an environment variable" in str(problems()[0])
 
 
 # -- former names

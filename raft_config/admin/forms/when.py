@@ -34,13 +34,13 @@ class WhenForm(CommentForm):
         expires_at = self.cleaned_data.get("expires_at")
         now = datetime.now(timezone.utc)
         if when == LATER and "apply_at" not in self.errors and not apply_at:
-            self.add_error("apply_at", _("Enter the time from which it is to apply."))
+            self.add_error("apply_at", _("Enter the time when the change starts."))
         if when == TEMPORARILY and "expires_at" not in self.errors and not expires_at:
-            self.add_error("expires_at", _("Enter the time at which it is to end."))
+            self.add_error("expires_at", _("Enter the time when the change ends."))
         if (when == NOW and apply_at) or (when in (NOW, LATER) and expires_at):
-            self.add_error("when", _("This does not fit the time below: change one of the two."))
+            self.add_error("when", _("This does not match the time below. Change one of them."))
         if apply_at and apply_at <= now:
             self.add_error("apply_at", _("This is in the past. Choose “Now”, or a later time."))
         if expires_at and expires_at <= (apply_at or now):
-            self.add_error("expires_at", _("It has to end later than it begins."))
+            self.add_error("expires_at", _("The end must be after the start."))
         return self.cleaned_data
