@@ -137,7 +137,9 @@ def test_filter_that_makes_no_sense_is_a_clear_400(editor, elsewhere, query):
     assert '<tr id="index-' not in markup_of(page)
 
 
-def test_setting_that_is_not_declared_any_more_is_told_to_who_sees_all(editor, settings, elsewhere):
+def test_setting_that_is_not_declared_any_more_is_shown_to_full_viewers(
+    editor, settings, elsewhere
+):
     index = elsewhere(LIMIT=20)
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"NEW": Setting(1)}}
     assert entries(editor) == [index]

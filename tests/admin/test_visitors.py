@@ -24,7 +24,7 @@ def typed(editor, name, *cases, **others):
     return data | others
 
 
-def test_conditions_are_set_and_told_in_plain_words(editor, admin_user):
+def test_conditions_are_set_and_shown_in_plain_words(editor, admin_user):
     data = typed(editor, "LIMIT", ("staff", "50"), ("10 %", "20"), ("", "10"), comment="a trial")
     expected = "For staff: 50. For 10 % of visitors: 20. Else: 10."
     assert expected in text_of(editor.post(PAGE + "LIMIT", data, follow=True))

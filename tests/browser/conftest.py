@@ -151,10 +151,12 @@ def axe():
     script = (Path(found.origin).parent / "axe.min.js").read_text(encoding="utf-8")
 
     def look(person, part="html"):
-        heard = list(person.problems)
+        reported = list(person.problems)
         person.page.evaluate(script)
         violations = person.page.evaluate(AXE, part)["violations"]
-        person.problems[:] = heard  # axe tries styles of its own, which the page's policy refuses
+        person.problems[:] = (
+            reported  # axe tries styles of its own, which the page's policy refuses
+        )
         return [
             f"{each['id']}: {node['html'][:200]}" for each in violations for node in each["nodes"]
         ]

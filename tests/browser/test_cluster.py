@@ -78,8 +78,8 @@ def operator(chromium, nodes):
     for each in people:
         each.close()
     # A server that is killed is told of by the browser, which is no fault of the page's.
-    heard = [each for person in people for each in person.problems]
-    assert [each for each in heard if "ERR_CONNECTION" not in each] == []
+    reported = [each for person in people for each in person.problems]
+    assert [each for each in reported if "ERR_CONNECTION" not in each] == []
 
 
 def other_than(*node_ids):

@@ -172,7 +172,7 @@ def test_node_that_is_refused_is_not_told_to_start_voters(node, peers, monkeypat
     assert "b, c" in text_of("refused-by-members")
 
 
-def test_peer_that_fails_is_not_told_to_be_gone(well, monkeypatch, peers):
+def test_peer_that_fails_is_not_reported_as_gone(well, monkeypatch, peers):
     """Nor to have its web server restarted: it may say what is wrong with its database."""
     peers.down = {"b"}
     assert "Run `raft_doctor` on node b" in wrong("node b")["node-silent"]

@@ -199,7 +199,7 @@ def test_leader_that_is_heard_and_does_not_answer_has_its_quorum(node):
     assert gone.health is unheard.health is Health.NO_QUORUM
 
 
-def test_nodes_that_refuse_this_one_are_not_told_to_be_down(node):
+def test_nodes_that_refuse_this_one_are_not_reported_as_down(node):
     refusal = PeerAnswer(error=PeerRejectedError("Compare SECRETS."))
     found = composed(leader=None, b=refusal, c=refusal)
     assert found.summary.code == "refused-by-members"

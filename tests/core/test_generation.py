@@ -56,7 +56,7 @@ def test_nothing_is_taken_from_another_generation(message, own, theirs):
     assert node.state == before
 
 
-def test_answer_of_another_generation_is_not_counted_and_told():
+def test_answer_of_another_generation_is_not_counted_and_reported():
     node = leader(term=2, log="1 2", configuration=NEW)
     effects = node.receive("b", success(2, 2), incarnation="i", generation="")
     assert effects == [PeerRejected("b", "i", Rejection.OTHER_GENERATION)]

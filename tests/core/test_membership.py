@@ -367,11 +367,11 @@ def test_node_whose_removal_is_committed_campaigns_no_more():
 REMOVED = members("ab", index=2).with_member(Member("x")).without_member("x")
 
 
-@pytest.mark.parametrize(("commit", "told"), [(2, True), (1, False)])
-def test_removed_node_is_told_so_once_that_is_committed(commit, told):
+@pytest.mark.parametrize(("commit", "removed"), [(2, True), (1, False)])
+def test_removed_node_is_told_so_once_that_is_committed(commit, removed):
     node = follower(log="1 1", commit=commit, configuration=REMOVED, leader_id="b")
     effects = node.receive("x", RequestPreVote(1, 1, 1))
-    assert effects[0] == reply("x", PreVoteResponse(1, 1, vote_granted=False, removed=told))
+    assert effects[0] == reply("x", PreVoteResponse(1, 1, vote_granted=False, removed=removed))
 
 
 def test_removed_node_does_not_disturb_a_working_leader():

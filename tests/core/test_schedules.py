@@ -261,7 +261,7 @@ def test_cancelling_the_end_of_a_temporary_change_keeps_it(machine):
 
 
 @pytest.mark.parametrize("schedule_id", [1, 2, 99])
-def test_cancelling_too_late_is_told(machine, schedule_id):
+def test_cancelling_too_late_is_reported(machine, schedule_id):
     machine.put(X="1")
     machine.put(X="2", apply_at=10.0)
     machine.fire(2)

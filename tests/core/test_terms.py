@@ -52,7 +52,7 @@ def test_nothing_is_taken_from_a_term_too_far_ahead(message):
     ids=lambda message: type(message).__name__,
 )
 @pytest.mark.parametrize("make", [leader, candidate])
-def test_an_answer_from_a_term_too_far_ahead_deposes_nobody_and_is_told(make, message):
+def test_an_answer_from_a_term_too_far_ahead_deposes_nobody_and_is_reported(make, message):
     node = make(term=2, log="1 2")
     before = node.state
     effects = node.receive("b", message, incarnation="i")
@@ -60,7 +60,7 @@ def test_an_answer_from_a_term_too_far_ahead_deposes_nobody_and_is_told(make, me
     assert node.state == before
 
 
-def test_a_peer_that_was_left_behind_by_too_many_terms_is_told_of():
+def test_a_peer_that_was_left_behind_by_too_many_terms_is_reported():
     node = leader(term=FURTHEST, log=[1, FURTHEST])
     effects = node.receive("b", Rejected(2, Rejection.TERM_TOO_FAR), incarnation="i")
     assert effects == [PeerRejected("b", "i", Rejection.TERM_TOO_FAR)]

@@ -121,10 +121,10 @@ def test_target_is_not_told_again_by_every_message_that_comes_in():
     """Or leader and target answer each other as fast as the network goes, until the timeout."""
     node = boss()
     effects = node.step(TransferLeadership("b"))
-    told = len(messages_to(effects, "b", TimeoutNow))
+    requests = len(messages_to(effects, "b", TimeoutNow))
     for _ in range(20):
-        told += len(messages_to(node.receive("b", TimeoutNowResponse(2)), "b", TimeoutNow))
-    assert told <= 2
+        requests += len(messages_to(node.receive("b", TimeoutNowResponse(2)), "b", TimeoutNow))
+    assert requests <= 2
 
 
 # -- the target's end

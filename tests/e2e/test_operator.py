@@ -17,16 +17,16 @@ pytestmark = [pytest.mark.e2e, pytest.mark.long]
 
 def test_status_tells_the_same_on_every_node_that_is_left() -> None:
     with growing(3, room=3) as nodes:
-        wait_for(lambda: told(nodes, "abc") == {(0, "healthy")})
+        wait_for(lambda: reported_health(nodes, "abc") == {(0, "healthy")})
         leader = nodes.wait_for_leader()
         nodes.forget(next(each for each in "abc" if each != leader))
         left = "".join(nodes.agents)
-        wait_for(lambda: told(nodes, left) == {(1, "degraded")})
+        wait_for(lambda: reported_health(nodes, left) == {(1, "degraded")})
         nodes.forget(left[0])
-        wait_for(lambda: told(nodes, left[1]) == {(3, "no quorum")})
+        wait_for(lambda: reported_health(nodes, left[1]) == {(3, "no quorum")})
 
 
-def told(nodes: Cluster, node_ids: str) -> set[tuple[int, str]]:
+def reported_health(nodes: Cluster, node_ids: str) -> set[tuple[int, str]]:
     ended = [nodes.manage(each, "raft_status", "--json") for each in node_ids]
     print([json.loads(each.stdout)["warnings"] for each in ended])  # noqa: T201 - shown on failure
     return {(each.returncode, json.loads(each.stdout)["health"]) for each in ended}
@@ -56,7 +56,7 @@ def test_node_restored_from_an_older_copy_of_its_file_is_refused_until_it_joins_
         assert "raft_members remove c" in said
         nodes.do("a", "raft_members", "remove", "c", "--yes")
         nodes.do("c", "raft_recover", "--join", url, "--confirm", "forget c")
-        wait_for(lambda: told(nodes, "abc") == {(0, "healthy")})
+        wait_for(lambda: reported_health(nodes, "abc") == {(0, "healthy")})
 
 
 def test_one_trace_leads_from_the_proposer_over_the_leader_to_the_followers() -> None:

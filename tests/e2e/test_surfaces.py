@@ -76,10 +76,10 @@ def test_who_waits_at_one_node_hears_what_another_changes(nodes: Nodes, apis: li
     for writer, waiter in permutations(apis, 2):
         index = waiter("GET", "watch/")["index"]
         with ThreadPoolExecutor() as pool:
-            heard = pool.submit(waiter, "GET", f"watch/?index={index}&timeout=30")
+            long_poll = pool.submit(waiter, "GET", f"watch/?index={index}&timeout=30")
             value = f"{writer.node.node_id} tells {waiter.node.node_id}"
             writer.name(value)
-            (change,) = heard.result()["changes"]
+            (change,) = long_poll.result()["changes"]
         assert (change["new"], change["node"]) == ({"value": value}, writer.node.node_id)
         wait_for(lambda value=value: values(nodes) == {value})
 

@@ -143,8 +143,8 @@ def crowd(cluster: FaultyCluster) -> Iterator[Proof]:
     ) as writers:
 
         def proof() -> str:
-            told, _ = writers.communicate("", timeout=60)
-            statuses = json.loads(told)
+            output, _ = writers.communicate("", timeout=60)
+            statuses = json.loads(output)
             term = cluster.states()[leader].term
             counts = f"{sum(statuses.values())} answered, {statuses.get('200', 0)} with 200"
             return f"{counts}; from term {begun_in} to {term}" if statuses.get("200") else ""

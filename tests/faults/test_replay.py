@@ -21,7 +21,7 @@ from .clients import Clients
 from .cluster import FaultyCluster, running
 from .proxied import HOST
 from .registers import REGISTERS
-from .verdict import told_by_logs
+from .verdict import problems_in_logs
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long]
 
@@ -62,7 +62,7 @@ def test_every_message_of_a_run_sent_again_changes_nothing(monkeypatch: pytest.M
         for node_id in cluster.node_ids:
             assert not _changed(before[node_id], after[node_id]), (node_id, statuses)
             assert not _not_answered(before[node_id], after[node_id]), (node_id, statuses)
-        assert not list(told_by_logs(cluster, ""))
+        assert not list(problems_in_logs(cluster, ""))
 
 
 def _changed(before: Tables, after: Tables) -> list[str]:

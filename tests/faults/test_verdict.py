@@ -38,12 +38,12 @@ def test_an_acknowledged_value_that_a_node_does_not_have_is_lost() -> None:
     assert "lost" in " ".join(lost([], team))
 
 
-def test_a_value_that_was_read_and_never_set_is_told() -> None:
+def test_a_value_that_was_read_and_never_set_is_reported() -> None:
     team = clients(seen_locally=[Acknowledged("A", "one", 7)])
     assert "never had" in " ".join(lost([], team))
 
 
-def test_a_value_that_was_applied_twice_is_told() -> None:
+def test_a_value_that_was_applied_twice_is_reported() -> None:
     changes = [("A", 7, '"one"'), ("A", 9, '"one"')]
     assert "2 times" in " ".join(lost(changes, clients()))
 
@@ -60,7 +60,7 @@ def state(term: int, role: str, voted_for: str = "", applied: int = 1) -> State:
     return State(term, role, voted_for, applied, applied, applied)
 
 
-def test_two_leaders_of_one_term_and_two_votes_in_it_are_told() -> None:
+def test_two_leaders_of_one_term_and_two_votes_in_it_are_reported() -> None:
     leaders = watch_of({"a": state(2, "leader")}, {"b": state(2, "leader")})
     assert leaders.violations == ["a and b both led term 2"]
     votes = watch_of({"a": state(2, "follower", "b")}, {"a": state(2, "follower", "c")})
@@ -68,7 +68,7 @@ def test_two_leaders_of_one_term_and_two_votes_in_it_are_told() -> None:
     assert watch_of({"a": state(2, "leader")}, {"b": state(3, "leader")}).violations == []
 
 
-def test_a_term_that_fell_is_told() -> None:
+def test_a_term_that_fell_is_reported() -> None:
     found = watch_of({"a": state(3, "follower")}, {"a": state(2, "follower")})
     assert found.violations == ["a fell back to term 2"]
 

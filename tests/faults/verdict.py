@@ -35,7 +35,7 @@ def violations(cluster: FaultyCluster, clients: Clients, *, excused: str = "") -
         found = [tuple(row) for row in rows(cluster, node_id, CHANGES)]
         yield from (f"{node_id} {text}" for text in lost(found, clients))
     yield from unequal(cluster)
-    yield from told_by_logs(cluster, excused)
+    yield from problems_in_logs(cluster, excused)
 
 
 def unequal(cluster: FaultyCluster) -> Iterator[str]:
@@ -83,7 +83,7 @@ def lost(changes: list[tuple], clients: Clients) -> Iterator[str]:
     yield from (f"applied {text} {times} times" for text, times in values.items() if times > 1)
 
 
-def told_by_logs(cluster: FaultyCluster, excused: str) -> Iterator[str]:
+def problems_in_logs(cluster: FaultyCluster, excused: str) -> Iterator[str]:
     """Tracebacks and secrets in any log of any process."""
     for node_id in cluster.node_ids:
         for path in sorted(cluster.cluster.node(node_id).log_folder.glob("*.log")):

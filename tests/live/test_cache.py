@@ -101,7 +101,7 @@ def test_read_within_a_loop_over_rows_shows_what_was_changed_meanwhile(node):
     assert config.LIMIT == 30
 
 
-def test_older_state_than_was_told_is_read_for_a_moment_only(node, monkeypatch):
+def test_older_state_than_was_published_is_read_for_a_moment_only(node, monkeypatch):
     """SQLite shows it within a loop over rows, where no thread can be had to look again."""
     store(LIMIT=20)
     older = stored_settings("default")
@@ -113,7 +113,7 @@ def test_older_state_than_was_told_is_read_for_a_moment_only(node, monkeypatch):
     assert config.LIMIT == 30
 
 
-def test_older_state_than_was_told_takes_no_newer_one_away(node, monkeypatch):
+def test_older_state_than_was_published_takes_no_newer_one_away(node, monkeypatch):
     older = stored_settings("default")
     store(LIMIT=20)
     assert config.LIMIT == 20

@@ -257,7 +257,7 @@ END_OF_TIME = datetime.fromisoformat("9999-12-31T23:59:59-23:00")  # in UTC it i
 
 
 @pytest.mark.parametrize(
-    ("times", "told"),
+    ("times", "message"),
     [
         ({"apply_at": datetime(2100, 1, 1)}, "apply_at must be a datetime with"),  # noqa: DTZ001
         ({"apply_at": "friday"}, "apply_at must be a datetime with"),
@@ -269,8 +269,8 @@ END_OF_TIME = datetime.fromisoformat("9999-12-31T23:59:59-23:00")  # in UTC it i
         ({"expires_at": END_OF_TIME}, "expires_at must be before the year 9999"),
     ],
 )
-def test_impossible_time_is_refused(times, told):
-    with pytest.raises(InvalidCommandError, match=told):
+def test_impossible_time_is_refused(times, message):
+    with pytest.raises(InvalidCommandError, match=message):
         config.set("LIMIT", 20, **times)
 
 

@@ -57,13 +57,13 @@ def put(values=None, reset=(), **more):
 put.count = 0
 
 
-def told(changes):
+def as_tuples(changes):
     return [(each.index, each.name, each.old, each.new) for each in changes]
 
 
 def test_history_lists_each_changed_setting_newest_first(do):
     do(put({"X": "1", "Y": "2"}), put({"X": "3"}, reset=("Y", "Z")))
-    assert told(history.changes()) == [
+    assert as_tuples(history.changes()) == [
         (2, "X", "1", "3"),
         (2, "Y", "2", None),
         (1, "X", None, "1"),
@@ -118,7 +118,7 @@ def test_page_does_not_end_within_an_entry(do):
 
 def test_last_change_of_each_name(several, do):
     do(put(reset=("Y",)))
-    assert told(history.latest().values()) == [(4, "Y", "2", None), (3, "X", "1", "3")]
+    assert as_tuples(history.latest().values()) == [(4, "Y", "2", None), (3, "X", "1", "3")]
     assert history.latest(["X", "unknown"]).keys() == {"X"}
 
 
@@ -182,7 +182,7 @@ def test_forgotten_index_is_refused(do, ask):
     do(put({"X": "1"}), put({"X": "2"}))
     do(put({"X": "3"}), at=HISTORY_ENTRIES + 2)
     assert history.oldest_index() == 2
-    assert told(history.changes()) == [(HISTORY_ENTRIES + 2, "X", "2", "3")]
+    assert as_tuples(history.changes()) == [(HISTORY_ENTRIES + 2, "X", "2", "3")]
     assert history.texts_at(2) == {"X": "2"}
     with pytest.raises(HistoryUnavailableError, match=f"index from 2 to {HISTORY_ENTRIES + 2}"):
         ask(1)

@@ -259,7 +259,7 @@ CERTAIN = [
 
 
 @pytest.mark.parametrize("error", CERTAIN, ids=lambda each: type(each).__name__)
-def test_failure_of_which_nothing_can_be_stored_is_told_as_it_is(node, error):
+def test_failure_of_which_nothing_can_be_stored_is_reported_as_it_is(node, error):
     follow(node)
     node.transport.answers["propose"] = refuse(error)
     # Those that the documentation names: a caller who catches them has caught all.
@@ -344,7 +344,7 @@ def test_change_that_this_node_does_not_apply_in_time_is_of_unknown_outcome(node
     assert caught.value.request_id == "mine"
 
 
-def test_conflict_is_told_by_name_and_changes_nothing(node):
+def test_conflict_is_reported_by_name_and_changes_nothing(node):
     elect(node)
     proposals.propose({"LIMIT": 20})
     with pytest.raises(ConflictError) as caught:
@@ -353,7 +353,7 @@ def test_conflict_is_told_by_name_and_changes_nothing(node):
     assert values(node) == {"LIMIT": 20}
 
 
-def test_conflict_is_told_within_a_loop_over_rows_too(node):
+def test_conflict_is_reported_within_a_loop_over_rows_too(node):
     """There SQLite goes on showing what was stored before the change was refused."""
     follow(node)
 

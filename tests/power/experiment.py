@@ -54,8 +54,15 @@ class Experiment:
             self._call(room, server.entry(), "-m", "django", "migrate", "-v0")
         shutil.copytree(folder, base, ignore=_sockets)
         with recording(folder) as found:
-            told = ["--folder", str(folder), "--steps", str(self.steps), "--seed", str(self.seed)]
-            told += ["--failing", str(self.failing)]
+            arguments = [
+                "--folder",
+                str(folder),
+                "--steps",
+                str(self.steps),
+                "--seed",
+                str(self.seed),
+            ]
+            arguments += ["--failing", str(self.failing)]
             mutant = ["--mutant", self.mutant] if self.mutant else []
             entry = server.entry(checkpoint_pages=self.checkpoint_pages)
             with server.running(**found.environment()):
@@ -65,14 +72,16 @@ class Experiment:
                     "-m",
                     "tests.power.child",
                     "work",
-                    *told,
+                    *arguments,
                     *mutant,
                     **found.environment(),
                 )
-            told = ["--journal", found.journal, "--folder", folder, "--base", base]
-            told += ["--image", image, "--cuts", self.cuts, "--seed", self.seed]
+            arguments = ["--journal", found.journal, "--folder", folder, "--base", base]
+            arguments += ["--image", image, "--cuts", self.cuts, "--seed", self.seed]
             entry = SERVERS[self.database](image).entry()
-            printed = self._call(room, entry, "-m", "tests.power.child", "cuts", *map(str, told))
+            printed = self._call(
+                room, entry, "-m", "tests.power.child", "cuts", *map(str, arguments)
+            )
         return json.loads(printed)
 
     def _call(self, room: Path, entry: dict[str, object], *words: str, **more: str) -> str:

@@ -65,13 +65,13 @@ class Fault:
     """Within `with`, calls of a kind fail from a certain one on, in any process."""
 
     def __init__(self, which: int, error: int, *, first: int, count: int = 1 << 62) -> None:
-        self._told = (0, first, count, which, error)
+        self._control_values = (0, first, count, which, error)
         self.calls = 0
 
     def __enter__(self) -> Self:
         with Path(os.environ["POWER_CONTROL"]).open("r+b") as file:
             self._map = mmap.mmap(file.fileno(), _CONTROL.size)
-        _CONTROL.pack_into(self._map, 0, *self._told)
+        _CONTROL.pack_into(self._map, 0, *self._control_values)
         return self
 
     def look(self) -> bool:
@@ -87,4 +87,4 @@ class Fault:
     @property
     def happened(self) -> bool:
         """Whether a call failed."""
-        return self.calls > self._told[1]
+        return self.calls > self._control_values[1]

@@ -258,8 +258,8 @@ def assert_equal_storage(memory: MemoryStorage, database: DatabaseStorage) -> No
     assert not differing, f"(database, memory): {differing}"
     assert log_content(database.log) == log_content(memory.log)
     assert machine_content(database) == machine_content(memory)
-    told = (found.last_applied, hash_of(database.values()) % HASHES)
-    assert database.applied_hash() == told
+    expected_hash = (found.last_applied, hash_of(database.values()) % HASHES)
+    assert database.applied_hash() == expected_hash
     if isinstance(found.role, Leader):
         assert list(found.role.progress) == list(memory.state.role.progress)
 

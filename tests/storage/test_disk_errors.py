@@ -95,7 +95,7 @@ def broken(_file):
     raise OSError("Input/output error")
 
 
-def test_a_disk_without_room_is_told(tmp_path):
+def test_a_disk_without_room_is_reported(tmp_path):
     class Full:
         def read(self, _size):
             return b"some"
@@ -159,10 +159,10 @@ def test_another_database_has_no_wal_of_ours(storage, flushed, monkeypatch):
 def test_what_another_descriptor_was_told_is_asked_for_before_a_promise(
     storage, wal, flushed, monkeypatch
 ):
-    told = [OSError("a flush has failed"), None]
+    flush_errors = [OSError("a flush has failed"), None]
 
     def ask(_descriptor):
-        if error := told.pop(0):
+        if error := flush_errors.pop(0):
             raise error
 
     monkeypatch.setattr(fsync_errors, "ask_for_failures", ask)

@@ -147,11 +147,11 @@ def test_database_without_such_a_setting_is_always_durable(storage, monkeypatch)
 
 def test_postgresql_is_told_before_the_commit(storage, monkeypatch):
     """Seen here on every database; what the server makes of it, only on PostgreSQL."""
-    told = []
+    executed = []
     monkeypatch.setattr(connection, "vendor", "postgresql")
-    with connection.execute_wrapper(lambda _execute, sql, *_: told.append(sql)):
+    with connection.execute_wrapper(lambda _execute, sql, *_: executed.append(sql)):
         durability_module.relax_this_commit("default")
-    assert told == ["SET LOCAL synchronous_commit TO OFF"]
+    assert executed == ["SET LOCAL synchronous_commit TO OFF"]
 
 
 @pytest.mark.parametrize(
@@ -160,9 +160,9 @@ def test_postgresql_is_told_before_the_commit(storage, monkeypatch):
 def test_transactions_choose_the_isolation_level_that_they_need(monkeypatch, level, is_chosen):
     """Seen here on every database. Within a test case it is too late to choose."""
     begin = durability_module.node_transaction
-    with as_on_postgresql(monkeypatch, level) as told, begin("default"), begin("default"):
+    with as_on_postgresql(monkeypatch, level) as executed, begin("default"), begin("default"):
         pass
-    assert told == ["SET TRANSACTION ISOLATION LEVEL READ COMMITTED"] * is_chosen
+    assert executed == ["SET TRANSACTION ISOLATION LEVEL READ COMMITTED"] * is_chosen
 
 
 @pytest.mark.skipif(IS_SQLITE, reason="SQLite has no isolation levels")

@@ -61,7 +61,7 @@ def test_slot_is_written_over_an_hour_later_so_that_the_table_never_grows(rings)
     ]
 
 
-def test_samples_older_than_an_hour_or_from_the_future_are_not_told(rings):
+def test_samples_older_than_an_hour_or_from_the_future_are_left_out(rings):
     for at in (100.0, 110.0, 120.0):
         rings.measure((at, Measured(writes=1)))
     assert [each.at for each in rings.samples(119.0)] == [100.0, 110.0]
@@ -92,8 +92,8 @@ def test_it_is_known_since_when_nobody_leads(rings):
 
 
 def test_disagreement_lasts_until_a_comparison_finds_the_nodes_equal(rings):
-    told = [rings.disagreement()]
+    reported = [rings.disagreement()]
     for kind in ("disagreement", "leader", "agreement"):
         rings.note(5.0, kind, subject="c")
-        told.append(rings.disagreement())
-    assert told == ["", "c", "c", ""]
+        reported.append(rings.disagreement())
+    assert reported == ["", "c", "c", ""]

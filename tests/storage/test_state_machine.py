@@ -198,7 +198,7 @@ def test_command_that_every_database_can_store_passes_and_is_stored(command):
 # -- what waits
 
 
-def test_next_changes_are_told_and_no_more_than_asked_for():
+def test_next_changes_are_listed_and_no_more_than_asked_for():
     storage = storage_of(state_of())
     planned = [put("X", str(at), apply_at=float(at)) for at in (30, 10, 20)]
     apply(DatabaseMachine("default"), *(Entry(at, 1, each) for at, each in enumerate(planned, 1)))
@@ -320,7 +320,7 @@ def test_hash_of_the_values_is_that_of_the_table_after_any_history_and_after_a_r
 
 
 def test_hash_tells_values_names_and_indexes_apart():
-    told = [
+    hashes = [
         hash_of(each)
         for each in (
             {},
@@ -331,7 +331,7 @@ def test_hash_tells_values_names_and_indexes_apart():
             {"X": Value("1", 1), "Y": Value("1", 1)},
         )
     ]
-    assert len(set(told)) == len(told)
+    assert len(set(hashes)) == len(hashes)
 
 
 def test_a_command_may_name_more_settings_than_one_statement_asks_for():

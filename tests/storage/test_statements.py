@@ -59,7 +59,7 @@ def acknowledged(index, by="b"):
     return received(by, message)
 
 
-def told(storage, request_id, index):
+def answer_and_queries(storage, request_id, index):
     """The answer of a request, and how many statements it took to find it."""
     with statements() as found:
         answer = storage.answer(request_id, index)
@@ -265,9 +265,9 @@ def test_answers_that_came_together_are_stepped_under_one_lock_and_applied_once(
 def test_process_that_applied_a_command_tells_its_answer_without_a_statement():
     storage = leader((Entry(1, 1), Entry(2, 1, put("X", request_id="one"))))
     taken_by(storage, acknowledged(2))
-    assert told(storage, "one", 2) == (Answer(2), 0)
+    assert answer_and_queries(storage, "one", 2) == (Answer(2), 0)
     # A retry's entry was answered by the first one's.
-    assert told(storage, "one", 3) == (Answer(2), 1)
+    assert answer_and_queries(storage, "one", 3) == (Answer(2), 1)
 
 
 def test_process_that_has_kept_many_answers_asks_for_the_old_ones(monkeypatch):
@@ -276,8 +276,8 @@ def test_process_that_has_kept_many_answers_asks_for_the_old_ones(monkeypatch):
     storage = leader((Entry(1, 1), *(Entry(at, 1, each) for at, each in enumerate(commands, 2))))
     for last in (2, 3):
         taken_by(storage, acknowledged(last))
-    assert told(storage, "two", 3) == (Answer(3), 0)
-    assert told(storage, "one", 2) == (Answer(2), 1)
+    assert answer_and_queries(storage, "two", 3) == (Answer(3), 0)
+    assert answer_and_queries(storage, "one", 2) == (Answer(2), 1)
 
 
 @pytest.mark.parametrize("vote_comes", ["first", "last"])

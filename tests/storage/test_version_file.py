@@ -102,7 +102,7 @@ def test_nodes_that_shared_a_file_before_they_had_rows_lose_no_news(
     assert other.token() != one.token()
 
 
-def test_news_told_in_the_wrong_order_still_change_the_token():
+def test_versions_published_in_the_wrong_order_still_change_the_token():
     """Two processes applied 5 and 6; who loaded between the two must load again (no ABA)."""
     one, other = two_processes()
     one.publish(5)
@@ -120,7 +120,7 @@ def test_version_that_fell_in_a_power_cut_is_noticed():
     assert other.token() != seen
 
 
-def test_what_was_told_already_is_not_told_again():
+def test_what_was_published_already_is_not_published_again():
     one, other = two_processes()
     one.publish(9)
     seen = other.token()

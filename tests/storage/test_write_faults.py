@@ -125,10 +125,10 @@ def test_disk_that_is_nearly_full_or_gone_is_known_before_the_trial(monkeypatch)
 @pytest.mark.usefixtures("_node")
 def test_trial_on_postgresql_waits_a_second_for_a_lock(monkeypatch):
     require_readable("default")
-    with as_on_postgresql(monkeypatch) as told:
+    with as_on_postgresql(monkeypatch) as executed:
         assert find_fault("default") is None
         require_readable("default")
-    assert told == ["SET LOCAL lock_timeout = 1000"] * 2
+    assert executed == ["SET LOCAL lock_timeout = 1000"] * 2
 
 
 @pytest.mark.usefixtures("_node")
