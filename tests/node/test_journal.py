@@ -203,5 +203,5 @@ def test_members_are_told_anew_only_when_somebody_comes_goes_or_gets_a_vote(jour
         (Member("a"), Member("b", "http://c", voter=False)),
     ):
         journal.note_effect(MembershipChanged(Configuration(members)), "a", 1)
-    told = list(Event.objects.order_by("id").values_list("detail", flat=True))
-    assert told == ["a, b", "a, b (learner)"]
+    recorded = list(Event.objects.order_by("id").values_list("detail", flat=True))
+    assert recorded == ["a, b", "a, b (learner)"]

@@ -216,8 +216,8 @@ def test_snapshot_of_a_newer_release_halts_the_node_and_is_told_once(node, caplo
         with pytest.raises(UnknownCommandError, match="Upgrade this node"):
             node.receive(from_peer(node, newer_snapshot()))
     assert "snapshot format 99" in node.storage.halted_by()
-    told = [each for each in caplog.records if each.levelno >= logging.ERROR]
-    assert len(told) == 1
+    recorded = [each for each in caplog.records if each.levelno >= logging.ERROR]
+    assert len(recorded) == 1
     assert (node.state.last_log_index, node.state.snapshot_index) == (0, 0)
 
 
@@ -1053,6 +1053,6 @@ def test_peer_that_begins_to_refuse_is_an_event_with_the_reason(make):
 def test_driver_leaves_a_sample_and_an_election_its_events(leader):
     leader.run_for(0.01)
     assert Sample.objects.get().term == 1
-    told = [(each.kind, each.subject, each.term) for each in Event.objects.order_by("id")]
-    assert ("election", "a", 1) in told
-    assert told.index(("election", "a", 1)) < told.index(("leader", "a", 1))
+    recorded = [(each.kind, each.subject, each.term) for each in Event.objects.order_by("id")]
+    assert ("election", "a", 1) in recorded
+    assert recorded.index(("election", "a", 1)) < recorded.index(("leader", "a", 1))

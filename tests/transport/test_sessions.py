@@ -164,10 +164,10 @@ def test_session_may_be_named_itself(transport):
 def test_wrong_session_is_reported_with_the_name_of_the_setting(transport, path, says):
     with (
         override_settings(RAFT_CONFIG={"SESSION": path}),
-        pytest.raises(ConfigurationError) as told,
+        pytest.raises(ConfigurationError) as caught,
     ):
         sessions.make_session(get_config())
-    assert told.match(says)
+    assert caught.match(says)
     with pytest.raises(PeerRejectedError, match=r'RAFT_CONFIG\["SESSION"\]'):
         transport(path).send(REQUEST, "http://127.0.0.1:1/raft")
 

@@ -144,7 +144,7 @@ def test_leader_continues_the_trace_of_the_proposer_to_the_followers(node, spans
     def sent():
         return [each for each in spans() if each.name == "raft_config.raft"]
 
-    def told():
+    def traceparents():
         return {each["traceparent"] for each in received if "traceparent" in each}
 
     # Two at least: b, who waits for it, may be told at once that it is committed.
@@ -152,7 +152,9 @@ def test_leader_continues_the_trace_of_the_proposer_to_the_followers(node, spans
     propose = by_name(spans)["raft_config.propose"]
     assert (propose.context.trace_id, propose.parent.span_id) == (TRACE, 0xB7AD6B7169203331)
     eventually(
-        lambda: told() == {f"00-{TRACE:032x}-{each.context.span_id:016x}-01" for each in sent()}
+        lambda: (
+            traceparents() == {f"00-{TRACE:032x}-{each.context.span_id:016x}-01" for each in sent()}
+        )
     )
     assert {each.parent.span_id for each in sent()} == {propose.context.span_id}
 
@@ -186,10 +188,10 @@ def test_traceparent_of_a_stranger_makes_no_span(node, spans):
     assert spans() == ()
 
 
-@pytest.mark.parametrize("told", ["", "x", "00-0-0-00", "9" * 5000, f"{PARENT}-more"])
-def test_malformed_traceparent_changes_nothing_but_the_trace(node, spans, told):
+@pytest.mark.parametrize("header", ["", "x", "00-0-0-00", "9" * 5000, f"{PARENT}-more"])
+def test_malformed_traceparent_changes_nothing_but_the_trace(node, spans, header):
     body = encode_envelope(from_peer(node, append(1)))
-    assert post("raft", body, sender="b", traceparent=told).status_code == 200
+    assert post("raft", body, sender="b", traceparent=header).status_code == 200
     assert node.state.leader_id == "b"
 
 
