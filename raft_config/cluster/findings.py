@@ -385,7 +385,7 @@ HALTED: Final = error(
     noop("If the message names no other remedy, upgrade the node."),
 )
 """The node serves the last values that it could apply. Usually it runs an older release than the
-others. Do not edit its log, or let it join again: it would stop at the same change.
+others. Do not delete the entry from its log.
 """
 DRAINED: Final = warning(
     "drained",
