@@ -75,7 +75,7 @@ def file_with(name, text):
 
 
 def test_import_refuses_a_token_for_what_is_no_secret(token):
-    with pytest.raises(InvalidImportError, match="NOTE: is encrypted, and the setting is no secr"):
+    with pytest.raises(InvalidImportError, match=r"NOTE: is encrypted, .* is not a secret"):
         import_export.plan_import(file_with("NOTE", token))
     assert import_export.plan_import(file_with("FORMER", token)).values == {"FORMER": WORD}
 

@@ -68,10 +68,10 @@ def last():
         (
             lambda: StoredValue.objects.update(text="9"),
             "tables",
-            "values: 2 rows differ .*LIMIT, OTHER",
+            "values: rows differ .*2 in all.*LIMIT, OTHER",
         ),
-        (lambda: StoredValue.objects.all().delete(), "tables", "values: 2 rows differ"),
-        (lambda: Change.objects.first().delete(), "tables", "history: 1 rows differ"),
+        (lambda: StoredValue.objects.all().delete(), "tables", "values: rows differ .*2 in all"),
+        (lambda: Change.objects.first().delete(), "tables", "history: rows differ .*1 in all"),
         (lambda: Node.objects.update(values_hash=1), "tables", "stored hash"),
         (lambda: Member.objects.first().delete(), "members", r"table of members \(b, c\)"),
         (lambda: Snapshot.objects.all().delete(), "snapshot", "missing"),

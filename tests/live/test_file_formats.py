@@ -218,4 +218,4 @@ def test_dump_of_another_settings_app_is_read():
 
 def test_export_in_yaml_may_hold_only_what_json_can():
     day = "format: 1\nsettings:\n  OPENS_AT: {type: date, value: 2024-02-29}\n"
-    assert "the file holds a date, which JSON cannot" in problem_of(day)
+    assert "the file contains a date, which JSON cannot" in problem_of(day)
