@@ -109,7 +109,7 @@ def _check_etcd(node: EtcdNode) -> Iterator[Finding]:
         kind = findings.ETCD_ENDPOINT_FAILS if problem else findings.ETCD_ENDPOINT
         yield kind(url, url=url, state=state, problem=problem)
     try:
-        tail = node.etcd.tail()
+        tail = node.last_index()
     except RaftConfigError as problem:
         yield findings.ETCD_LAG_UNKNOWN("lag", problem=localized_message(problem))
         return

@@ -11,6 +11,7 @@ from django.test import override_settings
 from django.utils import timezone
 
 from raft_config import config
+from raft_config.cluster.doctor import examine_cluster
 from raft_config.cluster.engine_migration import without_seal
 from raft_config.conf import ETCD, get_config
 from raft_config.exceptions import PeerRejectedError, UnavailableError
@@ -317,3 +318,15 @@ def test_what_was_refused_meanwhile_is_not_remembered():
     assert without_seal(sealed) == (
         b'{"answered":{"a":[2,[]]},"format":1,"history":[],"scheduled":[],"values":{"A":["1",1]}}'
     )
+
+
+def test_restored_etcd_takes_no_change_and_is_reported(use):
+    """The change would get an index that is applied here already, and never take effect."""
+    use("etcd")
+    fill()
+    log = get_node().etcd
+    log._txn([], [log._put("tail", b"2"), log._delete("log/" + 19 * "0" + "3", "log0")])
+    with pytest.raises(PeerRejectedError, match="has lost entries"):
+        config.set("LIMIT", 40)
+    assert log.tail() == 2
+    assert "has lost entries" in examine_cluster(get_node())[-1].text

@@ -161,16 +161,19 @@ class EtcdLog:
         is_later = {**self._is("hash", _number(index).encode()), "result": "LESS"}
         self._txn([is_later], [self._put("hash", content)])
 
-    def append(self, commands: Sequence[bytes], generation: str) -> int | None:
+    def append(self, commands: Sequence[bytes], generation: str, *, after: int = 0) -> int | None:
         """Append commands; return the index of the first, or None if others were faster: try again.
 
         If an endpoint stored them and did not answer in time, the next one finds them at their
         index. Raises as `EtcdClient.request`, and PeerRejectedError for another log.
+
+        `after` is the caller's last index. An etcd that was restored from a backup would otherwise
+        use an index again, and the caller would take the commands for applied.
         """
-        first = self._tail + 1
+        first = max(self._tail, after) + 1
         last = first + len(commands) - 1
         conditions = [
-            self._is("tail", str(self._tail).encode()),
+            self._is("tail", str(first - 1).encode()),
             {**self._compare("log/" + _number(first)), "target": "VERSION", "version": "0"},
         ]
         puts = [

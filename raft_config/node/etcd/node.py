@@ -75,7 +75,7 @@ class EtcdNode(Node):
             "propose": lambda payload, _seconds: asdict(
                 self._accepted_by_etcd([data(each) for each in payload["commands"]])
             ),
-            "read_index": lambda _payload, _seconds: {"index": self._last_index()},
+            "read_index": lambda _payload, _seconds: {"index": self.last_index()},
             "describe": lambda _payload, _seconds: describe_etcd(config, self.etcd),
             "operate": self._answer_operate,
         }
@@ -117,9 +117,9 @@ class EtcdNode(Node):
         self.pull()
         if self.lease.holder() != self.node_id:
             raise NotLeaderError(ETCD, self.state.current_term)
-        return self._last_index()
+        return self.last_index()
 
-    def _last_index(self) -> int:
+    def last_index(self) -> int:
         """The index that a linearizable read has to wait for.
 
         It counts only if etcd still has the log that this node follows: a log that was restored or
@@ -148,10 +148,12 @@ class EtcdNode(Node):
     def _append(self, commands: tuple[bytes, ...]) -> Answered:
         deadline = self.monotonic() + self.config.write_timeout_seconds
         state = self._following()
+        generation = state.configuration.generation
         while True:
-            index = self.etcd.append(commands, state.configuration.generation)
+            index = self.etcd.append(commands, generation, after=state.last_log_index)
             if index is not None:
                 return state, Accepted(index, state.current_term)
+            self.last_index()  # raises if etcd has lost entries; otherwise another node was faster
             if self.monotonic() > deadline:
                 raise UnavailableError(
                     noop("Too many changes are made at the same time; try again later.")
