@@ -32,7 +32,7 @@ from typing import Any, Final
 
 from django.db import OperationalError
 from django.http import HttpRequest, HttpResponse
-from django.http.request import UnreadablePostError
+from django.http.request import HttpHeaders, UnreadablePostError
 from rest_framework.exceptions import MethodNotAllowed
 from rest_framework.negotiation import BaseContentNegotiation
 from rest_framework.renderers import BaseRenderer, JSONRenderer
@@ -61,6 +61,7 @@ from .storage.write_faults import is_fault_of_database
 from .transport import errors, tracing, validation, wire
 from .transport.auth import Caller, Signer
 from .transport.client import signer_for
+from .transport.http_signatures import SIGNED_HEADERS
 
 logger = logging.getLogger("raft_config")
 
@@ -70,6 +71,11 @@ HANGING_TIMEOUTS: Final = 4
 """A request hangs after so many RPC timeouts. The first ones of a busy machine can exceed one."""
 MAX_HANGING: Final = 3
 """One or two may only be waiting for a slow receiver of a signal."""
+
+HEADERS: Final = {
+    name: HttpHeaders.to_wsgi_name(name) for name in (*SIGNED_HEADERS, *tracing.HEADERS)
+}
+"""The headers that a node reads, with their keys in META. `request.headers` would convert all."""
 
 POST_ONLY: Final = b'{"error": "MethodNotAllowed", "detail": "POST only."}'
 NO_DATABASE: Final = b'{"error": "DatabaseError", "detail": "The database of this node fails now."}'
@@ -139,6 +145,11 @@ class RpcView(APIView):
     caller: Caller | None = None
     """The sender, once its signature is verified. From then on every reply is signed."""
 
+    @property
+    def default_response_headers(self) -> dict[str, str]:
+        """None: the peer would have to parse each of them."""
+        return {}
+
     @classmethod
     def as_view(cls, **initkwargs: Any) -> Any:
         """Exempt the view from ATOMIC_REQUESTS of every database; DRF exempts it from CSRF."""
@@ -153,15 +164,17 @@ class RpcView(APIView):
         if self.signer is None or self.handle is None:
             raise AuthenticationError("This node has no SECRETS, so it accepts no messages.")
         received: list[bytes] = []
+        http = request._request  # noqa: SLF001 - DRF's would parse the body
+        headers = {name: http.META[key] for name, key in HEADERS.items() if key in http.META}
 
         def read_body() -> bytes:
-            received.append(_read(request._request))  # noqa: SLF001 - DRF's would parse it
+            received.append(_read(http))
             return received[0]
 
-        self.caller = self.signer.verify_request("POST", request.path, request.headers, read_body)
+        self.caller = self.signer.verify_request("POST", http.path, headers, read_body)
         standby_driver.start()
         node, name = get_node(), self.handle.__name__.removeprefix("handle_")
-        with running_requests.admit(name), tracing.answering(name, node.node_id, request.headers):
+        with running_requests.admit(name), tracing.answering(name, node.node_id, headers):
             body = self.handle(node, self.caller, received[0])
         problems.note_success()
         return self._reply(200, body)
@@ -170,6 +183,7 @@ class RpcView(APIView):
         """Reply to every error: a node cannot read the project's error page."""
         self.caller = self.caller or getattr(exc, "caller", None)
         if isinstance(exc, MethodNotAllowed):
+            self.headers["Allow"] = "POST"
             return self._reply(405, POST_ONLY)
         if (refusal := errors.reply_for(exc)) is not None:
             self._note_refusal(exc, refusal[0])

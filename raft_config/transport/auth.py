@@ -118,7 +118,7 @@ class Signer:
     max_skew_seconds: float = 30.0
     nonces: NonceCache = field(default_factory=NonceCache, repr=False)
     clock: Callable[[], float] = field(default=time.time, repr=False)  # seconds since 1970
-    _keys: Mapping[str, bytes] = field(init=False, repr=False)
+    _keys: Mapping[str, hmac.HMAC] = field(init=False, repr=False)
 
     def __post_init__(self, secrets: Sequence[str]) -> None:
         # A str is a sequence too: each of its letters would be a secret.
@@ -129,7 +129,8 @@ class Signer:
         if not 0 < self.max_skew_seconds < math.inf:
             raise ValueError("max_skew_seconds must be a number of seconds above 0.")
         keys = [_derive_key(secret) for secret in secrets]
-        object.__setattr__(self, "_keys", {_key_id(key): key for key in keys})
+        by_id = {_key_id(key): hmac.new(key, digestmod="sha256") for key in keys}
+        object.__setattr__(self, "_keys", by_id)
 
     @property
     def key_id(self) -> str:

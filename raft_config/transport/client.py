@@ -270,6 +270,8 @@ def _read(url: str, response: Response) -> bytes:
         # Until nothing more comes: a body that is shorter than its Content-Length shows only there.
         while chunk := response.raw.read(MAX_REPLY_BYTES + 1 - len(found), decode_content=False):
             found += chunk
+            if response.raw.length_remaining == 0:
+                break
     except (HTTPError, OSError) as error:
         raise PeerUnavailableError(f"{url} broke off its reply: {error}") from error
     if len(found) > MAX_REPLY_BYTES:

@@ -15,9 +15,8 @@ import hashlib
 import hmac
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from secrets import token_urlsafe
-from typing import Final
+from typing import Final, NamedTuple
 
 from ..exceptions import AuthenticationError
 
@@ -33,6 +32,7 @@ _DIGEST: Final = re.compile(r"sha-256=:[A-Za-z0-9+/]{43}=:")
 _SIGNATURE: Final = re.compile(r"raft=:[A-Za-z0-9+/]{43}=:")
 
 ENVELOPE: Final = ("Content-Digest", "Raft-Cluster", "Raft-Sender", "Raft-Receiver")
+SIGNED_HEADERS: Final = (*ENVELOPE, "Signature-Input", "Signature")
 
 
 class SignatureForm:
@@ -42,6 +42,8 @@ class SignatureForm:
         self.tag = tag
         self.components = (*bound, *(f'"{name.lower()}"' for name in ENVELOPE))
         self.covered = f"({' '.join(self.components)})"
+        lines = (f"{each}: {{}}" for each in (*self.components, '"@signature-params"'))
+        self._base = "\n".join(lines)
         self.pattern = re.compile(
             rf'raft=({re.escape(self.covered)};created=([0-9]{{1,12}});keyid="([0-9a-f]{{16}})"'
             rf';nonce="([A-Za-z0-9_-]{{22}})";tag="{tag}")'
@@ -53,8 +55,7 @@ class SignatureForm:
 
     def base(self, values: Sequence[str], params: str) -> bytes:
         """Return the bytes that are signed (RFC 9421 §2.5)."""
-        pairs = zip((*self.components, '"@signature-params"'), (*values, params), strict=True)
-        return "\n".join(f"{component}: {value}" for component, value in pairs).encode("ascii")
+        return self._base.format(*values, params).encode("ascii")
 
 
 REQUEST: Final = SignatureForm("raft-request", '"@method"', '"@path"')
@@ -62,8 +63,7 @@ REQUEST: Final = SignatureForm("raft-request", '"@method"', '"@path"')
 REPLY: Final = SignatureForm("raft-reply", '"@status"', '"signature";req')
 
 
-@dataclass(frozen=True)
-class Claims:
+class Claims(NamedTuple):
     """What well-formed headers say; proved or not."""
 
     digest: str
@@ -83,7 +83,7 @@ class Claims:
 
 def read_claims(kind: SignatureForm, headers: Mapping[str, str]) -> Claims:
     """What a message claims of itself. Raises AuthenticationError for any other form."""
-    given = {name.lower(): value for name, value in headers.items()}
+    given = {name.lower(): headers[name] for name in headers}
     inputs = _match(given, "Signature-Input", kind.pattern)
     return Claims(
         digest=_match(given, "Content-Digest", _DIGEST)[0],
@@ -115,6 +115,8 @@ def digest_of(body: bytes) -> str:
     return f"sha-256=:{base64.b64encode(hashlib.sha256(body).digest()).decode()}:"
 
 
-def mac(key: bytes, message: bytes) -> str:
-    """The Signature header."""
-    return f"raft=:{base64.b64encode(hmac.digest(key, message, 'sha256')).decode()}:"
+def mac(key: hmac.HMAC, message: bytes) -> str:
+    """The Signature header. `key` has no message yet: copying it is faster than making one."""
+    signed = key.copy()
+    signed.update(message)
+    return f"raft=:{base64.b64encode(signed.digest()).decode()}:"

@@ -20,7 +20,6 @@ never followed.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from http.cookiejar import DefaultCookiePolicy
 from typing import Any, Final
 
 from django.utils.module_loading import import_string
@@ -73,41 +72,69 @@ class PeerSession(Session):
 
     def __init__(self) -> None:
         super().__init__()
-        self._prepared: dict[str, PreparedRequest] = {}
+        self.trust_env = False
+        for scheme in ("http://", "https://"):
+            self.mount(scheme, PeerAdapter())
+        self._urls: dict[str, str | None] = {}
 
     def request(self, method: Any, url: Any, **options: Any) -> Response:  # type: ignore[override]
         """Send what `post` gives; return the response with its body unread."""
-        if url not in self._prepared:
-            self._prepared[url] = self.prepare_request(Request(method, url))
-        prepared, body = self._prepared[url].copy(), options["data"]
-        prepared.headers.update(options["headers"])
-        prepared.headers["Content-Length"] = str(len(body))
-        prepared.body = body
+        if url not in self._urls:
+            self._urls[url] = Request(method, url).prepare().url
+        prepared, body = PreparedRequest(), options["data"]
+        prepared.method, prepared.url, prepared.body = method, self._urls[url], body
+        prepared.headers = options["headers"] | {"Content-Length": str(len(body))}
         how = {name: options[name] for name in ("timeout", "verify", "cert")}
         return self.get_adapter(url).send(prepared, stream=True, **how)
 
 
 def default_session() -> Session:
     """Return a session as described above."""
-    session = PeerSession()
-    session.trust_env = False
-    session.cookies.set_policy(DefaultCookiePolicy(allowed_domains=()))
-    for scheme in ("http://", "https://"):
-        session.mount(scheme, SystemTrustAdapter(pool_maxsize=MAX_CONNECTIONS))
-    return session
+    return PeerSession()
 
 
-class SystemTrustAdapter(HTTPAdapter):
-    """Trusts the certificate authorities of the system, and SSL_CERT_FILE, as Python itself does.
+class PeerAdapter(HTTPAdapter):
+    """Finds the connections to a URL once, and does not search replies for cookies."""
 
-    `requests` would use the list of its package certifi, which an operator cannot add to.
-    """
+    def __init__(self) -> None:
+        super().__init__(pool_maxsize=MAX_CONNECTIONS)
+        self._pools: dict[tuple[object, ...], Any] = {}
+
+    def get_connection_with_tls_context(
+        self, request: PreparedRequest, verify: Any, proxies: Any = None, cert: Any = None
+    ) -> Any:
+        """Return the pool of connections for this URL and these certificates."""
+        key = request.url, verify, cert
+        pool = self._pools.get(key)
+        if pool is None:
+            pool = super().get_connection_with_tls_context(request, verify, proxies, cert)
+            self._pools[key] = pool
+        return pool
+
+    def request_url(self, request: PreparedRequest, proxies: Any) -> str:  # noqa: ARG002 - as requests
+        """Return the path, since there is no proxy."""
+        return request.path_url
 
     def cert_verify(self, conn: Any, url: str, verify: Any, cert: Any) -> None:
-        """Let OpenSSL find the authorities, unless the caller names a file of them."""
+        """Trust the authorities of the system and SSL_CERT_FILE, unless the caller names others.
+
+        `requests` would use the list of its package certifi, which an operator cannot add to.
+        """
         super().cert_verify(conn, url, verify, cert)  # type: ignore[no-untyped-call]
         if verify is True:
             conn.ca_certs = None
+
+    def build_response(self, req: PreparedRequest, resp: Any) -> Response:
+        """Return a response with status, headers and the unread body."""
+        response = Response()
+        response.request, response.raw = req, resp
+        response.status_code, response.headers = resp.status, resp.headers
+        return response
+
+    def close(self) -> None:
+        """Close all idle connections."""
+        self._pools.clear()
+        super().close()
 
 
 def post(

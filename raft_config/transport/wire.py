@@ -210,6 +210,8 @@ def _check_chunk(message: messages.InstallSnapshot) -> None:
 
 
 def _plain(value: Any) -> Any:
+    if isinstance(value, int):  # most fields
+        return value
     if isinstance(value, bytes):
         return text_of(value)
     if isinstance(value, Rejection):
