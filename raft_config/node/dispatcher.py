@@ -3,7 +3,7 @@
     post   -> a thread of the peer's own pool sends the message and waits for the reply
     reply  -> one thread, with one connection to the database, steps all replies that are there
 
-Messages that nobody is waiting for are delayed by up to HELD_SECONDS (`core.coalescing`). While
+Messages that nobody is waiting for are delayed by HELD_SECONDS (`core.coalescing`). While
 writes follow each other, the next append also tells the peer about the last commit, and the next
 proposal is stepped together with the reply of the slower peer. That saves half the messages and
 half the transactions of a write. The reply to a heartbeat waits for the next heartbeat.
@@ -85,6 +85,7 @@ class PeerDispatcher:
         self._pools: dict[str, ThreadPoolExecutor] = {}
         self._under_way: dict[str, int] = {}
         self._held: dict[str, tuple[Envelope, str]] = {}
+        self._held_at = 0.0
         self._replies: list[Envelope] = []
         self._deadline: float | None = None
         """When held messages and replies are handled at the latest (monotonic)."""
@@ -100,7 +101,11 @@ class PeerDispatcher:
                 self._send(*earlier)
             if not may_be_sent_later(envelope.message):
                 self._send(envelope, base_url)
+                if not (self._held or self._replies):
+                    self._deadline = None
             elif self._start_stepper():
+                if not (earlier or self._held):
+                    self._held_at = time.monotonic()
                 self._held[peer] = (envelope, base_url)
                 self._wake_within(HELD_SECONDS)
 
@@ -108,6 +113,8 @@ class PeerDispatcher:
         """Return the replies that are there, for a caller that steps them with its own event."""
         with self._changed:
             replies, self._replies = self._replies, []
+            # Its append will replace what is held, once it is flushed.
+            self._deadline = self._held_at + 3 * HELD_SECONDS if self._held else None
             return replies
 
     def refusals(self) -> Iterator[tuple[str, str]]:
@@ -167,7 +174,10 @@ class PeerDispatcher:
             self._refused.discard(peer)
             with self._changed:
                 self._replies.append(reply)
-                self._changed.notify()
+                if seconds := self._patience(reply):
+                    self._wake_within(seconds)
+                else:
+                    self._changed.notify()
         finally:
             with self._changed:
                 self._under_way[peer] = max(0, self._under_way[peer] - 1)
@@ -183,7 +193,7 @@ class PeerDispatcher:
             self._refusals.put((peer, str(error)))
 
     def _log_lack_of_threads(self, error: RuntimeError) -> None:
-        # Python raises the same error when the process ends, which is no problem.
+        # Python raises the same error when the process ends, which is harmless.
         is_ending = "shutdown" in str(error)
         level = logging.DEBUG if self._lacks_threads or is_ending else logging.WARNING
         self._lacks_threads = True
@@ -258,7 +268,7 @@ class PeerDispatcher:
             if len(replies) > 1:
                 self.step_apart(replies)
                 return
-            # A database that restarts or is locked is no fault of ours, so there is no traceback.
+            # A database that restarts or is locked is not a bug, so there is no traceback.
             is_ours = not is_fault_of_database(error)
             level = logging.ERROR if is_ours else logging.WARNING
             text = "A reply of node %s could not be stepped: %s"

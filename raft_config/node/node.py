@@ -182,7 +182,7 @@ class Node(BaseNode):
         self.storage.check_proposal(checked)
         self._drive_if_alone()
         version = max(map(version_needed, checked), default=FIRST_VERSION)
-        if version > self._known_state().configuration.agreed_version:
+        if version > FIRST_VERSION and version > self._known_state().configuration.agreed_version:
             accepted = self._ask(Propose(tuple(commands), version))
         else:
             event = Propose(tuple(commands))

@@ -2,6 +2,8 @@
 
 import logging
 import threading
+import time
+from types import SimpleNamespace
 
 import pytest
 from django.db import OperationalError
@@ -10,7 +12,7 @@ from raft_config.core import messages
 from raft_config.core.log import Entry
 from raft_config.core.messages import Envelope
 from raft_config.exceptions import PeerRejectedError, PeerUnavailableError
-from raft_config.node import dispatcher as couriers
+from raft_config.node import dispatcher as module
 from raft_config.node.dispatcher import MAX_UNDER_WAY, PeerDispatcher
 
 from ..peers import consent, eventually, reply_to
@@ -243,7 +245,7 @@ def test_close_ends_every_thread(network, stepped):
     assert not any(thread.is_alive() for thread in threads)
 
 
-def test_closed_courier_posts_nothing_more(network, stepped):
+def test_closed_dispatcher_posts_nothing_more(network, stepped):
     dispatcher = PeerDispatcher(network, stepped.extend)
     dispatcher.close()
     dispatcher.post(append(), "")
@@ -309,6 +311,8 @@ def test_fault_of_the_thread_that_steps_ends_it_and_the_next_message_starts_anot
     dispatcher, stepped, monkeypatch
 ):
     def fail(_):
+        if threading.current_thread() is not dispatcher._stepper:
+            return 0.0
         monkeypatch.undo()
         raise ValueError("of ours")
 
@@ -325,7 +329,7 @@ def test_fault_of_the_thread_that_steps_ends_it_and_the_next_message_starts_anot
 @pytest.fixture
 def patient(monkeypatch):
     """What is held stays so, unless a test lets it go."""
-    monkeypatch.setattr(couriers, "HELD_SECONDS", 1000.0)
+    monkeypatch.setattr(module, "HELD_SECONDS", 1000.0)
 
 
 def test_heartbeat_goes_by_itself_after_a_moment(dispatcher, network, stepped):
@@ -370,7 +374,7 @@ def test_close_lets_go_what_is_held(dispatcher, network):
 @pytest.fixture
 def lazy(network, stepped):
     """A dispatcher for whose replies nobody waits."""
-    made = PeerDispatcher(network, stepped.extend, lambda _: couriers.HELD_SECONDS)
+    made = PeerDispatcher(network, stepped.extend, lambda _: module.HELD_SECONDS)
     yield made
     made.close()
 
@@ -398,3 +402,28 @@ def test_reply_that_somebody_waits_for_brings_the_others_along(network, stepped)
     eventually(lambda: len(stepped) == 2)
     dispatcher.close()
     assert [each.sender for each in stepped] == ["b", "c"]
+
+
+@pytest.mark.usefixtures("patient")
+def test_held_message_does_not_inherit_the_deadline_of_one_that_was_replaced(
+    dispatcher, network, stepped, monkeypatch
+):
+    clock = SimpleNamespace(monotonic=lambda: 0.0)
+    monkeypatch.setattr(module, "time", clock)
+    dispatcher.post(heartbeat(), "")
+    dispatcher.post(append(), "")
+    clock.monotonic = lambda: 999.0
+    dispatcher.post(heartbeat(), "")
+    clock.monotonic = lambda: 1001.0
+    for count in (2, 3):  # the stepper looks at the deadline after each reply
+        dispatcher.post(append("c"), "")
+        eventually(lambda count=count: len(stepped) >= count)
+    assert all(each.entries for each in network.messages)
+
+
+def test_proposals_that_replace_nothing_do_not_hold_a_heartbeat_for_ever(dispatcher, network):
+    dispatcher.post(heartbeat(), "")
+    deadline = time.monotonic() + WAIT_SECONDS
+    while not network.messages and time.monotonic() < deadline:
+        dispatcher.take_replies()
+    assert network.messages == [heartbeat().message]
