@@ -71,4 +71,5 @@ _NEEDS_MODELS = {
 def __getattr__(name: str) -> Any:
     if name not in _NEEDS_MODELS:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(_NEEDS_MODELS[name], __name__), name)
+    found = globals()[name] = getattr(import_module(_NEEDS_MODELS[name], __name__), name)
+    return found

@@ -289,7 +289,7 @@ class DatabaseStorage:
     def has_same_schedules(self, first: int, last: int) -> bool:
         """Whether the same changes were scheduled at both indexes, as far as this process knows."""
         known_from, known_to = self._same_schedules
-        return known_from <= first <= last <= known_to
+        return first == last or known_from <= first <= last <= known_to
 
     def due_times(self, limit: int) -> list[tuple[float, int]]:
         """When the next scheduled changes are due, and their ids; the next one first."""

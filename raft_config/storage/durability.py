@@ -17,7 +17,7 @@ from django.db import OperationalError, transaction
 
 from ..core import messages
 from ..core.events import AllowLeadership, ApplyCommit, Event, Receive, Tick
-from .sql import connection_of, cursor_for
+from .sql import connection_of, execute, select
 from .sqlite_files import wal_path
 
 REWRITTEN_AT_ONCE_BYTES = 1024 * 1024
@@ -58,16 +58,14 @@ def node_transaction(alias: str, *, durable: bool = False) -> Iterator[None]:
         if connection.vendor == "postgresql" and not connection.savepoint_ids:
             level = connection.settings_dict["OPTIONS"].get("isolation_level")
             if _isolation_level(alias, level) != "read committed":
-                _execute(alias, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
+                execute(alias, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
         yield
 
 
 @lru_cache(maxsize=8)
 def _isolation_level(alias: str, _in_options: int | None) -> str:
     """The level of the project's transactions, by OPTIONS or the server's settings; asked once."""
-    with cursor_for(alias) as cursor:
-        cursor.execute("SHOW transaction_isolation")
-        return str(cursor.fetchone()[0])
+    return str(select(alias, "SHOW transaction_isolation")[0][0])
 
 
 class DurabilityNeededError(Exception):
@@ -86,11 +84,11 @@ def relaxed_commits(alias: str) -> Iterator[bool]:
         yield False
         return
     try:  # already here: a signal may end the statement with an exception, once it has taken effect
-        _execute(alias, "PRAGMA synchronous=NORMAL")
+        execute(alias, "PRAGMA synchronous=NORMAL")
         yield True
     finally:
         try:
-            _execute(alias, "PRAGMA synchronous=FULL")
+            execute(alias, "PRAGMA synchronous=FULL")
         except BaseException:
             connection.close()
             raise
@@ -145,9 +143,4 @@ def relax_this_commit(alias: str) -> None:
     This also matters if nothing was changed: the lock on the row alone would cause a flush.
     """
     if connection_of(alias).vendor == "postgresql":
-        _execute(alias, "SET LOCAL synchronous_commit TO OFF")
-
-
-def _execute(alias: str, statement: str) -> None:
-    with cursor_for(alias) as cursor:
-        cursor.execute(statement)
+        execute(alias, "SET LOCAL synchronous_commit TO OFF")

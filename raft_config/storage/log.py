@@ -124,7 +124,9 @@ class DatabaseLog(LogView):
         if replacing:
             self._entries().filter(index__gte=entries[0].index).delete()
         ENTRIES.insert(self.alias, [_row(entry) for entry in entries])
-        self.tail = tuple(entries) if self._base is not None else ()
+        # A follower often applies the entry before these in the same step.
+        before = [each for each in self.tail[-1:] if each.index == entries[0].index - 1]
+        self.tail = (*before, *entries) if self._base is not None else ()
 
     def compact(self, meta: SnapshotMeta, data: bytes, keep_from: int) -> tuple[int, int]:
         """Store a snapshot, and delete the entries before `keep_from`; return the new base."""

@@ -5,15 +5,13 @@ Django compiles a query each time, which takes longer than a small database need
 
 from __future__ import annotations
 
-from typing import Any
-
 from django.db import connections
 
 from ..core.log import Entry
 from ..core.state import NodeState
 from ..models import NODE_ROW, Node
 from .codec import STATE_COLUMNS, Columns, decode_state
-from .sql import cursor_for
+from .sql import execute, select
 from .timers import SharedTimers
 
 LOCKED_COLUMNS = (
@@ -51,8 +49,7 @@ class NodeRow:
             table, key = quote(Node._meta.db_table), quote("id")  # noqa: SLF001 - Django's own API
             statement = f"UPDATE {table} SET {changes} WHERE {key} = {NODE_ROW}"  # noqa: S608 - our names
             self._updates[names] = statement
-        with cursor_for(self.alias) as cursor:
-            cursor.execute(statement, columns)
+        execute(self.alias, statement, columns)
 
     def remember(self, row: Columns, state: NodeState, tail: tuple[Entry, ...]) -> None:
         """Remember the state in a committed row: the next event most often finds the same row.
@@ -89,7 +86,5 @@ class NodeRow:
             query, parameters = rows.query.get_compiler(self.alias).as_sql()
             # Without parameters: the database driver would look for them each time.
             statement = self._queries[columns, is_locked] = query % parameters
-        with cursor_for(self.alias) as cursor:
-            cursor.execute(statement)
-            row: tuple[Any, ...] | None = cursor.fetchone()
-        return None if row is None else dict(zip(columns, row, strict=True))
+        found = select(self.alias, statement)
+        return dict(zip(columns, found[0], strict=True)) if found else None

@@ -3,15 +3,17 @@
 Django compiles a query each time, which takes longer than a small database needs to answer it.
 Everything rare uses the models, which are easier to read.
 
-Parameters have names. For SQLite, Django has to search a statement for each "%s", which takes
-longer than to execute it.
+Parameters have names. For SQLite, Django rewrites them each time, which takes as long as the query.
+So a statement goes straight to the driver there, unless the project logs or wraps its queries.
 """
 
 from __future__ import annotations
 
+import re
 import threading
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import contextmanager
+from functools import lru_cache
 from typing import Any
 
 from django.db import connections
@@ -23,6 +25,7 @@ MAX_KEYS = 500
 """The most keys in one statement. Every database allows more parameters than this."""
 
 Row = tuple[Any, ...]
+Parameters = Mapping[str, Any]
 
 
 class _Kept(threading.local):
@@ -51,12 +54,37 @@ def connection_of(alias: str) -> BaseDatabaseWrapper:
     return cursor.db if cursor is not None and kept_for == alias else connections[alias]
 
 
-def cursor_for(alias: str) -> AbstractContextManager[CursorWrapper]:
-    """The shared cursor, or a new one for this statement."""
+def execute(
+    alias: str, statement: str, parameters: Parameters | None = None, *, has_rows: bool = False
+) -> list[Row]:
+    """Execute a statement; return its rows, if it has any."""
     kept_for, cursor = _kept.found
     if cursor is not None and kept_for == alias:
-        return nullcontext(cursor)
-    return connections[alias].cursor()
+        return _run(cursor, statement, parameters, has_rows=has_rows)
+    with connections[alias].cursor() as cursor:
+        return _run(cursor, statement, parameters, has_rows=has_rows)
+
+
+def select(alias: str, statement: str, parameters: Parameters | None = None) -> list[Row]:
+    """The rows that a statement returns."""
+    return execute(alias, statement, parameters, has_rows=True)
+
+
+def _run(
+    cursor: CursorWrapper, statement: str, parameters: Parameters | None, *, has_rows: bool
+) -> list[Row]:
+    database = cursor.db
+    if database.vendor != "sqlite" or database.execute_wrappers or database.queries_logged:
+        cursor.execute(statement, parameters)
+        return list(cursor.fetchall()) if has_rows else []
+    database.validate_no_broken_transaction()
+    with database.wrap_database_errors:
+        return list(cursor.cursor.connection.execute(_for_sqlite(statement), parameters or ()))
+
+
+@lru_cache(maxsize=256)
+def _for_sqlite(statement: str) -> str:
+    return re.sub(r"%\((\w+)\)s", r":\1", statement)
 
 
 class Table:
@@ -93,30 +121,17 @@ class Table:
 
     def forget(self, alias: str, index: int) -> None:
         """Delete the rows of the entries up to `index`."""
-        with cursor_for(alias) as cursor:
-            cursor.execute(self._forget, {"index": index})
+        execute(alias, self._forget, {"index": index})
 
     def _execute(self, alias: str, statement: str, rows: Sequence[Row]) -> None:
-        if not rows:
-            return
         named = [dict(zip(self._columns, row, strict=True)) for row in rows]
-        with cursor_for(alias) as cursor:
-            if len(named) == 1:
-                cursor.execute(statement, named[0])
-            else:
+        if len(named) == 1:
+            execute(alias, statement, named[0])
+        elif named:
+            with connection_of(alias).cursor() as cursor:
                 cursor.executemany(statement, named)
 
 
 def name_of(model: type[Model]) -> str:
     """The quoted name of its table, for both databases."""
     return f'"{model._meta.db_table}"'  # noqa: SLF001 - Django's own API
-
-
-def select(
-    alias: str, statement: str, parameters: Mapping[str, int | str] | None = None
-) -> list[Row]:
-    """The rows that a statement returns."""
-    with cursor_for(alias) as cursor:
-        cursor.execute(statement, parameters)
-        found: list[Row] = cursor.fetchall()
-    return found

@@ -20,7 +20,7 @@ from raft_config.exceptions import OutcomeUnknownError
 from raft_config.live import proposals
 from raft_config.node import reachability, runtime
 from raft_config.state_machine import transition
-from raft_config.storage import codec, durability, version_file
+from raft_config.storage import codec, sql, version_file
 from raft_config.storage.database import DatabaseStorage
 from raft_config.transport.auth import Signer
 from tests.simulation.planted import Bug, planted
@@ -145,9 +145,9 @@ MUTANTS: dict[str, Mutant] = {
     # seen by a test
     "WAL with synchronous=NORMAL": Mutant(
         edit(
-            durability._execute,
-            "cursor.execute(statement)",
-            'cursor.execute(statement.replace("FULL", "NORMAL"))',
+            sql._run,
+            "database = cursor.db",
+            'database, statement = cursor.db, statement.replace("FULL", "NORMAL")',
         ),
         test="tests/storage/test_durability.py"
         "::test_commit_without_a_promise_is_relaxed_and_the_connection_put_back",

@@ -93,14 +93,14 @@ def test_connection_is_put_back_after_an_error(storage):
 @pytest.mark.skipif(not IS_SQLITE, reason="PostgreSQL is told within the transaction")
 def test_connection_is_put_back_where_a_signal_comes_between(storage, monkeypatch):
     """Celery's soft time limit, say; no later vote on this connection would be flushed."""
-    execute = durability_module._execute
+    execute = durability_module.execute
 
     def execute_and_end(alias, statement):
         execute(alias, statement)
         if statement.endswith("NORMAL"):
             raise KeyboardInterrupt
 
-    monkeypatch.setattr(durability_module, "_execute", execute_and_end)
+    monkeypatch.setattr(durability_module, "execute", execute_and_end)
     with pytest.raises(KeyboardInterrupt):
         storage.perform(Tick(), **AT, likely_durable=False)
     assert level() == DURABLE

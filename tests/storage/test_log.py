@@ -92,7 +92,7 @@ def test_rows_beyond_the_bounds_are_not_loaded():
 def test_questions_use_the_index(question):
     """SQLite tells: SEARCH uses an index, SCAN of the table reads it all."""
     _, database = logs(random.Random(2))
-    plans = []
+    database.tail, plans = (), []
 
     def explain(execute, sql, params, many, context):
         cursor = execute(f"EXPLAIN QUERY PLAN {sql}", params, many, context)
