@@ -142,7 +142,7 @@ class Pin:
 class ProcessValues:
     """The values of this process. They are replaced as a whole, so reading needs no lock."""
 
-    __slots__ = ("failed", "layers", "loaded", "overlay", "retry_at")
+    __slots__ = ("failed", "layers", "loaded", "overlay", "retry_at", "without_conditions")
 
     def __init__(self) -> None:
         self.layers: list[Mapping[str, Any]] = []
@@ -169,6 +169,8 @@ class ProcessValues:
         self.failed: tuple[int, Mapping[str, Setting]] | None = None
         """The token and declarations for which loading failed."""
         self.retry_at = 0.0
+        self.without_conditions: tuple[VersionFile, int, set[str]] | None = None
+        """The token at which these names were last found to have no conditions."""
 
 
 state: Final = ProcessValues()
@@ -226,11 +228,19 @@ def may_have_conditions(names: Collection[str]) -> bool:
         return bool(names)
     known = [settings[name] for name in names if name in settings]
     stored_names = {*names, *(former for each in known for former in each.renamed_from)}
+    # Writers that were answered together come here together, and one query serves them all.
+    question, published = (file, token, stored_names), file.words[VERSION]
+    if state.without_conditions == question:
+        return False
     try:
-        _identity, stored = _query(config, file, stored_names)
+        identity, stored = _query(config, file, stored_names)
     except Exception:  # noqa: BLE001 - `latest` says what is wrong, and finds something to use
         return True
-    return any(has_conditions(each.text) for each in stored.values())
+    if any(has_conditions(each.text) for each in stored.values()):
+        return True
+    if identity.version >= published:
+        state.without_conditions = question
+    return False
 
 
 def _is_latest(
@@ -246,7 +256,7 @@ def load_before_atomic() -> None:
     for each other, and then read the declared defaults.
     """
     with suppress(ConfigurationError):  # the checks report it; no page should fail
-        if connections[get_config().database].settings_dict["ATOMIC_REQUESTS"]:
+        if connections.settings[get_config().database]["ATOMIC_REQUESTS"]:
             latest()
 
 
@@ -335,7 +345,8 @@ def _values(
     conditional: dict[str, Conditional] = {}
     for name, text in texts.items():
         try:
-            if not has_conditions(text):
+            # A secret has no conditions, but it may have been declared one after they were stored.
+            if settings[name].secret or not has_conditions(text):
                 found[name] = settings[name].decode(text)
                 continue
             conditional[name] = _same_as_before(name, text, settings) or (

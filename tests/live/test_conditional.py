@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import datetime as dt
+import math
 
 import pytest
 from django.contrib.auth.models import AnonymousUser, Group, User
@@ -14,13 +15,16 @@ from django.utils import timezone, translation
 from django.utils.functional import SimpleLazyObject
 
 from raft_config import Conditional, config
+from raft_config.conf import get_config
 from raft_config.exceptions import InvalidImportError
 from raft_config.live import history, import_export, proposals
+from raft_config.live.cache import may_have_conditions
 from raft_config.live.revert import plan_revert
 from raft_config.live.visitors import VISITOR_COOKIE
 from raft_config.middleware import settings_for_visitor
 from raft_config.schema import Setting, display_text
 from raft_config.signals import config_changed
+from raft_config.storage.version_file import version_file_of
 from raft_config.testing import override_config
 from tests.cli.conftest import run
 
@@ -322,3 +326,24 @@ def test_history_is_searched_in_values_and_conditions_but_not_in_their_stored_fo
     words = ("welcome", "staff", "hoi", "type", "text", "value")
     found = [each for each in words if history.changes(text=each, searched_values=["BANNER"])]
     assert found == ["welcome", "staff", "hoi"]
+
+
+@pytest.mark.usefixtures("site")
+def test_setting_that_becomes_a_secret_has_its_value_for_everybody(settings):
+    config.BANNER = Conditional("Hello", {"country is CH": "Hoi"})
+    declared = {**SETTINGS, "BANNER": Setting("", secret=True)}
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    assert config.context(country="CH").BANNER == "Hello"
+    assert config.TAGS == ["a"]
+
+
+@pytest.mark.usefixtures("site")
+def test_writers_share_the_query_for_conditions_until_a_change(django_assert_num_queries):
+    config.BANNER = "Hello"
+    version_file_of(get_config()).check_at = math.inf  # its own check is a query too
+    assert not may_have_conditions(["BANNER"])
+    with django_assert_num_queries(0):
+        assert not may_have_conditions(["BANNER"])
+    config.BANNER = Conditional("Hello", {"country is CH": "Hoi"})
+    config.BANNER = "Hi"
+    assert config.context(country="CH").BANNER == "Hoi"
