@@ -15,6 +15,7 @@ from django.utils.translation import gettext as _
 from rest_framework.request import Request
 from rest_framework.response import Response
 
+from ..conf.translation import localized_message
 from ..exceptions import ConflictError
 from ..live import history, proposals, wait_until_applied
 from ..live.cache import latest
@@ -102,7 +103,7 @@ def _conflict(error: ConflictError, expected: Mapping[str, int], status: HTTPSta
     return Problem(
         status,
         "precondition_failed" if is_precondition else "conflict",
-        error,
+        localized_message(error),
         names=names,
         expected={name: expected[name] for name in names},
         actual={name: loaded.index_of(name) for name in names},
@@ -124,7 +125,7 @@ def cleaned(raw: Mapping[str, Any]) -> dict[str, Any]:
             values[name] = _cleaned(name, setting, each)
         except ValidationError as error:
             secret = [str(problems.INVALID_SECRET)]
-            errors[name] = secret if setting.is_secret else error.messages
+            errors[name] = secret if setting.is_secret and each != MASK else error.messages
     if errors:
         raise problems.invalid(errors)
     return values

@@ -70,4 +70,5 @@ def _check_number(name: str, value: object) -> None:
     if not math.isfinite(value):
         raise ConfigurationError(name, f"must be finite, not {value!r}")
     if not (value > 0 or value == least):
-        raise ConfigurationError(name, f"must be above 0, not {value!r}")
+        bound = "above 0" if least else "0 or more"
+        raise ConfigurationError(name, f"must be {bound}, not {value!r}")
