@@ -26,10 +26,10 @@ def relax_the_database(_node: Node) -> None:
         options["options"] = "-c synchronous_commit=off"
     else:
         options["init_command"] = options["init_command"].replace("FULL", "NORMAL")
-        execute = durability._execute
+        execute = durability.execute
         plant(
             durability,
-            "_execute",
+            "execute",
             lambda alias, text: execute(alias, text.replace("FULL", "NORMAL")),
         )
     connections.close_all()
