@@ -89,7 +89,10 @@ class Reader:
         if name in overlaid:
             found = copy.deepcopy(overlaid[name])
             return value_for_visitor(name, found) if isinstance(found, Conditional) else found
-        return self._value_in(current(), name)
+        loaded = current()
+        if name in loaded.values:  # without another call: templates read this way
+            return own(loaded.for_visitor[name])
+        return self._value_in(loaded, name)
 
     def _value_in(self, loaded: Loaded, name: str) -> Any:
         if name in loaded.values:
