@@ -68,7 +68,7 @@ logger = logging.getLogger("raft_config")
 READ_BYTES: Final = 1024 * 1024
 MAX_PROBLEM: Final = 500
 HANGING_TIMEOUTS: Final = 4
-"""A request hangs after so many RPC timeouts. The first ones of a busy machine can exceed one."""
+"""A request is stuck after this many RPC timeouts. A busy machine's first ones can exceed one."""
 MAX_HANGING: Final = 3
 """One or two may only be waiting for a slow receiver of a signal."""
 
@@ -345,7 +345,7 @@ def handle_operate(node: Node, caller: Caller, body: bytes) -> bytes:
 
 
 def handle_describe(node: Node, _caller: Caller, body: bytes) -> bytes:
-    """Describe this node, also to one that is not a member and wants to know why."""
+    """Describe this node, even to one that is not a member and wants to know why."""
     _fields(body, {})
     return wire.dump_json(asdict(cluster.describe(node)))
 

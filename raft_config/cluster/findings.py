@@ -5,11 +5,12 @@ show the same one. `diagnosis` decides which of them are true. The system checks
 `raft_config.checks`; `raft_doctor` shows those as findings too.
 
 A finding has a level (`ok`, `warning`, `error`); a code, which never changes and is never used for
-anything else; a text, which says what is so; and a remedy, which says what to do. A command in a
-remedy is written as it is typed, after the node to type it on ("On node b: `manage.py ...`"): tests
-copy and run it.
+anything else; a text, which says what was found; and a remedy, which says what to do. A command in
+a remedy is written as it is typed, after the node to type it on ("On node b: `manage.py ...`"):
+tests copy and run it.
 
-Below each finding stands what it means and what to avoid, for docs/messages.md (`tools.pages`).
+The string below each finding says what it means and what to avoid, for docs/messages.md
+(`tools.pages`).
 
 No remedy may cost the only copy of a setting. So none lets a node forget its database before the
 text says which other node has the settings, and commands that forget a database back it up first.
@@ -425,7 +426,7 @@ EXPECTED_DURING_A_DEPLOY: Final = frozenset(
 )
 """A cluster is healthy all the same: a deploy waits for that before it goes on to the next node."""
 
-# -- ways between nodes
+# -- connections between nodes
 
 OWN_URL: Final = ok("own-url", noop("%(url)s, the URL of this node, answers."))
 NO_URL_NEEDED: Final = ok("no-url-needed", noop("A cluster of one needs no URL."))

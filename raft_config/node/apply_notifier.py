@@ -37,7 +37,7 @@ class ApplyNotifier:
         self._notifications = 0
 
     def token(self) -> tuple[int, int]:
-        """Another value after each step of this process, and after each entry that any applies."""
+        """Changes after each step of this process, and when any process applies an entry."""
         return self._notifications, self._file.token()
 
     def notify(self) -> None:
@@ -63,7 +63,7 @@ class ApplyNotifier:
         """Call `wake`, once, when `index` may be applied.
 
         What another process applies is noticed only while a thread is in `wait`. So the caller has
-        to look from time to time as well.
+        to poll as well.
         """
         one = _Waiting(lambda: self._file.version() >= index, wake)
         with self._lock:
@@ -81,7 +81,7 @@ class ApplyNotifier:
             each.wake()
 
     def _sleep(self, is_over: Callable[[], bool], seconds: float) -> None:
-        """Sleep until the wait is over, or the time, or this thread has to watch the file."""
+        """Sleep until the wait ends or times out, or this thread has to watch the file."""
         asleep = threading.Lock()
         asleep.acquire()
         mine = _Waiting(is_over, asleep.release)

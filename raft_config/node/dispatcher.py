@@ -1,7 +1,7 @@
 """Sends messages to peers and steps their replies, so that a dead peer never delays a live one.
 
     post   -> a thread of the peer's own pool sends the message and waits for the reply
-    reply  -> one thread, with one connection to the database, steps all replies that are there
+    reply  -> one thread, with one connection to the database, steps all pending replies
 
 Messages that nobody is waiting for are delayed by HELD_SECONDS (`core.coalescing`). While
 writes follow each other, the next append also tells the peer about the last commit, and the next
@@ -110,7 +110,7 @@ class PeerDispatcher:
                 self._wake_within(HELD_SECONDS)
 
     def take_replies(self) -> list[Envelope]:
-        """Return the replies that are there, for a caller that steps them with its own event."""
+        """Return the pending replies, for a caller that steps them with its own event."""
         with self._changed:
             replies, self._replies = self._replies, []
             # Its append will replace what is held, once it is flushed.
@@ -202,7 +202,7 @@ class PeerDispatcher:
     # -- stepping
 
     def _start_stepper(self) -> bool:
-        """Start the thread that steps replies, if it does not run; return whether it does."""
+        """Start the thread that steps replies, if necessary; return whether it is running."""
         if self._stepper is None and not self._is_closed:
             stepper = threading.Thread(
                 target=self._step_until_closed, name="raft-step", daemon=True
@@ -229,7 +229,7 @@ class PeerDispatcher:
                     if self._seconds_left() == 0:
                         self._send_held()
         finally:
-            # After a fault of ours, the next message starts another thread.
+            # After an unexpected error, the next message starts another thread.
             with self._changed:
                 self._stepper = self._deadline = None
             connections.close_all()  # those of this thread

@@ -27,7 +27,7 @@ GATHER_SECONDS = 0.005
 
 MAX_COMMANDS = 100
 MAX_BYTES = 512 * 1024
-"""The most that is stored together: it fits into one message, and one transaction of etcd."""
+"""The size limit of a group: it fits into one message, and one transaction of etcd."""
 
 FOR_ALL = (Refusal.NOT_LEADER, Refusal.TRANSFERRING)
 """These refusals do not depend on the commands, so they hold for the whole group."""

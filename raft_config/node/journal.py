@@ -35,7 +35,7 @@ LATE_SECONDS = 0.1
 """A tick counts as late if it comes this much later than planned."""
 
 NOT_FAILED = (CommandError, ConflictError)
-"""A write that is refused for its content is no failure of the cluster."""
+"""A write that is refused for its content is not a failure of the cluster."""
 
 
 class Journal:
@@ -60,7 +60,7 @@ class Journal:
     def note(
         self, kind: str, *, term: int = 0, subject: str = "", detail: str = "", user: str = ""
     ) -> None:
-        """Store an event. If that fails, it is only logged: what happened goes on."""
+        """Store an event. If that fails, the error is logged and the caller continues."""
         try:
             self.rings.note(
                 self.clock(), kind, term=term, subject=subject, detail=detail, user=user
@@ -168,7 +168,7 @@ class Journal:
         self.flush()
 
     def flush(self, *, is_asked: bool = False) -> None:
-        """Finish the present sample if it is due or `is_asked`, and store what has to be stored."""
+        """Finish the current sample if it is due or `is_asked`, and store what has to be stored."""
         if self._is_early() and not is_asked:
             return
         with self._lock:

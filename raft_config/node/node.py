@@ -135,7 +135,7 @@ class Node(BaseNode):
         return seconds if seconds <= longest_wait else -math.inf
 
     def _state_if_leading(self) -> NodeState | None:
-        """The state seen last, if a heartbeat is due by it. The step finds out if it is old."""
+        """The last known state, if it has a heartbeat due. The step notices if it is stale."""
         seen = self.proposal_tracker.seen
         return seen if seen is not None and seen.is_leader and self.due_in(seen) <= 0 else None
 

@@ -67,12 +67,12 @@ class ProposalTracker:
                 return
             if outcome is Outcome.LOST:
                 raise EntryLostError(index, term)
-            # Compacted: perhaps another leader's entry was there. Repeating the request tells.
+            # Compacted: perhaps another leader's entry was there. A retry finds out.
             if outcome is Outcome.COMPACTED or self.monotonic() > deadline:
                 raise OutcomeUnknownError
 
     def _known_outcome(self, index: int, term: int) -> Outcome | None:
-        """The outcome, if the state seen last tells it.
+        """The outcome, if the last known state shows it.
 
         It does if this node leads that term: nobody else did, and a leader's log only grows (Leader
         Append-Only, Raft §5.3).
@@ -85,7 +85,7 @@ class ProposalTracker:
         return Outcome.PENDING if self.seen_within(POLL_SECONDS) else None
 
     def _load_outcome(self, index: int, term: int) -> Outcome:
-        """The outcome by the stored state, which answers the other waiting threads too."""
+        """The outcome from the stored state, which answers the other waiting threads too."""
         with self._asking:
             found = self._known_outcome(index, term)
             if found is None:

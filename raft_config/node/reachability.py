@@ -28,7 +28,7 @@ SERVED_SECONDS = 3.0
 """A web server that does not answer the ping, but has answered a request since, is busy."""
 
 FAILED_PINGS = 2
-"""After so many failed calls in a row, the node counts as unreachable."""
+"""After this many failed calls in a row, the node counts as unreachable."""
 
 
 class ReachabilityCheck:

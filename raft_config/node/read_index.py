@@ -20,7 +20,7 @@ OTHERS_ASKED_SECONDS = 0.02
 
 
 class _Shared:
-    """A round, and the event that ends the waiting of its reads."""
+    """A round, and the event that its reads wait for."""
 
     def __init__(self, state: NodeState, number: int) -> None:
         self.round = ReadRound(state, uuid.uuid4().hex)
@@ -104,7 +104,7 @@ class LinearizableReads:
             self._send(envelope, shared.round.state)
 
     def _is_counted(self, reply: Envelope) -> bool:
-        """Count an answer to a round. False if the reply has to be stepped, as a later term has."""
+        """Count an answer to a round. False if it has to be stepped, e.g. for a later term."""
         if not isinstance(reply.message, RequestTermResponse):
             return False
         shared = self._rounds.get(reply.message.read_id)

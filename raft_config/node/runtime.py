@@ -109,7 +109,7 @@ class BaseNode:
             first = initial_configuration(
                 Member(node_id, address) for node_id, address in peers.items()
             )
-            # Nodes with other PEERS are another cluster, which must not take this log for its own.
+            # Nodes with other PEERS are another cluster, and must not accept this log as theirs.
             generation = generation_of(peers) if len(peers) > 1 else uuid.uuid4().hex
             configuration = replace(first, generation=generation)
         alone = configuration.voters == {self.node_id}
@@ -139,7 +139,7 @@ class BaseNode:
         return self.storage.load() or self.process(Tick())[0]
 
     def _state_to_read_in(self) -> NodeState:
-        """The stored state, also if the caller is in a transaction that shows older rows."""
+        """The stored state, even if the caller is in a transaction that shows older rows."""
         try:
             state = self.storage.load_sound()
         except RolledBackError:

@@ -1,4 +1,4 @@
-"""Begins again with a node's database: from a backup, as a survivor, or as a new member.
+"""Resets a node's database: from a backup, as a survivor, or as a new member.
 
 The database forgets what it has promised to other nodes. So the caller must give it another
 incarnation. It also begins another generation of the cluster, unless the node has no log.
@@ -37,7 +37,7 @@ ProgressListener = Callable[[int, int], None]
 
 
 def ignore_progress(_done: int, _total: int) -> None:
-    """The listener of work that nobody watches."""
+    """A progress listener that does nothing."""
 
 
 APPLIED_AT_ONCE_BYTES = 4 * 1024 * 1024

@@ -134,7 +134,7 @@ def _encode_role_columns(role: Role) -> Columns:
 
 
 def encode_role(role: Role) -> str:
-    """What is known in a role; its name stands in a column of its own."""
+    """What is known in a role; its name is in a column of its own."""
     if isinstance(role, Leader):
         return dump_json(_leader_content(role))
     if isinstance(role, Follower):
@@ -220,14 +220,14 @@ def _configuration_from(found: Columns) -> Configuration:
 
 
 def encode_incoming(incoming: IncomingSnapshot | None) -> str:
-    """A snapshot on its way in; "" for none."""
+    """An incoming snapshot as text; "" for none."""
     if incoming is None:
         return ""
     return dump_json(_content(incoming, meta=_meta_content(incoming.meta)))
 
 
 def decode_incoming(text: str) -> IncomingSnapshot | None:
-    """The snapshot on its way in, if any."""
+    """The incoming snapshot, if any."""
     if not text:
         return None
     found = json.loads(text)

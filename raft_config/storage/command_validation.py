@@ -119,7 +119,7 @@ def _check_texts(texts: Iterable[object]) -> None:
 
 
 def _is_storable(text: str) -> bool:
-    """Neither NUL, which PostgreSQL refuses, nor half a surrogate pair, which is no UTF-8."""
+    """Neither NUL, which PostgreSQL refuses, nor half a surrogate pair, which is not UTF-8."""
     try:
         text.encode()
     except UnicodeEncodeError:

@@ -1,6 +1,6 @@
 """Checks deferred constraints at the end of a command, instead of at the commit.
 
-Django defers every foreign key. A command that breaks one would let the commit fail on every node,
+Django defers every foreign key. A command that breaks one would make the commit fail on every node,
 each time, and no later entry could ever be applied.
 """
 

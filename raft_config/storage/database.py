@@ -48,16 +48,16 @@ from .write_faults import WriteFault, find_fault
 logger = logging.getLogger("raft_config.storage")
 
 MAX_SCHEDULED = 1000
-"""The most scheduled changes. All of them are in every snapshot."""
+"""The maximum number of scheduled changes. All of them are in every snapshot."""
 
 MAX_RECENT_ANSWERS = 1000
 """How many answers to applied commands a process keeps for the threads that wait."""
 
 RETRY_SNAPSHOT_SECONDS = 60.0
-"""After a state machine of the project could give no snapshot, the log is kept for this long."""
+"""After a state machine of the project fails to take a snapshot, the log is kept for this long."""
 
 TRIAL_SECONDS = 1.0
-"""The shortest time between two tests whether the database can be written."""
+"""The shortest time between two checks of whether the database can be written."""
 
 COUNTED_COLUMNS = ("node_id", "incarnation", "configuration", "durable_saves")
 
@@ -157,7 +157,7 @@ class DatabaseStorage:
                     stored, event, settings=settings, now=now, jitter=jitter
                 )
             stored.end()
-        # Before anything is sent that rests on it.
+        # Before anything that depends on it is sent.
         if flush:
             self._flushes.make_good()
         state = stored.state

@@ -49,7 +49,7 @@ def require_autocommit(alias: str) -> None:
 def node_transaction(alias: str, *, durable: bool = False) -> Iterator[None]:
     """`atomic`, for a transaction that locks a row which other processes may change meanwhile.
 
-    It must see what they commit while it waits. At a higher isolation level, PostgreSQL would let
+    It must see what they commit while it waits. At a higher isolation level, PostgreSQL would make
     it fail instead, so our transactions do not use the project's level.
     """
     with transaction.atomic(using=alias, durable=durable):
@@ -138,7 +138,7 @@ def _write_again(file: FileIO) -> None:
 
 
 def relax_this_commit(alias: str) -> None:
-    """Let PostgreSQL commit the present transaction without a flush.
+    """Let PostgreSQL commit the current transaction without a flush.
 
     This also matters if nothing was changed: the lock on the row alone would cause a flush.
     """

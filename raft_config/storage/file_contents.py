@@ -1,6 +1,6 @@
 """The contents of files that are settings, as a state machine of its own.
 
-A content comes in parts, because an entry of the log is smaller than a file. It is stored under its
+A file arrives in parts, because an entry of the log is smaller than a file. It is stored under its
 digest, so that several settings, the history and planned changes share it.
 """
 

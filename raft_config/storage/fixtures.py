@@ -1,7 +1,7 @@
 """Lets `manage.py loaddata` replace the node's tables as a whole.
 
 `loaddata` writes row by row over the rows that are there. A log, values and a history that come
-from two nodes contradict each other, so the present ones are deleted first. The node's own row is
+from two nodes contradict each other, so the existing ones are deleted first. The node's own row is
 the first of our tables in every dump that `dumpdata` writes.
 """
 

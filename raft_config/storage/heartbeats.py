@@ -1,6 +1,6 @@
 """Steps heartbeats without writing to the database: what they change is in memory (see `timers`).
 
-The node's row is read all the same, because a reply must rest on what is stored. It is not locked.
+The node's row is still read, because a reply must be based on what is stored. It is not locked.
 If another process saves at the same time, the reply is like one that was sent before that.
 """
 
@@ -33,7 +33,7 @@ Look = Callable[[tuple[str, ...]], tuple[Columns | None, RolledBackError | None]
 
 
 class Heartbeats:
-    """Those of one node, as one process steps them."""
+    """The heartbeats of one node, as one process steps them."""
 
     def __init__(self, row: NodeRow, look: Look) -> None:
         """`look` reads columns of the row without the lock, and says if it is an older copy."""
@@ -51,7 +51,7 @@ class Heartbeats:
                 self._announce_at = now + ANNOUNCE_SECONDS
 
     def interrupted_by_write(self) -> AbstractContextManager[None]:
-        """Write to the database in here. While that hangs or fails, heartbeats do so as well."""
+        """Wrap a write to the database. While it hangs or fails, so do heartbeats."""
         return self._row.timers.writing() if self._row.timers else nullcontext()
 
     def perform(

@@ -44,7 +44,7 @@ class DatabaseLog(LogView):
     def __init__(
         self, alias: str, base: tuple[int, int] | None = None, tail: tuple[Entry, ...] = ()
     ) -> None:
-        """Only with the lock, give `base`, and as `tail` the last entries if they are known."""
+        """Pass `base` and `tail` (the last entries, if known) only while holding the lock."""
         self.alias = alias
         self._base = base
         self.tail = tail
@@ -79,7 +79,7 @@ class DatabaseLog(LogView):
         return found if found and found[0].index == start else ()
 
     def all_entries(self) -> tuple[Entry, ...]:
-        """Every entry, also if others are missing between them."""
+        """Every entry, even if others are missing between them."""
         rows = self._entries().order_by("index").values_list(*COLUMNS)
         return tuple(_entry(*row) for row in rows)
 
@@ -120,7 +120,7 @@ class DatabaseLog(LogView):
     # -- writing, only with the lock
 
     def append(self, entries: Sequence[Entry], *, replacing: bool) -> None:
-        """Store entries; with `replacing`, delete those from the first one's index on before."""
+        """Store entries; with `replacing`, first delete the log from their first index on."""
         if replacing:
             self._entries().filter(index__gte=entries[0].index).delete()
         ENTRIES.insert(self.alias, [_row(entry) for entry in entries])

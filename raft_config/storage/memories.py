@@ -1,7 +1,7 @@
 """Which shared memories the processes of a node use, so that each finds the timers of the others.
 
 Heartbeats change only memory (see `timers`). Processes on another machine, in another container or
-without the right to the version file do not share that memory. So the node's row names each memory
+without access to the version file do not share that memory. So the node's row names each memory
 in use, with the time when it was last seen. While there are several, heartbeats are written to the
 database, where all processes find them.
 """
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from .node_row import NodeRow
 
 ANNOUNCE_SECONDS = 60.0
-"""How often a process looks whether the row still names its memory."""
+"""How often a process checks whether the row still names its memory."""
 
 FORGOTTEN_SECONDS = 600.0
 """A memory that was not seen for this long is no longer in use."""
@@ -50,9 +50,9 @@ def is_newcomer(memories: Memories, own: str, now: float) -> bool:
 
 
 def seen_now(memories: Memories, own: str, now: float) -> Memories:
-    """The memories to store; the same ones while that is not necessary."""
+    """The memories to store; unchanged if no update is needed."""
     if is_newcomer(memories, own, now):
-        # The others get the time to say that they are in use.
+        # Give the others time to say that they are in use.
         return {**dict.fromkeys(memories, now), own: now}
     used = {each: at for each, at in memories.items() if _is_in_use(memories, each, now)}
     is_due = abs(now - memories[own]) > FORGOTTEN_SECONDS / 2

@@ -41,7 +41,7 @@ from . import file_contents
 from .constraints import constraints_checked
 
 MAX_RESULT_CHARACTERS = 64 * 1024
-"""Of a result as JSON: the results of the latest 10,000 entries are kept for retries."""
+"""The limit of a result as JSON: the results of the latest 10,000 entries are kept for retries."""
 
 DATABASE_PROBLEMS = (OperationalError, ProgrammingError, InterfaceError, InternalError)
 """These say something about the database, not about the command: a missing table, a full disk."""
@@ -148,7 +148,7 @@ def apply_command(alias: str, index: int, command: MachineCommand) -> str:
         with (
             transaction.atomic(using=alias),
             constraints_checked(alias),
-            # One node applies it within the request that sent it, and must do as the others.
+            # One node applies it within the request that sent it, and must behave like the others.
             translation.override(None),
             timezone.override(None),
         ):

@@ -13,7 +13,7 @@ that counts fewer than the file is an older copy.
     word 0   24 bits: whose count it is | 40 bits: durable saves
     word 1   the same, as of the last save at which the node was the only member
 
-The file may be behind: a process died before it wrote, or a power cut took what was not flushed.
+The file may be behind: a process died before it wrote, or a power cut lost what was not flushed.
 It is never ahead of what was durable, so no node is refused by mistake. If the file is lost too, or
 went back with the whole disk, only the other nodes can notice (see `core.fencing`).
 
@@ -40,7 +40,7 @@ SAVES, SAVES_ALONE = 0, 1
 WORDS = 2
 
 CHECK_SECONDS = 1.0
-"""How often to look whether the file was deleted, by a cleaner of temporary files for example."""
+"""How often to check whether the file was deleted, by a cleaner of temporary files for example."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)

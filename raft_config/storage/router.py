@@ -20,7 +20,7 @@ def sqlite_database(path: str | PathLike[str]) -> dict[str, Any]:
     """The DATABASES entry for a SQLite file that loses no acknowledged change.
 
     IMMEDIATE: the lock comes first, so that writers wait instead of failing. FULL: with NORMAL, a
-    power cut takes acknowledged commits back. Connections are kept: opening one for each request
+    power cut loses acknowledged commits. Connections are kept: opening one for each request
     costs more than answering a heartbeat, and closing the last one writes the whole file out.
     """
     return {

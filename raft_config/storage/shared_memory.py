@@ -1,6 +1,6 @@
 """Words of eight bytes that all processes of a node on one machine share, in small files.
 
-There are two files: the version file tells of changes (`version_file`), and the saves file lets a
+There are two files: the version file announces changes (`version_file`), and the saves file lets a
 node notice that its database was replaced by an older copy (`rollback_detection`). Both belong to
 the node, never to the way in which a process reaches its database: `localhost`, a pooler and a
 promoted standby at another address are all the same node.
@@ -141,7 +141,7 @@ def _adopt_file_of_0_1(folder: Path, node_id: str, incarnation: str, path: Path)
 
 
 def saves_in(word: int, incarnation: str) -> int:
-    """The count of durable saves in a word; 0 if it is of another incarnation."""
+    """The count of durable saves in a word; 0 if it belongs to another incarnation."""
     tag, saves = divmod(word, 1 << SAVES_BITS)
     return saves if tag == tag_of(incarnation) else 0
 

@@ -22,7 +22,7 @@ from django.db.backends.utils import CursorWrapper
 from django.db.models import Model
 
 MAX_KEYS = 500
-"""The most keys in one statement. Every database allows more parameters than this."""
+"""The maximum number of keys in one statement. Every database allows more parameters."""
 
 Row = tuple[Any, ...]
 Parameters = Mapping[str, Any]
@@ -49,7 +49,7 @@ def one_cursor(alias: str) -> Iterator[None]:
 
 
 def connection_of(alias: str) -> BaseDatabaseWrapper:
-    """The connection of this thread. Django needs as long to find it as for a short query."""
+    """The connection of this thread. Django's lookup takes as long as a short query."""
     kept_for, cursor = _kept.found
     return cursor.db if cursor is not None and kept_for == alias else connections[alias]
 

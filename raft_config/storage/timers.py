@@ -1,6 +1,6 @@
 """Keeps the timers of a node in memory that its processes share, so that heartbeats write nothing.
 
-The words behind those of the version file (see `version_file`):
+The words after those of the version file (see `version_file`):
 
     writing  since when a process is trying to write to the database, in monotonic nanoseconds
     row      identifies the row that the timers belong to; a row that was saved since has others
@@ -31,7 +31,7 @@ from .version_file import OTHER_WORDS, WORDS, Words, version_file_of
 
 WRITING, ROW, TIMERS = range(OTHER_WORDS, OTHER_WORDS + 3)
 MAX_TIMERS = WORDS - TIMERS
-"""Of a leader with one peer less. In a larger cluster, heartbeats are written to the database."""
+"""A leader needs one, plus one per peer. Larger clusters write heartbeats to the database."""
 
 
 class SharedTimers:
@@ -71,7 +71,7 @@ class SharedTimers:
             return False
         identity = _identity_of(row)
         if words[ROW] != identity:
-            words[ROW] = 0  # a reader must not take these timers for those of the earlier row
+            words[ROW] = 0  # a reader must not mistake these timers for those of the earlier row
         count = len(timers)
         for place, word in enumerate(struct.unpack(f"{count}Q", struct.pack(f"{count}d", *timers))):
             words[TIMERS + place] = word

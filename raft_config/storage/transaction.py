@@ -24,7 +24,7 @@ from .node_row import NodeRow
 from .state_machine import HASHES, DatabaseMachine
 
 APPLIED_AT_ONCE_BYTES = 4 * 1024 * 1024
-"""The most of the log that is in memory while it is applied."""
+"""How much of the log may be in memory while it is applied."""
 
 CHECKED_ENTRIES = 256
 """At each multiple of this index, every node stores the hash of its values. So nodes can also be

@@ -6,9 +6,9 @@ map (see `shared_memory`). The values are loaded again only when it has changed.
     token    random, and new with each change; readers compare it with the one they loaded at
     version  last_applied at that change, for processes that wait for it
     served   when the last web request was answered, in monotonic nanoseconds
-    planned  when the driver will look next, on the same clock
+    planned  when the driver will tick next, on the same clock
     memory   random, identifies this memory for as long as it is used
-    driven   when the driver has looked last, on the clock of `served`
+    driven   when the driver last ticked, on the clock of `served`
 
 The token is not the version itself: two processes that apply one change each may publish them in
 the other order, and after a power cut the version may be lower than before. A change committed
@@ -138,22 +138,22 @@ class VersionFile:
         return 0 <= time.monotonic_ns() - self.words[SERVED] <= seconds * 1e9
 
     def note_driven(self) -> None:
-        """The driver has looked."""
+        """Record a tick of the driver."""
         self.words[DRIVEN] = time.monotonic_ns()
 
     def driver_age(self) -> float | None:
-        """Since the driver has looked; None if none did since this machine was started."""
+        """The time since the last tick; None if there was none since this machine started."""
         seconds = (time.monotonic_ns() - self.words[DRIVEN]) / 1e9
         return seconds if self.words[DRIVEN] and seconds >= 0 else None
 
     def plan(self, look_at: float) -> float:
-        """Note when the driver will look next; return what the last driver process had noted."""
+        """Note when the driver will tick next; return what the last driver process had noted."""
         planned = self.planned()
         self.words[PLANNED] = int(look_at * 1e9)
         return planned
 
     def planned(self) -> float:
-        """When the driver will look next; 0.0 if none has ever run on this machine."""
+        """When the driver will tick next; 0.0 if none has ever run on this machine."""
         return self.words[PLANNED] / 1e9
 
     def exists(self) -> bool:
@@ -180,7 +180,7 @@ class VersionFile:
         return self._last_write != before
 
     def _map_if_replaced(self) -> None:
-        """Map the file, also when it was deleted or the node now has another one."""
+        """Map the file, even if it was deleted or the node now has another one."""
         path = version_path(self._config, self._identity.incarnation)
         if path == self._path and self._inode > 0:
             with suppress(OSError):
@@ -190,7 +190,7 @@ class VersionFile:
                     return
         before, self._path = (self._path, self.words), path
         try:
-            # If the file before was deleted, the new one continues with what it had.
+            # If the previous file was deleted, the new one continues with what it had.
             new = [0] * MEMORY + [*before[1][MEMORY:]]
             self.words, self._inode = map_words(path, WORDS, new)
         except OSError as error:
@@ -237,7 +237,7 @@ _files: dict[tuple[object, ...], VersionFile] = {}
 
 
 def version_file_of(config: RaftConfig) -> VersionFile:
-    """The one of this process; another one after a fork, or for another database."""
+    """The version file of this process; a new one after a fork, or for another database."""
     place = connections.settings[config.database]["NAME"]
     key = (os.getpid(), config.version_file, config.database, place, config.node_id)
     found = _files.get(key)

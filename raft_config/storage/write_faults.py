@@ -40,7 +40,7 @@ class WriteFault(str, Enum):
     LOCKED = "locked"
     """Another program keeps it locked."""
     NO_TABLES = "no tables"
-    """Or no columns of a newer release: `migrate` was not run."""
+    """Tables, or the columns of a newer release, are missing: `migrate` was not run."""
     AWAY = "away"
     """It does not answer, or its file cannot be opened."""
 
@@ -72,9 +72,9 @@ def fault_of(error: DatabaseFailure) -> WriteFault:
 
 
 def is_fault_of_database(error: BaseException) -> bool:
-    """Whether a database is away, locked, full or read-only: no bug, so nobody needs a traceback.
+    """Whether a database is down, locked, full or read-only: not a bug, so it needs no traceback.
 
-    Of a database that is read-only, PostgreSQL raises InternalError; of a missing table,
+    For a read-only database, PostgreSQL raises InternalError; for a missing table,
     ProgrammingError.
     """
     if isinstance(error, (OperationalError, InterfaceError)):

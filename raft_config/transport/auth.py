@@ -24,7 +24,7 @@ What this does not protect from: nodes share their secrets, so any member can si
 ids only tell honest nodes apart, which may be misconfigured. Nothing is encrypted; use TLS for
 that. A captured request can be replayed within `max_skew_seconds` (see `NonceCache`).
 
-The members are not known here, so a `Caller` may be no member.
+The members are not known here, so a `Caller` may not be a member.
 """
 
 from __future__ import annotations
@@ -154,7 +154,7 @@ class Signer:
         return self._sign(REQUEST, (method, path), receiver, body)
 
     def sign_reply(self, caller: Caller, status: int, body: bytes) -> dict[str, str]:
-        """Return the headers of the answer to the one request that `caller` stands for."""
+        """Return the headers for the reply to the request of `caller`."""
         # Its digits: under Python 3.10, str() of an HTTPStatus is its name.
         return self._sign(REPLY, (f"{status:d}", caller.signature), caller.node_id, body)
 
@@ -285,7 +285,7 @@ def _require_id(name: str) -> None:
 
 
 def _derive_key(secret: str) -> bytes:
-    # The project may sign other things with this secret; they are no valid signatures here.
+    # The project may sign other things with this secret; those signatures are invalid here.
     return hmac.digest(secret.encode(), _PURPOSE, "sha256")
 
 

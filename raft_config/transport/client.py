@@ -131,7 +131,7 @@ class HttpTransport:
         self._make_session = make_session
         self._lock = threading.Lock()
         self._sessions: dict[str, Session] = {}
-        """By base URL; the one that was used last stands last."""
+        """By base URL; the most recently used one comes last."""
 
     def send(self, envelope: Envelope, base_url: str) -> Envelope:
         """Send a message of Raft; return the reply. Raises PeerUnavailable-, PeerRejectedError."""

@@ -40,7 +40,7 @@ TRAVELLING: Final[Mapping[str, tuple[int, Mapping[str, Reader]]]] = {
 
 
 def reply_for(error: Exception) -> tuple[int, bytes] | None:
-    """Return the status and body of the reply to an error, None for a fault of ours."""
+    """Return the status and body of the reply to an error, None for an unexpected one."""
     name = type(error).__name__
     facts: dict[str, Any] = {}
     if name in TRAVELLING:

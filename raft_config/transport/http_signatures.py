@@ -2,10 +2,10 @@
 
 HTTP Message Signatures (RFC 9421) with HMAC-SHA256, and Content-Digest (RFC 9530). What is signed
 is a constant of the kind, so a reader compares it, and interprets nothing that a stranger wrote.
-`@authority` is not signed, because proxies rewrite it; the receiver's id stands in its place.
+`@authority` is not signed, because proxies rewrite it; the receiver's id is signed instead.
 
-Of the standard library only: http-message-signatures 3.0, which reads and writes the same form,
-needs 0.31 ms to sign and 0.22 ms to verify, this and `auth` 0.01 ms each.
+This uses only the standard library: http-message-signatures 3.0, which reads and writes the same
+form, needs 0.31 ms to sign and 0.22 ms to verify, this and `auth` 0.01 ms each.
 """
 
 from __future__ import annotations
@@ -82,7 +82,7 @@ class Claims(NamedTuple):
 
 
 def read_claims(kind: SignatureForm, headers: Mapping[str, str]) -> Claims:
-    """What a message claims of itself. Raises AuthenticationError for any other form."""
+    """What a message claims about itself. Raises AuthenticationError for any other form."""
     given = {name.lower(): headers[name] for name in headers}
     inputs = _match(given, "Signature-Input", kind.pattern)
     return Claims(

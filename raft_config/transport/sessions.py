@@ -67,7 +67,7 @@ def make_session(config: RaftConfig) -> Session:
 class PeerSession(Session):
     """Prepares a URL once, and sends without what `requests` does around its adapter.
 
-    It would look for cookies, proxies and redirects longer than it takes to send a message.
+    Looking for cookies, proxies and redirects would take longer than sending the message.
     """
 
     def __init__(self) -> None:
@@ -160,7 +160,7 @@ def post(
         timeout=(min(CONNECT_TIMEOUT_SECONDS, timeout_seconds), timeout_seconds),
         allow_redirects=False,
         stream=True,
-        # Said here, because REQUESTS_CA_BUNDLE would come before the session's own.
+        # Explicit, because REQUESTS_CA_BUNDLE would override the session's own.
         verify=verify or session.verify,
         cert=cert,
         hooks={"response": [*hooks, _hide_redirect]},

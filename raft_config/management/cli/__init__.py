@@ -12,7 +12,7 @@
     manage.py import_constance             the values of django-constance
 
 An action is a function: it gets the options, and answers with lines for people, data for scripts
-and an exit code. Beside the actions stand the modules that they share:
+and an exit code. The actions share these modules:
 
     terminal           exit codes, output, errors in one line, files and pipes
     write_options      who, why and when, and the way to the cluster

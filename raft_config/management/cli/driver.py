@@ -18,7 +18,7 @@ def require_own_tables() -> None:
     """Raise CommandError if the tables are missing, or belong to another node.
 
     With another node's tables, this node would vote in its name. A database that does not answer
-    now is no error: the driver tries again until it does.
+    now is not an error: the driver tries again until it does.
     """
     config, table = get_config(), Node._meta.db_table  # noqa: SLF001 -- Django's API
     with suppress(DatabaseFailure):

@@ -37,7 +37,7 @@ class OperatorCommand(TranslatedCommand):
         run_action(self.run, self, options)
 
     def notify(self, text: str) -> None:
-        """Show people who wait what is happening; scripts do not get it."""
+        """Show what is happening to a person at a terminal, but not to a script."""
         self.stderr.write(text, style_func=str)
 
 

@@ -101,7 +101,7 @@ class Terminal:
         return codecs.lookup(encoding).name.startswith("utf")
 
     def progress(self, steps: int = 1) -> AbstractContextManager[ProgressLine]:
-        """A progress bar for people who wait; scripts do not get it."""
+        """A progress bar for a person at a terminal, but not for a script."""
         return progress_on(self.err, steps)
 
 
@@ -200,7 +200,7 @@ def require_setting(name: str) -> Setting:
 # -- text by users
 
 _CONTROLS: Final = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
-"""Escape sequences, and what turns the direction of writing; not the tab and the end of a line."""
+"""Escape sequences, and characters that change the text direction; not tab or newline."""
 
 
 def without_controls(text: str) -> str:
@@ -217,7 +217,7 @@ def one_line(text: str) -> str:
 
 
 def value_text(setting: Setting, value: Any) -> str:
-    """The text that `set` takes for this value; of a secret only the mask."""
+    """The text that `set` takes for this value; a secret is masked."""
     if setting.is_secret:
         return MASK
     return setting.write(value)
@@ -234,7 +234,7 @@ def value_line(setting: Setting, value: Any) -> str:
 
 
 def json_value(setting: Setting, value: Any) -> Any:
-    """The value as it is stored; of a secret only the mask."""
+    """The value as it is stored; a secret is masked."""
     return MASK if setting.is_secret else setting.to_json(value)
 
 

@@ -180,7 +180,7 @@ def _set(terminal: Terminal, options: Namespace) -> Exit:
             cases = [(text, settings[name].parse(each)) for text, each in options.when]
             values[name] = Conditional(value, cases)
     done = write(options, values, expected=expected)
-    if not options.apply_at:  # conditions that there were have stayed
+    if not options.apply_at:  # the existing conditions were kept
         values = {name: latest().conditional.get(name, value) for name, value in values.items()}
     data = {name: json_value(settings[name], value) for name, value in values.items()}
     lines = [f"{name} = {value_line(settings[name], value)}" for name, value in values.items()]

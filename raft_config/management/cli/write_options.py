@@ -85,7 +85,7 @@ def seconds(text: str) -> float:
 
 
 def instant(text: str) -> datetime:
-    """An aware datetime; of a day its beginning."""
+    """An aware datetime; a date means the start of that day."""
     try:
         if match := re.fullmatch(r"\+(\d+)([smhd])", text):
             return datetime.now(timezone.utc) + timedelta(**{_UNITS[match[2]]: int(match[1])})
@@ -98,7 +98,7 @@ def instant(text: str) -> datetime:
 
 
 def end_of(text: str) -> datetime:
-    """The same, but of a day its end: changes until a day include those of that day."""
+    """The same, but a date means the end of that day, so that its changes are included."""
     try:
         day = parse_date(text) if re.fullmatch(r"\d{4}-\d\d-\d\d", text) else None
         return instant(f"{day + timedelta(days=1)}" if day else text)

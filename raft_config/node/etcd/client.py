@@ -1,7 +1,7 @@
 """HTTP and JSON to etcd: its gateway, `/v3`, at the first endpoint that answers.
 
-There is no well-kept gRPC client for etcd in Python, and `requests` is installed anyway. etcd is
-called like a peer (`transport.sessions`): no redirect is followed, and no request is repeated.
+There is no well-maintained gRPC client for etcd in Python, and `requests` is installed anyway. etcd
+is called like a peer (`transport.sessions`): no redirect is followed, and no request is repeated.
 
 What may *not* live here: what the keys mean (`log`).
 """
@@ -72,7 +72,7 @@ class EtcdClient:
     def __init__(
         self, options: EtcdOptions, *, timeout_seconds: float, session: Session | None = None
     ) -> None:
-        """`session` carries all requests; CA, CERT and KEY of `options` come before its own."""
+        """`session` carries all requests; CA, CERT and KEY of `options` override its own."""
         self.options = options
         self.timeout_seconds = timeout_seconds
         self._token = ""
@@ -82,8 +82,8 @@ class EtcdClient:
     def request(self, path: str, content: Mapping[str, Any]) -> Answer:
         """Post to the first member that answers.
 
-        Raises UnavailableError (for certain nothing was stored), PeerUnavailableError (it may have
-        been), OutOfSpaceError (likewise), PeerRejectedError (something is to be corrected),
+        Raises UnavailableError (certainly not stored), PeerUnavailableError (it may have
+        been), OutOfSpaceError (likewise), PeerRejectedError (an operator has to act),
         InvalidCommandError (too large).
         """
         problems: list[PeerUnavailableError] = []
@@ -202,7 +202,7 @@ def _answer(endpoint: str, status: int, body: bytes) -> Answer:
     """The content of an answer. Raises as `EtcdClient.request`."""
     try:
         found = dict(json.loads(body))
-    except (ValueError, TypeError):  # no JSON object, so this is not etcd
+    except (ValueError, TypeError):  # not a JSON object, so this is not etcd
         found = {}
     if status == HTTPStatus.OK and found.keys() & SAID_BY_ETCD:
         return found

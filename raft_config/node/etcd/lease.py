@@ -29,7 +29,7 @@ class Lease:
 
     @property
     def is_held(self) -> bool:
-        """Whether this process holds it for certain."""
+        """Whether this process is certain to hold the lease."""
         return time.monotonic() < self._held_until
 
     def holder(self) -> str:

@@ -29,7 +29,7 @@ from ...state_machine import digest_of
 from .client import Answer, EtcdClient, OutOfSpaceError, decoded, encoded
 
 CHUNK_BYTES: Final = 256 * 1024
-"""A third more in JSON; etcd accepts requests of 1.5 MB."""
+"""It grows by a third in JSON; etcd accepts requests of 1.5 MB."""
 
 FORMAT: Final = 1
 
@@ -37,7 +37,7 @@ MOVED: Final = b"moved to another engine"
 """The value of `generation` after the cluster was moved to another engine."""
 
 MAX_READ: Final = 64
-"""The most entries in one page."""
+"""The maximum number of entries in one page."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -168,7 +168,7 @@ class EtcdLog:
         index. Raises as `EtcdClient.request`, and PeerRejectedError for another log.
 
         `after` is the caller's last index. An etcd that was restored from a backup would otherwise
-        use an index again, and the caller would take the commands for applied.
+        use an index again, and the caller would assume that the commands were applied.
         """
         first = max(self._tail, after) + 1
         last = first + len(commands) - 1
@@ -272,7 +272,7 @@ class EtcdLog:
         )
 
     def foreign_log_error(self) -> PeerRejectedError:
-        """The error if etcd has another log than this node follows."""
+        """The error if the log in etcd is not the one that this node follows."""
         return PeerRejectedError(
             noop(
                 "The settings in etcd under %(prefix)s are not those that this node follows: they "

@@ -272,7 +272,7 @@ class EtcdNode(Node):
         return answer
 
     def _trim_if_due(self, state: NodeState, page: LogPage) -> None:
-        """If this node holds the lease, and has a newer snapshot, bring that to etcd."""
+        """If this node holds the lease, and has a newer snapshot, upload that to etcd."""
         if not self.lease.is_held or state.snapshot_index <= page.snapshot.index:
             return
         meta = self.storage.log.snapshot
@@ -308,7 +308,7 @@ class EtcdNode(Node):
             self._published_index = index
 
     def propose_due_changes(self, state: NodeState) -> None:
-        """If this node holds the lease. Two nodes would do no harm: each change is made once."""
+        """Only with the lease. A second node would do no harm: each change is made once."""
         if self.lease.is_held and not self._trouble:
             self._try(lambda: self._propose_due(state))
 
