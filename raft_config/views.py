@@ -78,7 +78,9 @@ HEADERS: Final = {
 """The headers that a node reads, with their keys in META. `request.headers` would convert all."""
 
 POST_ONLY: Final = b'{"error": "MethodNotAllowed", "detail": "POST only."}'
-NO_DATABASE: Final = b'{"error": "DatabaseError", "detail": "The database of this node fails now."}'
+NO_DATABASE: Final = (
+    b'{"error": "DatabaseError", "detail": "The database of this node is failing."}'
+)
 INTERNAL_ERROR: Final = b'{"error": "InternalError", "detail": "See the log of this node."}'
 
 Handler = Callable[[Node, Caller, bytes], bytes]

@@ -272,7 +272,7 @@ and do not restore an even older one: other nodes may need it.
 """
 DATABASE_REPLACED: Final = error(
     "database-replaced",
-    noop("Node %(node)s has another database than the members know, so they refuse it."),
+    noop("Node %(node)s does not have the database that the members expect, so they refuse it."),
 )
 """The node's database was deleted, emptied or restored from another node. `raft_doctor` names
 the next step for the situation. Do not copy the database of another node.
@@ -280,8 +280,8 @@ the next step for the situation. Do not copy the database of another node.
 OTHER_CLUSTER: Final = error(
     "other-cluster",
     noop(
-        "Node %(node)s belongs to another cluster, which a restore, a recovery or other PEERS "
-        "began. Its log ends at index %(theirs)d, the log of this node at %(ours)d."
+        "Node %(node)s belongs to another cluster, created by a restore, a recovery or different "
+        "PEERS. Its log ends at index %(theirs)d, the log of this node at %(ours)d."
     ),
     noop(
         "Compare the settings of both nodes, and decide which cluster to keep. On each node of "
@@ -331,7 +331,7 @@ LEADER_FIRST: Final = noop(
 )
 GO_ON_WITH_COPY: Final = noop(
     "If other nodes have joined this one since the copy was made, run `raft_recover --join` with "
-    "the URL of one of them. Otherwise, to go on with the copy, on node %(node)s: `manage.py "
+    "the URL of one of them. Otherwise, to continue with the copy, on node %(node)s: `manage.py "
     "raft_recover`"
 )
 
@@ -351,7 +351,7 @@ long as a majority is up. Do not stop another node meanwhile.
 """
 NODE_SILENT: Final = error(
     "node-silent",
-    noop("Node %(node)s is there, but gives no answer that can be used. %(problem)s"),
+    noop("Node %(node)s can be reached, but gives no usable answer. %(problem)s"),
     noop(
         "Run `raft_doctor` on node %(node)s: it says what is wrong. If it finds nothing, check the "
         "log of its web server, and what keeps that busy."
@@ -439,7 +439,7 @@ OWN_URL_FAILS: Final = error(
 load balancer: the URL must lead to this node alone.
 """
 OTHER_SETTINGS: Final = noop(
-    "Correct what the message names. The web server may run with other settings than this command."
+    "Correct what the message names. The web server and this command may use different settings."
 )
 NOT_AT_OWN_URL: Final = warning(
     "not-at-own-url",
@@ -507,10 +507,7 @@ because changes still work.
 """
 DRIVER_LATE: Final = warning(
     "driver-late",
-    noop(
-        "The driver of node %(node)s was up to %(late)d ms late, which can cost the leader its "
-        "place."
-    ),
+    noop("The driver of node %(node)s was up to %(late)d ms late, which can cause an election."),
     noop(
         "If Celery drives it, start a worker for its ticks alone: `celery -A PROJECT worker "
         "-Q raft.%(node)s -c 1`. Check what else keeps the machine busy."
@@ -521,7 +518,7 @@ for half a minute after a restart, or an outage of etcd. Do not restart the node
 """
 SCHEDULE_NEEDS_DRIVER: Final = warning(
     "schedule-needs-driver",
-    noop("A change is scheduled, but no driver is running that applies it on time."),
+    noop("A change is scheduled, but no driver is running to apply it on time."),
     NOT_DRIVEN.remedy,
 )
 """A single node needs a driver only for scheduled changes. Do not expect visits to apply the

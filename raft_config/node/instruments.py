@@ -90,7 +90,7 @@ COMMITS: Final = _histogram(
     "flush",
 )
 LATENESS: Final = _histogram(
-    "raft_config_tick_lateness_seconds", "How much later than planned the driver looked."
+    "raft_config_tick_lateness_seconds", "How much later than planned the driver ticked."
 )
 CAMPAIGNS: Final = _counter("raft_config_campaigns", "Elections that this node began.")
 RPC_ERRORS: Final = _counter(

@@ -24,7 +24,7 @@ from ..core.state import NodeState
 logger = logging.getLogger("raft_config")
 
 REJECTED: Mapping[Rejection, str] = {
-    Rejection.WRONG_INCARNATION: "has another database than the members know. Remove it, then "
+    Rejection.WRONG_INCARNATION: "has a database that the members do not know. Remove it, then "
     "let it join again (raft_members remove, raft_recover --join)",
     Rejection.OTHER_GENERATION: "belongs to another cluster, or to this one from before or after a "
     "restore or a recovery. Let the node that was left behind join again (raft_recover --join)",

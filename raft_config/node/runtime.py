@@ -167,7 +167,7 @@ class BaseNode:
         with suppress(DatabaseFailure):
             state = self.storage.load()
             if state is not None and isinstance(state.role, Leader) and state.role.progress:
-                logger.warning("The disk of this node's database is full: it leads no longer")
+                logger.warning("The disk of this node's database is full, so it no longer leads")
                 self._process(AllowLeadership(allowed=False), AllowLeadership(allowed=True))
 
     def _process(self, *events: Event) -> tuple[NodeState, list[Effect]]:

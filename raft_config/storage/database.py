@@ -309,7 +309,7 @@ class DatabaseStorage:
             return
         if any(self.answer(each.request_id) is None for each in wanted):  # others are retries
             raise InvalidCommandError(
-                f"{MAX_SCHEDULED} changes are scheduled already, and more are not kept. "
+                f"{MAX_SCHEDULED} changes are scheduled already, which is the limit. "
                 "Cancel some, or wait until some are made."
             )
 

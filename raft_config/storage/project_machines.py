@@ -96,7 +96,7 @@ def make_machine(path: str | None) -> ProjectStateMachine | None:
     try:
         made: ProjectStateMachine = import_string(path)()
     except Exception as error:
-        problem = f"names {path!r}, which cannot be made: {type(error).__name__}: {error}"
+        problem = f"names {path!r}, which cannot be instantiated: {type(error).__name__}: {error}"
         raise ConfigurationError(name_of("STATE_MACHINES"), problem) from error
     missing = [each for each in ("apply", "snapshot", "restore") if not hasattr(made, each)]
     if missing:

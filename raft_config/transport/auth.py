@@ -281,7 +281,9 @@ def _refuse(claims: Claims, reason: str) -> NoReturn:
 
 def _require_id(name: str) -> None:
     if not ID_PATTERN.fullmatch(name):
-        raise ValueError(f"{name!r} is no id: use 1 to 64 letters, digits and ._- characters.")
+        raise ValueError(
+            f"{name!r} is not a valid id: use 1 to 64 letters, digits and ._- characters."
+        )
 
 
 def _derive_key(secret: str) -> bytes:

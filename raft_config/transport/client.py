@@ -107,7 +107,7 @@ _HINTS: Final[Mapping[int, str]] = {
 }
 _GATEWAY: Final = {HTTPStatus.BAD_GATEWAY, HTTPStatus.GATEWAY_TIMEOUT}
 _NO_WEB_SERVER: Final = (
-    "The proxy there gets no answer from the web server: start it, or look into its log."
+    "The proxy there gets no answer from the web server: start it, or check its log."
 )
 _REDIRECT: Final = "It redirects. Use the URL that it redirects to, for example one with https."
 _NOT_A_NODE: Final = (

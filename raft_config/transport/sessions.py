@@ -56,7 +56,7 @@ def make_session(config: RaftConfig) -> Session:
         found = import_string(given) if isinstance(given, str) else given
         session = found if isinstance(found, Session) else found()
     except Exception as error:
-        problem = f"gives no session: {type(error).__name__}: {error}"
+        problem = f"does not return a session: {type(error).__name__}: {error}"
         raise ConfigurationError(name_of("SESSION"), problem) from error
     if not isinstance(session, Session):
         problem = f"must be or return a requests.Session, not {type(session).__name__}."

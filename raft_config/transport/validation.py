@@ -38,7 +38,7 @@ def load_json(body: bytes) -> Any:
 def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     found = dict(pairs)
     if len(found) != len(pairs):
-        refuse("a key is there twice")
+        refuse("a key appears twice")
     return found
 
 

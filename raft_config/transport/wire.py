@@ -291,5 +291,5 @@ def decode_reply(request: Envelope, body: bytes) -> Envelope:
         raise InvalidMessageError("The reply's envelope and its signature name different nodes.")
     if not isinstance(reply.message, (ANSWERS[type(request.message)], messages.Rejected)):
         found, asked = type(reply.message).__name__, type(request.message).__name__
-        raise InvalidMessageError(f"{found} is no reply to {asked}.")
+        raise InvalidMessageError(f"{found} is not a reply to {asked}.")
     return reply

@@ -97,7 +97,7 @@ def test_export_and_import_bring_the_settings_of_one_node_to_another(tmp_path, s
 def test_export_of_names_into_a_file(tmp_path):
     index = run("set", "MAX_ITEMS=30", "NOTE=x", "--json").json["index"]
     path = tmp_path / "out.json"
-    assert run("export", "NOTE", "--output", path).lines == [f"1 settings as of index {index}"]
+    assert run("export", "NOTE", "--output", path).lines == [f"1 setting as of index {index}"]
     assert json.loads(path.read_text())["settings"] == {"NOTE": {"type": "text", "value": "x"}}
 
 

@@ -163,7 +163,7 @@ def test_peer_that_refuses_says_itself_what_to_correct(well, monkeypatch, peers)
     monkeypatch.setattr(peers, "call", lambda *_: call())
     assert {"node-refuses", "own-url-fails"} <= wrong().keys()
     assert "Compare SECRETS" in text_of("own-url-fails")
-    assert "with other settings than this command" in wrong()["own-url-fails"]
+    assert "this command may use different settings" in wrong()["own-url-fails"]
 
 
 def test_node_that_is_refused_is_not_told_to_start_voters(node, peers, monkeypatch):

@@ -286,7 +286,7 @@ def test_certificates_are_asked_for_on_both_sides(certificates, tmp_path):
         eventually(lambda: client.request("kv/range", {"key": "eA=="})["header"])
         client.close()
         for message, options in (
-            ("no certificate to trust", EtcdOptions(endpoints=(server.url,))),
+            ("no trusted certificate", EtcdOptions(endpoints=(server.url,))),
             ("invalid path", EtcdOptions(endpoints=(server.url,), ca="/no/such/file")),
             ("invalid path", EtcdOptions(endpoints=(server.url,), cert="/none", key="/none")),
         ):

@@ -133,7 +133,7 @@ def test_linearizable_read_sees_what_another_node_was_told_is_done(etcd_node, ot
 def test_change_that_is_too_large_for_etcd_is_refused(shared_etcd, tmp_path, transactional_db):
     more = {"MAX_COMMAND_BYTES": 4_000_000, "MAX_BATCH_BYTES": 4_000_000}
     with override_settings(RAFT_CONFIG=settings_for(shared_etcd, tmp_path, **more)):
-        with pytest.raises(InvalidCommandError, match="larger than etcd takes"):
+        with pytest.raises(InvalidCommandError, match="larger than etcd accepts"):
             config.set("NAME", "x" * 2_000_000)
         assert config.NAME == ""
         get_node().close()

@@ -45,9 +45,9 @@ def test_wiped_node_is_one_line_in_the_log_of_the_leader(nodes):
     begun = {each: len(lines(nodes, each)) for each in "abc"}
     processes.prepare(SimpleNamespace(nodes=[node], environment=nodes.cluster.environment))
     nodes.start(wiped)
-    wait_for(lambda: any("another database" in each for each in lines(nodes, leader)))
+    wait_for(lambda: any("members do not know" in each for each in lines(nodes, leader)))
     found = new_lines(nodes, (leader, other), begun)
-    assert sum("another database" in each for each in found[leader]) <= 2  # one for each process
+    assert sum("members do not know" in each for each in found[leader]) <= 2  # one for each process
     assert len(found[leader]) + len(found[other]) <= 4
 
 

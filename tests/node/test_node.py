@@ -989,7 +989,7 @@ def test_refused_peer_is_one_line_when_it_begins_and_one_when_it_ends(node, capl
         node.process(Receive(answer))
     refused, ended, again = caplog.messages
     assert refused == again
-    assert refused.startswith("Node b has another database than the members know")
+    assert refused.startswith("Node b has a database that the members do not know")
     assert ended == "Node b takes part again"
 
 

@@ -47,7 +47,10 @@ def applied(text, machine="echo"):
 
 @pytest.mark.parametrize(
     ("path", "problem"),
-    [("no.such", "cannot be made: ModuleNotFoundError"), ("builtins.dict", "has no apply and no")],
+    [
+        ("no.such", "cannot be instantiated: ModuleNotFoundError"),
+        ("builtins.dict", "has no apply and no"),
+    ],
 )
 def test_class_that_is_no_state_machine_is_a_fault_of_the_settings(path, problem):
     with pytest.raises(ConfigurationError, match=problem):

@@ -307,11 +307,11 @@ def test_a_limit_that_would_refuse_all_or_nothing_is_refused(seconds):
 
 @pytest.mark.parametrize("name", ["", "a b", "a\n", "é", "-a", "a" * 65, 'a"', "\ud800"])
 def test_id_that_cannot_be_in_a_header_is_refused(name):
-    with pytest.raises(ValueError, match="is no id"):
+    with pytest.raises(ValueError, match="is not a valid id"):
         node(name)
-    with pytest.raises(ValueError, match="is no id"):
+    with pytest.raises(ValueError, match="is not a valid id"):
         node("a", cluster=name)
-    with pytest.raises(ValueError, match="is no id"):
+    with pytest.raises(ValueError, match="is not a valid id"):
         signed_request(receiver=name)
 
 

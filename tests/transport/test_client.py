@@ -570,7 +570,7 @@ def test_malformed_address_is_refused(transport, url):
 @pytest.mark.parametrize("receiver", ["", "a b", "é", "x" * 65])
 def test_malformed_id_is_not_called(transport, receiver):
     with serving(plain(200)) as server:
-        with pytest.raises(PeerRejectedError, match="is no id"):
+        with pytest.raises(PeerRejectedError, match="is not a valid id"):
             transport.call(receiver, server.url, "ping", {}, PATIENCE)
         assert server.requests == []
 

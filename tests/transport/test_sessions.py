@@ -156,9 +156,9 @@ def test_session_may_be_named_itself(transport):
 @pytest.mark.parametrize(
     ("path", "says"),
     [
-        ("no.such", "gives no session: ModuleNotFoundError: No module named 'no'"),
+        ("no.such", "does not return a session: ModuleNotFoundError: No module named 'no'"),
         ("builtins.dict", r"must be or return a requests\.Session, not dict"),
-        ("builtins.iter", "gives no session: TypeError"),
+        ("builtins.iter", "does not return a session: TypeError"),
     ],
 )
 def test_wrong_session_is_reported_with_the_name_of_the_setting(transport, path, says):

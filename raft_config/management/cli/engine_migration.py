@@ -7,6 +7,7 @@ from typing import Final, cast
 
 from django.core.management.base import CommandError
 from django.utils.translation import gettext as _
+from django.utils.translation import ngettext
 
 from ...cluster import engine_migration
 from ...conf import ENGINES, ETCD
@@ -70,9 +71,14 @@ def _run(terminal: Terminal, options: Namespace) -> Exit:
         done = engine_migration.move_to_raft(cast("EtcdNode", node), plan)
     facts = {"count": done.settings, "index": done.index, "digest": done.digest}
     is_repair = node.config.engine == options.to
+    summary = ngettext(
+        "%(count)d setting as of index %(index)d, digest %(digest)s.",
+        "%(count)d settings as of index %(index)d, digest %(digest)s.",
+        done.settings,
+    )
     lines = [
         plan.text,
-        _("%(count)d settings as of index %(index)d, digest %(digest)s.") % facts,
+        summary % facts,
         _(NEXT_WITH_SAME_ENGINE) if is_repair else _(NEXT) % {"to": options.to},
     ]
     terminal.answer({"step": plan.step, "index": done.index, "digest": done.digest}, lines)

@@ -114,7 +114,7 @@ def _revert(terminal: Terminal, options: Namespace) -> Exit:
     plan = plan_revert(options.index)
     if plan.changed_since and not options.force:
         raise CommandError(
-            _("%s was changed again since. Add --force to revert to the older value all the same.")
+            _("%s was changed again since. Add --force to revert to the older value anyway.")
             % ", ".join(plan.changed_since),
             returncode=Exit.CONFLICT,
         )

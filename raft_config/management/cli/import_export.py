@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 from django.core.management.base import CommandError
 from django.utils.translation import gettext as _
+from django.utils.translation import ngettext
 
 from ...exceptions import noop
 from ...live import config, history, import_export
@@ -40,7 +41,7 @@ def _diff_arguments(parser: ArgumentParser) -> None:
         nargs="*",
         metavar="FILE | INDEX [INDEX]",
         help=_(
-            "compare the values of now with a file (- is standard input), or with those after an "
+            "compare the current values with a file (- is standard input), or with those after an "
             "index; two indexes are compared with each other, and nothing means the defaults"
         ),
     )
@@ -98,7 +99,12 @@ def _export(terminal: Terminal, options: Namespace) -> Exit:
         return Exit.DONE
     write_text(options.output, import_export.to_text(data), for_owner_only=options.with_secrets)
     facts = {"count": len(data["settings"]), "index": data["index"]}
-    terminal.answer(None, [_("%(count)d settings as of index %(index)d") % facts])
+    summary = ngettext(
+        "%(count)d setting as of index %(index)d",
+        "%(count)d settings as of index %(index)d",
+        len(data["settings"]),
+    )
+    terminal.answer(None, [summary % facts])
     return Exit.DONE
 
 

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from django.utils.translation import gettext as _
+from django.utils.translation import ngettext
 
 from ...conf.translation import localized_message
 from ...exceptions import noop
@@ -122,7 +123,9 @@ def _stubs(terminal: Terminal, options: Namespace) -> Exit:
         terminal.out.write(text, ending="")
     else:
         write_text(options.output, text)
-        terminal.answer(None, [_("Wrote the types of %d settings") % len(declared())])
+        count = len(declared())
+        summary = ngettext("Wrote the type of %d setting", "Wrote the types of %d settings", count)
+        terminal.answer(None, [summary % count])
     return Exit.DONE
 
 

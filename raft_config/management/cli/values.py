@@ -110,7 +110,7 @@ def _explain_arguments(parser: ArgumentParser) -> None:
         default=[],
         dest="known",
         metavar="ATTRIBUTE=VALUE",
-        help=_("what else is known of the visitor, like --with country=CH"),
+        help=_("another attribute of the visitor, like --with country=CH"),
     )
     json_option(parser)
 
@@ -155,11 +155,11 @@ def _set_arguments(parser: ArgumentParser) -> None:
         metavar=("CONDITION", "VALUE"),
         help=_(
             "another value for some visitors, like --when staff on; the first condition that holds "
-            "decides, and all conditions that there were are replaced"
+            "decides, and all existing conditions are replaced"
         ),
     )
     parser.add_argument(
-        "--for-everybody", action="store_true", help=_("remove the conditions that there are")
+        "--for-everybody", action="store_true", help=_("remove all existing conditions")
     )
     time_options(parser)
     write_options(parser)

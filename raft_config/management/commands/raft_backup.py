@@ -7,6 +7,7 @@ from pathlib import Path
 
 from django.core.management.base import CommandError
 from django.utils.translation import gettext as _
+from django.utils.translation import ngettext
 
 from ...cluster.backup import encode_backup, take_backup
 from ...conf.translation import localized_message
@@ -45,7 +46,11 @@ class Command(OperatorCommand):
             content = encode_backup(backup)
             progress.step(_("Writing the file ..."))
             write_new(Path(options.file), content, on_progress=progress.part)
-        text = _("%(file)s: %(count)d settings as of index %(index)d, %(size)d bytes.") % {
+        text = ngettext(
+            "%(file)s: %(count)d setting as of index %(index)d, %(size)d bytes.",
+            "%(file)s: %(count)d settings as of index %(index)d, %(size)d bytes.",
+            backup.settings,
+        ) % {
             "file": options.file,
             "count": backup.settings,
             "index": backup.index,

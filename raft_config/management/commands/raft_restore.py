@@ -8,6 +8,7 @@ from pathlib import Path
 
 from django.core.management.base import CommandError
 from django.utils.translation import gettext as _
+from django.utils.translation import ngettext
 
 from ...cluster.backup import Backup, decode_backup
 from ...cluster.recovery import is_empty, restore_backup
@@ -72,9 +73,12 @@ class Command(OperatorCommand):
 def describe(backup: Backup, cluster_id: str) -> str:
     """What is about to be restored."""
     made_at = time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(backup.made_at))
-    text = _(
+    text = ngettext(
+        "The backup has %(count)d setting of cluster %(cluster)s, taken on node %(node)s at index "
+        "%(index)d, %(when)s.",
         "The backup has %(count)d settings of cluster %(cluster)s, taken on node %(node)s at index "
-        "%(index)d, %(when)s."
+        "%(index)d, %(when)s.",
+        backup.settings,
     ) % {
         "count": backup.settings,
         "cluster": backup.cluster_id,

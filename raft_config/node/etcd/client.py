@@ -212,7 +212,7 @@ def _answer(endpoint: str, status: int, body: bytes) -> Answer:
         raise _TokenExpiredError(says)
     if says == "etcdserver: request is too large":
         raise InvalidCommandError(
-            noop("The change is larger than etcd takes (--max-request-bytes).")
+            noop("The change is larger than etcd accepts (--max-request-bytes).")
         )
     facts = {"endpoint": endpoint, "status": status, "says": says}
     if says == LEARNER:
@@ -251,8 +251,8 @@ def _failure(endpoint: str, error: Exception) -> PeerError:
     if kind is PeerRejectedError:
         return kind(
             noop(
-                "%(endpoint)s has no certificate to trust (%(error)s). Correct CA, CERT and "
-                "KEY in RAFT_CONFIG['ETCD']."
+                "%(endpoint)s has no trusted certificate (%(error)s). Correct CA, CERT and KEY in "
+                "RAFT_CONFIG['ETCD']."
             ),
             endpoint=endpoint,
             error=cause,

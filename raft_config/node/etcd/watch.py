@@ -54,5 +54,5 @@ class Watch:
                     if self._closed.is_set():
                         return
             except RaftConfigError as error:
-                logger.debug("The watch was broken off: %s", error)
+                logger.debug("The watch was interrupted: %s", error)
             self._closed.wait(RETRY_SECONDS)
