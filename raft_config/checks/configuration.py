@@ -133,7 +133,7 @@ def _is_loopback(url: str) -> bool:
 
 @checks.add
 def check_own_url(config: RaftConfig) -> Iterator[CheckMessage]:
-    """W022: the node would check another address than the one that its peers use."""
+    """W022: the node would check an address that its peers do not use."""
     listed = config.peers.get(config.node_id, config.url)
     if listed != config.url:
         yield Warning(
