@@ -81,8 +81,8 @@ REFUSED_BY_MEMBERS: Final = error(
     noop("The cluster may be healthy without this node. See the findings about those nodes."),
     stops_changes=True,
 )
-"""The reason is in the findings about those nodes: another secret, a clock, a proxy or
-`ALLOWED_HOSTS`. Do not delete the database of this node.
+"""The usual causes are a secret, a clock, a certificate, a proxy or `ALLOWED_HOSTS`. Do not delete
+the database of this node.
 """
 RECOVER: Final = noop(
     "The other nodes have lost their databases, or have older copies of them. Node %(survivor)s "
@@ -365,9 +365,9 @@ NODE_REFUSES: Final = error(
     noop("Node %(node)s refuses this node. %(problem)s"),
     noop("Correct what the message names; the mistake may be on either node."),
 )
-"""The secrets, the clocks, the cluster ids or `ALLOWED_HOSTS` of the two nodes do not match, or a
-proxy between them refuses the message. See [messages about other nodes](#between-nodes). Do not
-remove either node: nothing is lost.
+"""A secret, a clock, a cluster id, a certificate, a URL, `ALLOWED_HOSTS` or a proxy is wrong. Look
+up the rest of the message under [between nodes](#between-nodes). Do not remove either node: nothing
+is lost.
 """
 NODE_NOT_HEARD: Final = warning(
     "node-not-heard",
@@ -391,10 +391,10 @@ others. Do not delete the entry from its log.
 DRAINED: Final = warning(
     "drained",
     noop("Node %(node)s is drained: it will not lead."),
-    noop("To end that: `manage.py raft_drain %(node)s --off`"),
+    noop("If its driver is stopped, start it. Otherwise: `manage.py raft_drain %(node)s --off`"),
 )
-"""It still votes and stores changes. A driver that is stopped drains its node: start it again,
-which ends the drain. Do not drain all voters.
+"""It still votes and stores changes. Stopping a driver drains its node until it starts again. Do
+not drain all voters.
 """
 SAME_SECRETS: Final = ok("same-secrets", noop("Node %(node)s has the same SECRETS."))
 OTHER_SECRETS: Final = warning(
@@ -502,8 +502,8 @@ NOT_DRIVEN: Final = error(
     noop("Start `raft_node` on it, or `raft_tick`, or its Celery worker and beat."),
 )
 """As long as other nodes reach the node's web server, its processes do the most urgent work. If the
-server stops as well, the node sends no heartbeats and begins no election. Do not leave it so
-because changes still work.
+server stops as well, the node sends no heartbeats and begins no election. Do not ignore it
+just because changes still work.
 """
 DRIVER_LATE: Final = warning(
     "driver-late",

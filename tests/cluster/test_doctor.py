@@ -196,7 +196,10 @@ def test_own_url_that_does_not_answer_is_reported_once(well, peers):
 def test_this_node_tells_of_itself(well):
     NodeRow.objects.update(halted_by="Entry 9: unknown", drained=True)
     assert list(wrong("node")) == ["halted", "drained"]
-    assert wrong()["drained"] == "To end that: `manage.py raft_drain a --off`"
+    assert (
+        wrong()["drained"]
+        == "If its driver is stopped, start it. Otherwise: `manage.py raft_drain a --off`"
+    )
 
 
 def test_node_that_nothing_drives_is_reported_until_the_first_tick(node, peers):

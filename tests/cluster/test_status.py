@@ -142,7 +142,7 @@ def test_status_names_what_is_wrong_with_a_remedy(driven, peers):
     peers.facts["c"] = {"is_driven": False}
     text, code = shown()
     assert code == 1
-    assert "! Node b is drained: it will not lead. To end that: " in text
+    assert "! Node b is drained: it will not lead. If its driver is stopped, " in text
     assert "! No driver is running on node c. Start `raft_node` on it" in text
 
 
