@@ -138,21 +138,30 @@ def _not_a_member(observed: Observation, probes: Probes) -> Finding:
 
 def _this_node(observed: Observation, probes: Probes) -> Iterator[Finding]:
     here = observed.here
+    if probes.own_url is not None:  # first, because it is the cause of others
+        remedy = findings.OTHER_SETTINGS if isinstance(probes.own_url, PeerRejectedError) else ""
+        problem = localized_message(probes.own_url)
+        yield findings.OWN_URL_FAILS("own URL", remedy=remedy, problem=problem)
     if observed.leader_id and observed.leader_id != ETCD:
         term = observed.leader.term if observed.leader else here.term
         yield findings.LEADER("leader", leader=observed.leader_id, term=term)
         if here.leader_id is None and not observed.is_alone:
-            yield findings.LEADER_NOT_HEARD("leader", leader=observed.leader_id)
+            yield _silent_leader(observed)
     if not observed.nodes:  # not a member yet: its driver asks the cluster to add it
         yield from _condition(observed, observed.own, probes)
     yield from _schedule(observed)
-    if probes.own_url is not None:
-        remedy = findings.OTHER_SETTINGS if isinstance(probes.own_url, PeerRejectedError) else ""
-        problem = localized_message(probes.own_url)
-        yield findings.OWN_URL_FAILS("own URL", remedy=remedy, problem=problem)
-    elif probes.is_own_url_known:
+    if probes.own_url is None and probes.is_own_url_known:
         kind = findings.OWN_URL if observed.config.url else findings.NO_URL_NEEDED
         yield kind("own URL", url=observed.config.url)
+
+
+def _silent_leader(observed: Observation) -> Finding:
+    """Why this node does not hear from the leader: a new database here, or else the network."""
+    own, leader = observed.own, observed.leader
+    if leader and leader.knows_another_database_of(own.node_id, own.incarnation):
+        remedy, places = _rejoin(observed, own.node_id)
+        return findings.DATABASE_REPLACED("node", remedy=remedy, **places)
+    return findings.LEADER_NOT_HEARD("leader", leader=observed.leader_id)
 
 
 def _schedule(observed: Observation) -> Iterator[Finding]:

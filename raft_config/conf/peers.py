@@ -51,6 +51,6 @@ def differences(config: RaftConfig, configuration: Configuration) -> Iterator[Pe
             yield PeersMismatch(
                 f"PEERS says that node {member.node_id} is at {url}, and the cluster has agreed on "
                 f"{member.address}.",
-                "The cluster adopts the new URL as soon as the node runs there with this "
+                "The cluster adopts the new URL when the node is started there with this "
                 "PEERS. If the new URL is wrong, correct PEERS.",
             )

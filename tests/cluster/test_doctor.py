@@ -210,6 +210,20 @@ def test_node_that_nothing_drives_is_reported_until_the_first_tick(node, peers):
     assert wrong("driver") == {}
 
 
+def test_wiped_node_blames_its_database_and_not_the_network(node, peers):
+    peers.answers["probe"] = fail(PeerUnavailableError("slow"))
+    peers.facts["b"] = {"role": "leader", "leader_id": "b", "member_incarnations": ("lost", "", "")}
+    assert "raft_members remove a" in wrong("node")["database-replaced"]
+    assert "leader-not-heard" not in wrong()
+
+
+def test_stopped_web_server_is_listed_before_its_consequence(node, peers):
+    peers.answers["probe"] = peers.answers["ping"] = fail(PeerUnavailableError("refused"))
+    peers.facts["b"] = {"role": "leader", "leader_id": "b", "up": ("b", "c")}
+    codes = list(wrong())
+    assert codes.index("own-url-fails") < codes.index("leader-not-heard")
+
+
 def test_missing_leader_is_reported(node, peers):
     peers.down = {"b", "c"}
     assert list(wrong("leader")) == ["no-quorum"]
