@@ -17,6 +17,9 @@ from raft_config.schema import Setting
 
 from ..html_forms import read_form
 
+TIME = r"(\d+(:\d\d)? [ap]\.m\.|noon|midnight)"
+"""A time of day as Django writes it."""
+
 LIST = "/admin/raft_config/storedvalue/"
 EDIT = f"{LIST}edit/"
 LIMIT = f"{EDIT}?name=LIMIT"

@@ -26,6 +26,7 @@ from .conftest import (
     ORDERS,
     SCHEDULES,
     SETTINGS,
+    TIME,
     changed,
     markup_of,
     moment,
@@ -61,7 +62,7 @@ def test_own_page_tells_the_last_changes_and_how_code_reads_it(editor, elsewhere
     elsewhere(LIMIT=30, OPEN=False, user="carol")
     page = editor.text(LIMIT)
     assert re.search(
-        r"carol , today [^:]*:[^:]*: 20 → to 30 Undo \d+ bob , today [^:]*:[^:]*: default", page
+        rf"carol , today {TIME} ?: 20 → to 30 Undo \d+ bob , today {TIME} ?: default", page
     )
     assert "config.LIMIT" in page
     assert re.search(r"Set in the cluster \(carol, today [^)]*\) &middot; Default: 10", page)

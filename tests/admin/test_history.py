@@ -22,7 +22,7 @@ from raft_config.schema import Setting
 from raft_config.state_machine import FireSchedule
 
 from ..html_forms import read_form
-from .conftest import DIFF, HISTORY, markup_of, text_of
+from .conftest import DIFF, HISTORY, TIME, markup_of, text_of
 
 
 def revert(index):
@@ -209,8 +209,8 @@ def test_planning_and_cancelling_are_in_the_history(editor, staff):
     planned = proposals.propose({"LIMIT": 30}, user="bob", comment="Sale", apply_at=later).index
     proposals.cancel_schedule(planned, user="carol", comment="No sale")
     page = editor.text(HISTORY)
-    assert re.search(r"carol today \S+ \S+ No sale Cancelled: from .{5,20} LIMIT → to 30", page)
-    assert re.search(r"bob today \S+ \S+ Sale Planned: from .{5,20} LIMIT → to 30", page)
+    assert re.search(rf"carol today {TIME} No sale Cancelled: from .{{5,20}} LIMIT → to 30", page)
+    assert re.search(rf"bob today {TIME} Sale Planned: from .{{5,20}} LIMIT → to 30", page)
     for query in ("?user=dave", "?name=OPEN", "?q=other", "?origin=api", "?until=2001-01-01"):
         assert "No change matches." in editor.text(f"{HISTORY}{query}"), query
     assert "Planned:" in editor.text(f"{HISTORY}?user=BO&name=LIMIT&q=sale&origin=python")

@@ -17,7 +17,7 @@ from raft_config.node.node import get_node
 from raft_config.storage.ring_buffers import Measured
 
 from ..html_forms import read_form
-from .conftest import LIMIT, ORDERS, SCHEDULES, SETTINGS, moment, text_of
+from .conftest import LIMIT, ORDERS, SCHEDULES, SETTINGS, TIME, moment, text_of
 
 
 @pytest.fixture
@@ -44,7 +44,7 @@ def test_change_is_scheduled_and_announced(editor):
     (planned,) = history.scheduled()
     assert list(planned.values) == ["LIMIT"]
     assert config.LIMIT == 10
-    assert re.search(r"(today|tomorrow) \S+ [ap]\.m\. → 30 \(admin\)", editor.text(ORDERS))
+    assert re.search(rf"(today|tomorrow) {TIME} → 30 \(admin\)", editor.text(ORDERS))
 
 
 def test_temporary_change_applies_now_and_plans_its_end(editor):
