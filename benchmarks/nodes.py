@@ -11,7 +11,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, fields, replace
 from pathlib import Path
 from typing import Any, TypeVar
@@ -21,6 +21,11 @@ from demo_site import processes
 from demo_site.cluster import Cluster, Node
 
 START_SECONDS = 60.0
+PORT_BLOCKS = range(20_000, 32_000, 30)
+MAX_RESERVATIONS = 20
+"""Blocks of ports for one process; beyond that, its oldest is released."""
+
+_reservations: list[int] = []
 
 T = TypeVar("T")
 
@@ -223,14 +228,20 @@ def running(
 
 
 def free_ports(count: int) -> int:
-    """The first of some free ports in a row; other processes look from other places on."""
-    start = 20_000 + os.getpid() * 10 % 10_000
-    for first in range(start, 31_000, 10):
-        if all(_is_free(first + offset) for offset in range(count)):
-            return first
+    """The first of some free ports in a row, which no other caller on this machine gets.
+
+    Servers take seconds to listen, and tests kill them. So a block is reserved by keeping its first
+    port bound. All lie below the ports that the system gives to outgoing connections.
+    """
+    assert count < PORT_BLOCKS.step
+    for block in PORT_BLOCKS:
+        with suppress(OSError), socket.socket() as reservation:
+            reservation.bind((clusters.HOST, block))
+            for port in range(block + 1, block + 1 + count):
+                with socket.socket() as probe:
+                    probe.bind((clusters.HOST, port))
+            _reservations.append(reservation.detach())
+            if len(_reservations) > MAX_RESERVATIONS:
+                socket.close(_reservations.pop(0))
+            return block + 1
     raise OSError("No free ports.")
-
-
-def _is_free(port: int) -> bool:
-    with socket.socket() as probe:
-        return probe.connect_ex((clusters.HOST, port)) != 0

@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import re
 import signal
-import socket
 import subprocess
 import sys
 import time
@@ -15,25 +14,12 @@ from pathlib import Path
 import pytest
 import requests
 
-from demo_site import cluster as clusters
-
 from .html_forms import read_form
 
 ROOT = Path(__file__).resolve().parent.parent
 EDITOR = "admin/raft_config/storedvalue/edit/"
 PATIENCE_SECONDS = 60
 """For a request to a busy machine: a login alone takes a second of its CPU."""
-
-
-def free_ports(count):
-    """The first of `count` ports in a row that nobody holds."""
-    for first in range(20000 + os.getpid() % 5000, 60000, count):
-        with suppress(OSError):
-            for port in range(first, first + count):
-                with socket.socket() as probe:
-                    probe.bind((clusters.HOST, port))
-            return first
-    pytest.fail("no free ports")
 
 
 def demo_environment(data_dir, **variables):

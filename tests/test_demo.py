@@ -16,12 +16,13 @@ import pytest
 import requests
 from django.core.exceptions import ValidationError
 
+from benchmarks.nodes import free_ports
 from demo_site import cluster as clusters
 from demo_site.cluster import DemoError, Request
 from demo_site.supervisor import start_command
 from raft_config.live.command_builder import encoded
 
-from .demos import Demo, free_ports, run_demo
+from .demos import Demo, run_demo
 
 # -- the environment
 

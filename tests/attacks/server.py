@@ -15,6 +15,7 @@ from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from types import SimpleNamespace
 
+from benchmarks.nodes import free_ports
 from raft_config.core import messages
 from raft_config.core.log import Entry
 from raft_config.core.messages import Envelope
@@ -36,7 +37,7 @@ class Server:
     def __init__(self, folder):
         self.folder = folder
         self.secrets = [SECRET]
-        self.port = free_port()
+        self.port = free_ports(1)
         self.process = None
         subprocess.run(
             [sys.executable, "manage.py", "migrate", "-v0"],
@@ -133,12 +134,6 @@ def serving(folder):
         yield found
     finally:
         found.stop()
-
-
-def free_port():
-    with closing(socket.socket()) as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 def path_of(name):

@@ -12,7 +12,9 @@ from pathlib import Path
 
 import pytest
 
-from ..demos import EDITOR, Demo, free_ports
+from benchmarks.nodes import free_ports
+
+from ..demos import EDITOR, Demo
 
 BINARIES = ("chromium", "chromium-browser", "google-chrome", "chrome")
 QUIET = (

@@ -42,7 +42,7 @@ class Operator(Person):
 
 @pytest.fixture(scope="module")
 def nodes():
-    with running(3) as found:
+    with running(3, spare=1) as found:
         yield found
 
 

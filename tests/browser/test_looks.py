@@ -16,7 +16,9 @@ from types import SimpleNamespace
 import pytest
 import requests
 
-from ..demos import ROOT, demo_environment, free_ports
+from benchmarks.nodes import free_ports
+
+from ..demos import ROOT, demo_environment
 from .conftest import Person
 from .test_admin import pages
 

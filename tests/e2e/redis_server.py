@@ -7,7 +7,7 @@ import socket
 import subprocess
 from pathlib import Path
 
-from benchmarks.nodes import wait_for
+from benchmarks.nodes import free_ports, wait_for
 
 HOST = "127.0.0.1"
 
@@ -17,9 +17,7 @@ class Redis:
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        with socket.socket() as probe:
-            probe.bind((HOST, 0))
-            self.port = probe.getsockname()[1]
+        self.port = free_ports(1)
         self.start()
 
     @property

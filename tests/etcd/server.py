@@ -16,6 +16,8 @@ import urllib.request
 
 import pytest
 
+from benchmarks.nodes import free_ports
+
 HOST = "127.0.0.1"
 START_SECONDS = 30.0
 
@@ -31,7 +33,8 @@ class Etcd:
         """`options` are those of etcd itself, with underscores."""
         self.folder = folder
         self.options = options
-        self.port, self.peer_port = free_port(), free_port()
+        self.port = free_ports(2)
+        self.peer_port = self.port + 1
         scheme = "https" if "cert_file" in options else "http"
         self.url = f"{scheme}://{HOST}:{self.port}"
         self.process = None
@@ -104,9 +107,3 @@ def the_etcd(tmp_path_factory):
         _shared.append(Etcd(tmp_path_factory.mktemp("etcd")))
         atexit.register(_shared[0].kill)
     return _shared[0]
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind((HOST, 0))
-        return probe.getsockname()[1]

@@ -13,7 +13,9 @@ import pytest
 import requests
 import yaml
 
-from .site import HOST, Site, answers, blocks, eventually, free_ports
+from benchmarks.nodes import free_ports
+
+from .site import HOST, Site, answers, blocks, eventually
 from .test_quickstart import ALONE, URLS
 
 PAGE = "docs/deployment.md"
@@ -52,7 +54,7 @@ def test_beat_of_a_project_with_the_celery_of_its_documentation_ticks(site: Site
 def test_procfile_runs_a_node(site: Site, changed: str) -> None:
     site.append("settings.py", ALONE)
     site.append("urls.py", URLS)
-    (port,) = free_ports(1)
+    port = free_ports(1)
     lines = dict(line.split(": ", 1) for line in (*PROCFILE.splitlines(), *changed.splitlines()))
     words = {name: shlex.split(line)[1:] for name, line in lines.items()}
     assert [*words] == ["release", "web", "node"]

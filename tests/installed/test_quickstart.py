@@ -5,7 +5,9 @@ from __future__ import annotations
 import pytest
 import requests
 
-from .site import HOST, Site, answers, blocks, eventually, free_ports
+from benchmarks.nodes import free_ports
+
+from .site import HOST, Site, answers, blocks, eventually
 
 pytestmark = pytest.mark.long
 
@@ -58,7 +60,7 @@ def test_asgi_site_changes_and_reads_without_blocking(site: Site) -> None:
     site.append("urls.py", URLS)
     site.append("urls.py", ASYNC_VIEW)
     site.manage("migrate")
-    (port,) = free_ports(1)
+    port = free_ports(1)
     server = ("-m", "uvicorn", "mysite.asgi:application", "--host", HOST, "--port", str(port))
     with site.running(*server):
         eventually(lambda: answers(f"http://{HOST}:{port}/"), "uvicorn did not start")

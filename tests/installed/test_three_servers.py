@@ -17,8 +17,10 @@ from pathlib import Path
 
 import pytest
 
+from benchmarks.nodes import free_ports
+
 from .conftest import Built
-from .site import HOST, ROOT, Site, blocks, eventually, follow, free_ports, repeat_until_right, stop
+from .site import HOST, ROOT, Site, blocks, eventually, follow, repeat_until_right, stop
 from .test_quickstart import ALONE, STEPS
 
 PAGE = "docs/three-servers.md"
@@ -146,7 +148,8 @@ def test_reader_of_the_page_gets_three_nodes_that_agree(
 
     stand_ins, machines = tmp_path / "bin", tmp_path / "machines"
     make_stand_ins(stand_ins, machines=machines, wheel=built.wheel, python=site.python)
-    ports = free_ports(6)
+    first_port = free_ports(6)
+    ports = range(first_port, first_port + 6)
     outside = dict(zip("abc", ports[:3], strict=True))
     nodes = {
         node_id: Machine(machines / node_id, stand_ins, inside=inside, outside=outside[node_id])
