@@ -182,7 +182,7 @@ class Nodes:
     def are_level(self) -> bool:
         """Whether all have applied the same, and all that they have."""
         seen = [agent.ask() for agent in self.agents.values()]
-        return len({(each.get("applied"), each.get("last")) for each in seen}) == 1
+        return len({each.get(index) for each in seen for index in ("applied", "last")}) == 1
 
     def close(self) -> None:
         """Stop everything that was started."""

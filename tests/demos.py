@@ -106,6 +106,13 @@ class Demo:
     def wait_until_ready(self):
         self.wait_for("table", lambda: "Log in to any admin" in self.text(), seconds=60)
 
+    def wait_for_first_values(self):
+        """A form that was loaded before they arrive is saved with a conflict."""
+        banner = "Jeden Morgen frisches Brot."
+        self.wait_for(
+            "German banner", lambda: all(self.shows(each, banner, "de") for each in "abc")
+        )
+
     def stop(self):
         self.process.send_signal(signal.SIGINT)
         return self.process.wait(20)

@@ -160,7 +160,7 @@ def test_raft_node_drives_a_node_until_sigterm(tmp_path):
     )
     try:
         deadline = time.monotonic() + 40
-        while "leader" not in _events(tmp_path) and time.monotonic() < deadline:
+        while "became leader" not in _events(tmp_path) and time.monotonic() < deadline:
             time.sleep(0.05)
         assert "became leader" in _events(tmp_path)
         process.send_signal(signal.SIGTERM)

@@ -183,7 +183,7 @@ def test_ctrl_c_while_the_nodes_are_prepared_starts_none_of_them(demo):
 @pytest.mark.skipif(not Path("/proc/self/environ").exists(), reason="looks for processes in /proc")
 def test_edit_kill_the_leader_edit_again_and_the_killed_node_catches_up(demo):
     demo.wait_until_ready()
-    demo.wait_for("German banner", lambda: demo.shows("a", "Jeden Morgen frisches Brot.", "de"))
+    demo.wait_for_first_values()
     page = requests.get(demo.url("a"), timeout=30).text
     assert "Fresh bread every" in page
     logo = re.search('<img src="([^"]+)"', page)[1]
@@ -195,7 +195,7 @@ def test_edit_kill_the_leader_edit_again_and_the_killed_node_catches_up(demo):
     for node_id in "abc":
         demo.wait_for(f"Bakery on {node_id}", lambda node_id=node_id: demo.shows(node_id, "Bakery"))
 
-    leader = demo.status("a")["leader_id"]
+    leader = demo.wait_for("leader", lambda: demo.status("a").get("leader_id"))
     survivor, other = [node_id for node_id in "abc" if node_id != leader]
     for group in demo.groups(leader):
         os.killpg(group, signal.SIGKILL)

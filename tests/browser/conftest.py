@@ -52,6 +52,7 @@ def demo(tmp_path_factory):
     running = Demo(folder / "data", free_ports(3), folder / "terminal", NODES="3")
     try:
         running.wait_until_ready()
+        running.wait_for_first_values()
         yield running
     finally:
         if running.process.poll() is None:

@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import re
-import socket
 import time
 from contextlib import suppress
 from types import SimpleNamespace
 
 import pytest
+import requests
 
 from benchmarks.nodes import running, wait_for
-from demo_site import cluster as clusters
 from demo_site import processes
 from demo_site.cluster import Node
 
@@ -53,14 +52,15 @@ def whole(nodes):
         for kind in (processes.WEB, processes.RAFT):
             if not any(each.running for each in children if each.kind == kind):
                 nodes.start_one(node_id, kind)
+    # In this order: a leader that was just killed is still named by all three databases.
+    wait_for(lambda: all(is_ready(each) for each in nodes.cluster.nodes))
     wait_for(lambda: nodes.leader() is not None and nodes.are_level())
-    wait_for(lambda: all(listens(each) for each in nodes.cluster.nodes))
     return nodes
 
 
-def listens(node):
-    with suppress(OSError), socket.create_connection((clusters.HOST, node.port), timeout=5):
-        return True
+def is_ready(node):
+    with suppress(requests.RequestException):
+        return requests.get(f"{node.raft_url}/health/ready", timeout=30).ok
     return False
 
 
@@ -120,7 +120,7 @@ def test_page_of_every_node_tells_the_same(whole, operator, node_id):
     ada = operator(node_id)
     reloaded(ada, "All 3 nodes agree. One may fail.")
     leader = whole.wait_for_leader()
-    assert f"Node {leader} leads term" in ada.text()
+    reloaded(ada, f"Node {leader} leads term")
     assert "leader" in row(ada, leader)
     assert ada.page.locator("svg.raft-diagram .raft-spot").count() == 3
     assert ada.page.locator("svg.raft-diagram .raft-link-up").count() == 2
@@ -271,8 +271,8 @@ def test_with_a_node_down_the_page_says_so_and_refuses_what_would_lose_the_quoru
     whole.kill(dead)
     ada = operator(seen_from)
     reloaded(ada, "2 of 3 nodes are up. If one more fails, no setting can be changed.")
+    reloaded(ada, f"Node {dead} cannot be reached.")
     assert "no answer" in row(ada, dead)
-    assert f"Node {dead} cannot be reached." in ada.text()
     assert ada.page.locator(".raft-spot-down").count() == 1
     act(ada, "remove", other_than(leader, dead))
     assert "Refused." in ada.text()
@@ -286,7 +286,7 @@ def test_last_node_that_is_up_still_shows_what_it_knows(whole, operator):
         whole.kill(node_id)
     ada = operator("a")
     reloaded(ada, "1 of 3 voters up: no change can be made until more are back.")
-    assert ada.page.locator(".raft-spot-down").count() == 2
+    wait_for(lambda: ada.page.locator(".raft-spot-down").count() == 2)
     assert "The end of the log" in ada.text()
     assert "leads term" in ada.page.locator("#raft-events").text_content()
 

@@ -13,7 +13,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from benchmarks.nodes import running
+from benchmarks.nodes import running, wait_for
 from demo_site import processes
 
 from ..demos import ROOT
@@ -108,7 +108,7 @@ def test_operator_sees_whether_a_machine_may_be_switched_off(person, shop):
     stopped = "b" if leader == "c" else "c"
     shop.kill(stopped)
     headline.get_by_text("2 of 3 nodes are up. If one more fails, no setting can").wait_for()
-    assert ada.page.get_by_text("No, too few would be left.").count() == 2
+    wait_for(lambda: ada.page.get_by_text("No, too few would be left.").count() == 2)
     ada.keep_picture("cluster-down")
     for kind in (processes.WEB, processes.RAFT):  # or the other pictures would warn of it
         shop.start_one(stopped, kind)

@@ -57,5 +57,7 @@ def test_cluster_outlives_its_broker(nodes: Nodes, redis: Redis) -> None:
     wait_for(lambda: "broker-down" not in findings_of(nodes, survivor))
     nodes.start(leader)
     wait_for(nodes.are_level)
-    assert {agent.ask()["value"] for agent in nodes.agents.values()} == {"after an election"}
+    wait_for(
+        lambda: {agent.ask()["value"] for agent in nodes.agents.values()} == {"after an election"}
+    )
     check_invariants(nodes, nodes.agents)

@@ -66,9 +66,10 @@ def test_nodes_that_write_at_once_agree_and_outlive_their_etcd(start_with, own_e
         own_etcd.kill()
         assert "UnavailableError" in nodes.agents["a"].ask(set="without", timeout=1)["error"]
         own_etcd.start()
-        wait_for(lambda: "error" not in nodes.agents["b"].ask(set="back", timeout=1))
+        once = {"set": "back", "request_id": "back"}  # an attempt that timed out may be stored
+        wait_for(lambda: "error" not in nodes.agents["b"].ask(**once, timeout=1))
         wait_for(nodes.are_level)
-        assert {agent.ask()["value"] for agent in nodes.agents.values()} == {"back"}
+        wait_for(lambda: {agent.ask()["value"] for agent in nodes.agents.values()} == {"back"})
         assert len(rows(nodes, "a", "change")) == 31
         assert [differing(nodes, table) for table in ("change", "storedvalue")] == [{}, {}]
 
@@ -112,7 +113,7 @@ def test_three_nodes_move_to_etcd_and_back_under_their_readers(start_with):
         assert len({(each["index"], each["digest"]) for each in back}) == 1
         start_with("raft")
         switch(nodes)
-        assert nodes.leader() in nodes.agents
+        wait_for(lambda: nodes.leader() in nodes.agents)
         assert nodes.agents["b"].ask(set="again", request_id="first")["index"] == index
         found = nodes.agents["a"].ask(set="with raft again")
         assert "error" not in found, found

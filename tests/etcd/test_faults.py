@@ -69,7 +69,7 @@ def test_driver_tells_once_that_etcd_is_away_and_once_that_it_is_back(mortal, ow
     own_etcd.kill()
     mortal.run_for(2.0)
     own_etcd.start()
-    mortal.run_for(2.0)
+    eventually(lambda: mortal.run_for(2.0) or mortal.state.leader_id == ETCD)
     messages = [each.message for each in caplog.records if "etcd" in each.message]
     assert ["cannot read from" in each for each in messages] == [True, False]
     assert "again" in messages[1]

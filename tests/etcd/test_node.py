@@ -234,6 +234,7 @@ def snapshot_of(view):
 def test_unfinished_upload_is_cleared_away_by_the_next_one(short_log, shared_etcd):
     short_log.etcd._store_chunks(1, b"never finished" * 100)
     for each in range(25):
+        short_log.lease.hold()
         config.set("LIMIT", each)
     digest = short_log.etcd.read(1).snapshot.digest
     key = f"{get_config().etcd.prefix}/chunk/"
