@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+
 from django.db import connection
 
 from raft_config.conf import get_config
@@ -28,3 +30,10 @@ def store_elsewhere(value):
         store(LIMIT=value)
     finally:
         connection.close()
+
+
+def stop_periodic_check():
+    """For tests that count queries: once a second, a process compares its version with the row."""
+    file = version_file_of(get_config())
+    file.token()
+    file.check_at = math.inf

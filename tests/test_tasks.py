@@ -18,7 +18,18 @@ from raft_config import tasks
 from raft_config.core.events import TakeSnapshot
 from raft_config.node.node import Node
 
-from .peers import SECRETS, URLS, Clock, Peers, adopt, append, elect, from_peer, make_node
+from .peers import (
+    SECRETS,
+    URLS,
+    Clock,
+    Peers,
+    adopt,
+    append,
+    elect,
+    eventually,
+    from_peer,
+    make_node,
+)
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -132,6 +143,7 @@ def test_heap_of_beats_drives_no_longer_than_the_last_of_them(node, driven):
 
 
 def test_beat_beside_a_running_tick_returns_at_once_and_prolongs_it(node, monkeypatch):
+    node.clock = node.monotonic = StoppedClock()
     begun, beaten = threading.Event(), threading.Event()
     driven = []
 
@@ -182,7 +194,7 @@ def test_tick_sends_heartbeats_for_its_whole_length(node):
     elect(node)
     before = len(node.transport.sent)
     tasks.tick()
-    assert len(node.transport.sent) > before
+    eventually(lambda: len(node.transport.sent) > before)
 
 
 def test_snapshot_is_taken_on_demand(node):

@@ -287,6 +287,7 @@ def test_more_clients_than_are_allowed_are_refused_by_the_server(listen, site):
     site.RAFT_CONFIG = {**site.RAFT_CONFIG, "WATCH_MAX_WAITERS": 3}
     change({"MAX_ITEMS": 0})
     streams = [listen() for _ in range(3)]
+    eventually(lambda: WAITERS.count == 3)  # a stream takes its place after it sent the headers
     refused = listen()
     assert (refused.status_code, refused.json()["code"]) == (503, "too_many_waiters")
     for each in (refused, *streams):

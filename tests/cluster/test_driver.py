@@ -34,11 +34,13 @@ def test_any_request_to_the_web_server_starts_the_standby(node, client, rf, monk
     assert started
 
 
-def test_standby_does_nothing_while_the_driver_works(leader, standby):
+def test_standby_does_nothing_while_the_driver_works(leader, standby, monkeypatch):
     leader.run_for(0.01)
-    before = len(leader.transport.sent)
+    now = leader.clock()
+    leader.clock = leader.monotonic = lambda: now
+    leader.tick()
+    monkeypatch.setattr(leader, "tick", lambda: pytest.fail("It drives the node."))
     assert 0 < standby.drive_if_overdue(leader) < 1
-    assert len(leader.transport.sent) == before
 
 
 def test_leader_whose_driver_is_busy_goes_on_sending_heartbeats(leader, standby):
@@ -46,7 +48,7 @@ def test_leader_whose_driver_is_busy_goes_on_sending_heartbeats(leader, standby)
     leader.clock.skipped += 0.5
     before = len(leader.transport.sent)
     standby.drive_if_overdue(leader)
-    assert len(leader.transport.sent) > before
+    eventually(lambda: len(leader.transport.sent) > before)
     assert leader.state.is_leader
 
 
@@ -54,7 +56,7 @@ def test_operator_is_told_that_only_a_web_process_drives_the_node(leader, standb
     leader.clock.skipped += 0.5
     before = len(leader.transport.sent)
     standby.drive_if_overdue(leader)
-    assert len(leader.transport.sent) > before
+    eventually(lambda: len(leader.transport.sent) > before)
     assert not status.read().is_driven
 
 
@@ -80,7 +82,7 @@ def test_instant_from_before_a_restart_of_the_machine_keeps_nobody_waiting(leade
     leader.clock.skipped += 0.5
     before = len(leader.transport.sent)
     standby.drive_if_overdue(leader)
-    assert len(leader.transport.sent) > before
+    eventually(lambda: len(leader.transport.sent) > before)
 
 
 def test_node_drained_by_its_driver_campaigns_when_nobody_else_leads(

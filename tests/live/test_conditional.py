@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import datetime as dt
-import math
 
 import pytest
 from django.contrib.auth.models import AnonymousUser, Group, User
@@ -15,7 +14,6 @@ from django.utils import timezone, translation
 from django.utils.functional import SimpleLazyObject
 
 from raft_config import Conditional, config
-from raft_config.conf import get_config
 from raft_config.exceptions import InvalidImportError
 from raft_config.live import history, import_export, proposals
 from raft_config.live.cache import may_have_conditions
@@ -24,9 +22,10 @@ from raft_config.live.visitors import VISITOR_COOKIE
 from raft_config.middleware import settings_for_visitor
 from raft_config.schema import Setting, display_text
 from raft_config.signals import config_changed
-from raft_config.storage.version_file import version_file_of
 from raft_config.testing import override_config
 from tests.cli.conftest import run
+
+from ..lone import stop_periodic_check
 
 
 def context(request):
@@ -151,6 +150,7 @@ def test_groups_are_asked_for_once_in_a_request(django_assert_num_queries):
     ada = User.objects.create_user("ada")
     config.BANNER = Conditional("Hello", {"group is a": "A", "group is b": "B"})
     config.CHECKOUT = Conditional(value=False, when={"group is c": True})
+    stop_periodic_check()
     with config.pinned(), django_assert_num_queries(1):
         assert respond(lambda: (config.BANNER, config.CHECKOUT), ada).content == b"('Hello', False)"
 
@@ -340,7 +340,7 @@ def test_setting_that_becomes_a_secret_has_its_value_for_everybody(settings):
 @pytest.mark.usefixtures("site")
 def test_writers_share_the_query_for_conditions_until_a_change(django_assert_num_queries):
     config.BANNER = "Hello"
-    version_file_of(get_config()).check_at = math.inf  # its own check is a query too
+    stop_periodic_check()
     assert not may_have_conditions(["BANNER"])
     with django_assert_num_queries(0):
         assert not may_have_conditions(["BANNER"])

@@ -15,7 +15,7 @@ from raft_config.models import Node, StoredValue
 from raft_config.schema import RESERVED_NAMES, Setting
 from raft_config.storage.version_file import version_file_of
 
-from ..lone import store
+from ..lone import stop_periodic_check, store
 
 SETTINGS = {
     "SITE_NAME": Setting("Shop"),
@@ -141,6 +141,7 @@ def test_every_name_that_config_needs_is_reserved():
 
 
 def test_read_costs_no_query_until_something_is_applied(node):
+    stop_periodic_check()
     _ = config.SITE_NAME
     with CaptureQueriesContext(connection) as queries:
         for _each in range(50):

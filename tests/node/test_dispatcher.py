@@ -85,10 +85,11 @@ def test_message_is_posted_to_its_address_and_its_reply_is_stepped(dispatcher, n
     assert (stepped[0].sender, stepped[0].recipient) == ("b", "a")
 
 
-def test_nothing_is_started_before_the_first_message(dispatcher):
+def test_nothing_is_started_before_the_first_message(network, stepped):
     """A process that forks after it was set up must not leave its threads behind."""
-    names = {thread.name for thread in threading.enumerate()}
-    assert not any(name.startswith("raft-step") for name in names)
+    before = set(threading.enumerate())
+    PeerDispatcher(network, stepped.extend)
+    assert set(threading.enumerate()) <= before
 
 
 def test_peer_that_hangs_does_not_hold_up_another(dispatcher, network, stepped):

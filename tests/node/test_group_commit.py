@@ -166,7 +166,7 @@ def test_who_is_accepted_is_woken_once_what_it_proposed_is_applied():
     log = Log()
     found, threads = started(log, (b"a",), (b"b", b"c"), (b"d",), when_applied=called.__setitem__)
     eventually(lambda: called.keys() == {4})  # b, who stores for both, waits for itself
-    assert found.keys() == {(b"a",), (b"b", b"c")}
+    eventually(lambda: found.keys() == {(b"a",), (b"b", b"c")})
     called[4]()
     for thread in threads:
         thread.join(FOR_LONG)

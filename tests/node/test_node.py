@@ -49,6 +49,7 @@ from raft_config.storage.ring_buffers import Rings
 from raft_config.storage.version_file import VersionFile, version_file_of
 
 from .. import peers as other_nodes
+from ..lone import stop_periodic_check
 from ..peers import (
     SECRETS,
     URLS,
@@ -227,6 +228,7 @@ def test_snapshot_of_a_newer_release_halts_the_node_and_is_told_once(node, caplo
 def test_tick_before_the_deadline_only_looks(node):
     node.tick()
     due = node.tick()
+    stop_periodic_check()
     with statements() as found:
         assert node.tick() == due == node.state.role.election_deadline
     assert found.count("SELECT node") == len(found)
@@ -445,6 +447,7 @@ def test_threads_of_one_process_take_turns_and_an_event_happens_when_its_turn_ha
 
 def test_process_that_led_a_moment_ago_asks_its_database_nothing(leader):
     leader.propose([put("X", "1")], timeout_seconds=20)
+    stop_periodic_check()
     with statements() as found:
         assert leader.leader_or_self() == "a"
     assert not found
@@ -458,7 +461,10 @@ def test_follower_asks_its_database_who_leads_unless_it_did_a_moment_ago(node, m
     assert node.leader_or_self() == "a"
     other.receive(from_peer(other, append(1)))
     eventually(lambda: node.leader_or_self() == "b")
+    now = node.monotonic()
+    node.proposal_tracker.monotonic = lambda: now  # the moment lasts 50 ms
     node.receive(from_peer(node, append(1)))
+    stop_periodic_check()
     with statements() as found:
         assert node.address_of(node.leader_or_self()) == URLS["b"]
     assert not found
@@ -637,6 +643,7 @@ def test_web_tier_that_hangs_does_not_hold_up_the_driver(node, peers):
     took = time.monotonic() - begun_at
     released.set()
     assert took < 15
+    eventually(node.reachability._ping.done)
     assert len(peers.calls) == 1
 
 
@@ -778,6 +785,7 @@ def test_read_on_a_follower_names_the_leader(node):
 
 def framed_by(call):
     """The statements that a step takes, and whether its commit was flushed; no event is noted."""
+    stop_periodic_check()
     with patch.object(Rings, "note"), statements() as found:
         call()
     is_relaxed = any("NORMAL" in each or "OFF" in each for each in found.frame)
@@ -973,6 +981,7 @@ def test_listener_that_is_slow_does_not_delay_what_the_new_leader_sends(node, pe
     signals.role_changed.connect(listen)
     try:
         elect(node)
+        eventually(lambda: heard)
     finally:
         signals.role_changed.disconnect(listen)
     assert heard == ["leader"]

@@ -8,6 +8,7 @@ import os
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from pathlib import Path
 
@@ -284,8 +285,10 @@ def test_result_from_before_the_published_version_is_read_again():
 
 
 def test_query_that_hangs_is_given_up():
+    released = threading.Event()
     with pytest.raises(TimeoutError, match=r"did not answer within 0\.01 s"):
-        query_in_thread("default", lambda: time.sleep(0.2), seconds=0.01)
+        query_in_thread("default", lambda: released.wait(20), seconds=0.01)
+    released.set()
 
 
 def _run(statement):

@@ -34,6 +34,7 @@ from raft_config.transport import errors, wire
 from raft_config.transport.client import HttpTransport
 from raft_config.transport.wire import MAX_REPLY_BYTES
 
+from ..peers import eventually
 from .server import REPLY, REQUEST, plain, serving, signed, signer
 
 TIMEOUT = 0.3
@@ -110,14 +111,19 @@ def test_one_connection_carries_many_messages(transport):
 
 
 def test_a_connection_that_the_peer_has_closed_is_opened_again(transport):
+    closed = threading.Semaphore(0)
+
     def answer(handler):
         handler.close_connection = True
         signed(200, wire.encode_envelope(REPLY))(handler)
+        handler.wfile.flush()
+        handler.connection.shutdown(socket.SHUT_WR)
+        closed.release()
 
     with serving(answer) as server:
         for _ in range(5):
             transport.send(REQUEST, server.url)
-            time.sleep(0.02)
+            assert closed.acquire(timeout=PATIENCE)
         assert (len(server.requests), server.connections) == (5, 5)
 
 
@@ -334,6 +340,7 @@ def test_nothing_is_sent_twice(hasty):
         with serving(answer) as server:
             with pytest.raises(PeerUnavailableError):
                 hasty.send(REQUEST, server.url)
+            eventually(lambda server=server: server.requests)
             time.sleep(0.02)
             assert len(server.requests) == 1
 
