@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 import os
 import threading
 import time
@@ -40,19 +39,34 @@ def eventually(condition):
 
 
 class Clock:
-    """The real time, and what a test has skipped of it."""
+    """The real time, and what a test has skipped of it; without the pauses of a busy machine.
+
+    Nothing sends heartbeats between the steps of a test. So after one slow flush or garbage
+    collection, a leader would find its peers silent and step down.
+    """
+
+    LONGEST_STEP_SECONDS = 0.1
+    MOST_PAUSED_SECONDS = 3.0
 
     def __init__(self):
         self.skipped = 0.0
-        self.slow_from = math.inf
+        self.rate = 1.0
+        self._lock = threading.Lock()
+        self._read_at = time.time()
+        self._paused = self._slowed = 0.0
 
     def __call__(self):
-        now = time.time()
-        return now + self.skipped - 0.9 * max(0.0, now - self.slow_from)
+        with self._lock:
+            before, self._read_at = self._read_at, time.time()
+            passed = self._read_at - before
+            self._slowed += (1 - self.rate) * passed
+            pause = max(0.0, self.rate * passed - self.LONGEST_STEP_SECONDS)
+            self._paused = min(self._paused + pause, self.MOST_PAUSED_SECONDS)
+            return self._read_at + self.skipped - self._slowed - self._paused
 
     def slow_down(self):
         """Let time pass ten times slower from now on."""
-        self.slow_from = time.time()
+        self.rate = 0.1
 
 
 def consent(message):

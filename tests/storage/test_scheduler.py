@@ -132,7 +132,7 @@ def test_leader_makes_a_change_when_its_time_has_come_and_not_before(leader):
     propose(leader, Command("r", {"X": "1"}, apply_at=soon()))
     leader.tick()
     assert texts(leader) == {}
-    leader.clock.skipped += 61  # so long without an answer, it may have to be elected again
+    leader.clock.skipped += 70  # so long without an answer, it may have to be elected again
     eventually(lambda: leader.tick() and texts(leader) == {"X": "1"})
     assert scheduled() == []
     assert changes()[0].note.origin == "schedule"
@@ -142,7 +142,7 @@ def test_temporary_change_is_put_back(leader):
     propose(leader, Command("r", {"X": "1"}))
     propose(leader, Command("s", {"X": "2"}, expires_at=soon()))
     assert texts(leader) == {"X": "2"}
-    leader.clock.skipped += 61  # so long without an answer, it may have to be elected again
+    leader.clock.skipped += 70  # so long without an answer, it may have to be elected again
     eventually(lambda: leader.tick() and texts(leader) == {"X": "1"})
     assert changes()[0].note.origin == "expiry"
 
@@ -150,7 +150,7 @@ def test_temporary_change_is_put_back(leader):
 def test_follower_proposes_nothing_whatever_is_due(leader, peers, request):
     propose(leader, Command("r", {"X": "1"}, apply_at=soon()))
     peers.down |= {"b", "c"}
-    leader.clock.skipped += 61
+    leader.clock.skipped += 70
     eventually(lambda: leader.tick() and not leader.state.is_leader)
     other_process = make_node(peers, clock=leader.clock)
     request.addfinalizer(other_process.close)
@@ -173,7 +173,7 @@ def test_ticks_do_not_pile_up_proposals_that_no_majority_takes(leader, peers):
 def test_cancelled_change_is_never_made(leader):
     schedule_id = propose(leader, Command("r", {"X": "1"}, apply_at=soon()))
     propose(leader, CancelSchedule("s", schedule_id))
-    leader.clock.skipped += 61
+    leader.clock.skipped += 70
     last = leader.state.last_log_index
     leader.tick()
     assert leader.state.last_log_index == last
@@ -189,7 +189,7 @@ def test_idle_ticks_of_a_leader_ask_the_row_and_nothing_else(leader):
 
 def test_cluster_of_one_makes_what_is_due_with_the_next_command(alone):
     propose(alone, Command("r", {"X": "1"}, apply_at=soon()))
-    alone.clock.skipped += 61
+    alone.clock.skipped += 70
     propose(alone, Command("s", {"Y": "1"}))
     assert texts(alone) == {"X": "1", "Y": "1"}
     assert [change.name for change in changes()] == ["Y", "X"]
@@ -202,7 +202,7 @@ def test_cluster_of_one_makes_what_another_process_has_scheduled_first(alone, pe
     other_process = make_node(peers, clock=alone.clock)
     request.addfinalizer(other_process.close)
     propose(other_process, Command("s", {"X": "2"}, apply_at=soon()))
-    alone.clock.skipped += 61
+    alone.clock.skipped += 70
     eventually(lambda: alone.proposal_tracker.seen_within(POLL_SECONDS) is None)
     propose(alone, Command("t", {"X": "3"}))
     propose(alone, Command("u", {"Y": "1"}))
