@@ -809,6 +809,7 @@ def test_heartbeat_on_the_leader_writes_nothing(leader):
 
 
 def test_read_costs_a_look_on_the_leader_and_one_on_each_peer_and_writes_nothing(leader):
+    leader.proposal_tracker.monotonic = lambda: 0.0  # or after 50 ms it reads the addresses again
     assert framed_by(lambda: leader.read_index(timeout_seconds=20)) == ONE_LOOK
     question = from_peer(leader, messages.RequestTerm(1, "r"))
     assert framed_by(lambda: leader.receive(question)) == ONE_LOOK
