@@ -59,7 +59,7 @@ def test_driver_does_not_start_over_the_tables_of_another_node(node, monkeypatch
 # -- raft_tick
 
 
-def test_raft_tick_drives_the_node_and_stops_when_told(node):
+def test_raft_tick_drives_the_node_and_stops_after_the_given_time(node):
     elect(node)
     before = len(node.transport.sent)
     call_command("raft_tick", seconds=0.5)

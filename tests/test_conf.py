@@ -105,7 +105,7 @@ def test_timing_and_durations_come_from_keys_of_the_same_name():
     assert config.tick_interval_seconds == 0.5
 
 
-def test_an_rpc_waits_as_long_as_the_election_timeout_unless_told_otherwise():
+def test_an_rpc_waits_as_long_as_the_election_timeout_by_default():
     assert config_of(ELECTION_TIMEOUT_SECONDS=3).rpc_timeout_seconds == 3
     assert config_of(ELECTION_TIMEOUT_SECONDS=3, RPC_TIMEOUT_SECONDS=1).rpc_timeout_seconds == 1
 

@@ -42,7 +42,7 @@ def entries(browser, query=""):
 # -- the list
 
 
-def test_links_hold_whatever_separates_thousands(editor, elsewhere, settings, monkeypatch):
+def test_links_work_with_a_thousands_separator(editor, elsewhere, settings, monkeypatch):
     elsewhere(LIMIT=20)
     (change,) = history.changes()
     late = replace(change, index=12345)

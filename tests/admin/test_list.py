@@ -291,7 +291,7 @@ def test_no_page_has_inline_script_or_style(editor):
     assert "<style" not in page
 
 
-def test_project_without_settings_is_told_how_to_declare_them(editor, settings):
+def test_project_without_settings_sees_how_to_declare_them(editor, settings):
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {}}
     assert "No settings are declared" in editor.text(LIST)
 

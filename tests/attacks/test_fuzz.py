@@ -103,7 +103,7 @@ def test_wire_gives_an_envelope_that_is_written_alike_or_refuses(body):
 
 @given(some_of(b'{"error": "NotLeaderError", "detail": "x", "leader_id": "b", "term": 7}'))
 @example(DEEP)
-def test_an_error_of_a_peer_is_one_of_ours_whatever_it_says(body):
+def test_any_error_reply_of_a_peer_becomes_one_of_our_errors(body):
     assert str(errors.error_in("b", 409, body))
 
 

@@ -196,7 +196,7 @@ def test_nobody_counts_as_a_voter_who_is_none_or_was_not_asked(server, peer):
     assert peer.say(AppendEntries(term + 2, last + 1, term, entries, last + 2)).success
 
 
-def test_whoever_has_the_shared_secret_can_speak_as_any_member(server, peer):
+def test_anyone_with_the_shared_secret_can_speak_as_any_member(server, peer):
     """What docs/security.md says that it does not protect from: c has sent none of this."""
     term, node = term_of(server) + 1, server.tables()["raft_config_node"][0]
     last, last_term = node["last_log_index"], node["last_log_term"]

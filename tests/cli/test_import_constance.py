@@ -60,7 +60,7 @@ def test_values_that_differ_from_their_default_are_moved_as_one_entry(project):
     assert {each["origin"] for each in found} == {"import"}
 
 
-def test_what_was_changed_here_already_is_left_alone_unless_told_otherwise(project):
+def test_what_was_changed_here_already_is_left_alone_by_default(project):
     _, _, _, left, value, overwritten, other_value = project(
         ["migrate", "--verbosity=0"],
         ["!", "from constance import config; config.MAX_ITEMS = 30"],

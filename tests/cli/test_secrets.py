@@ -124,7 +124,7 @@ def test_secret_can_be_reverted_to_one_that_nobody_sees(stdin):
 # -- files
 
 
-def test_export_leaves_secrets_out_unless_told_otherwise(stdin, tmp_path):
+def test_export_leaves_secrets_out_by_default(stdin, tmp_path):
     put(stdin)
     run("set", "MAX_ITEMS=30")
     assert json.loads(run("export").out)["settings"].keys() == {"MAX_ITEMS"}

@@ -114,7 +114,7 @@ def test_what_get_prints_set_takes_as_the_same_value(name, value, settings, stdi
     assert config[name] == value
 
 
-def test_get_asks_the_leader_when_told_to():
+def test_get_asks_the_leader_on_request():
     run("set", "MAX_ITEMS", "30")
     assert run("get", "MAX_ITEMS", "--linearizable").lines == ["30"]
 
@@ -212,7 +212,7 @@ def test_who_and_why_are_in_the_history():
     assert (note.user, note.comment, note.origin, note.node) == ("eve", "Sale begins", "cli", "a")
 
 
-def test_user_is_the_login_name_unless_told_otherwise(monkeypatch):
+def test_user_is_the_login_name_by_default(monkeypatch):
     monkeypatch.setattr(getpass, "getuser", lambda: "bob")
     run("set", "MAX_ITEMS", "30")
     assert history.changes()[0].note.user == "bob"
@@ -292,7 +292,7 @@ def test_scheduled_change_waits_and_one_that_expires_is_in_force_at_once():
     assert len(history.scheduled()) == 2
 
 
-def test_people_are_told_the_time_by_their_own_clock(settings):
+def test_times_are_shown_in_the_local_time_zone(settings):
     settings.TIME_ZONE = "Asia/Tokyo"
     ended = run("set", "MAX_ITEMS=30", "--apply-at", "2999-01-31T08:00Z")
     assert "Scheduled for 2999-01-31T17:00:00+09:00 " in ended.lines[-1]

@@ -106,7 +106,7 @@ def test_nothing_is_done_unless_a_person_agrees(leader, terminal, answer):
     assert "c" in leader.state.configuration.by_id
 
 
-def test_script_has_to_say_yes_and_is_told_first_that_nothing_was_done(leader):
+def test_script_has_to_say_yes_and_learns_first_that_nothing_was_done(leader):
     ended = members("remove", "c")
     assert ended.code == 2
     assert ended.error.startswith(
@@ -187,7 +187,7 @@ def test_snapshot_of_a_stranger_is_refused(leader):
 # -- drivers that start and end
 
 
-def test_raft_tick_ends_a_drain_and_hands_over_when_it_is_told_to_stop(leader, peers, monkeypatch):
+def test_raft_tick_ends_a_drain_and_transfers_leadership_when_it_stops(leader, peers, monkeypatch):
     let_take_over(leader, peers)
     leader.process(Drain(drained=True))
     leader.clock.skipped += 10.0

@@ -84,12 +84,12 @@ def joining(raft_settings, peers):
         node.close()
 
 
-def test_newcomer_is_told_to_start_its_driver_and_not_to_start_voters(joining):
+def test_newcomer_is_advised_to_start_its_driver_and_not_to_start_voters(joining):
     assert "Start its driver" in wrong()["not-a-member"]
     assert "no-quorum" not in wrong()
 
 
-def test_wiped_member_that_asks_to_join_is_told_to_be_removed_first(joining, peers):
+def test_wiped_member_that_asks_to_join_is_advised_to_be_removed_first(joining, peers):
     """It is refused for ever: the members know it with another database."""
     peers.facts["a"] = {"members": ("a", "d"), "member_incarnations": ("", "lost")}
     assert "on node a: `manage.py raft_members remove d`" in wrong()["name-in-use"]
@@ -97,20 +97,20 @@ def test_wiped_member_that_asks_to_join_is_told_to_be_removed_first(joining, pee
     assert "run `raft_doctor` on node a" in wrong()["name-in-use"]
 
 
-def test_newcomer_that_was_just_added_is_not_told_to_be_removed(joining, peers):
+def test_newcomer_that_was_just_added_is_not_advised_to_be_removed(joining, peers):
     known = ("", joining.state.incarnation)
     peers.facts["a"] = {"members": ("a", "d"), "member_incarnations": known}
     assert list(wrong("node")) == ["not-a-member"]
 
 
-def test_node_that_joins_through_peers_is_not_told_to_set_join(node, peers):
+def test_node_that_joins_through_peers_is_not_advised_to_set_join(node, peers):
     forget_all(node, GENERATION)
     assert "it asks http://b.test/raft, http://c.test/raft until" in wrong()["not-a-member"]
     peers.down, peers.facts["c"] = {"b"}, {"member_incarnations": ("lost", "", "")}
     assert "on node c: `manage.py raft_members remove a`" in wrong()["name-in-use"]
 
 
-def test_newcomer_that_asks_where_nobody_answers_is_told_so(joining, peers):
+def test_newcomer_that_gets_no_answer_reports_it(joining, peers):
     peers.down = {"a"}
     assert "http://a.test/raft" in wrong()["join-fails"]
 
@@ -166,7 +166,7 @@ def test_peer_that_refuses_says_itself_what_to_correct(well, monkeypatch, peers)
     assert "this command may use different settings" in wrong()["own-url-fails"]
 
 
-def test_node_that_is_refused_is_not_told_to_start_voters(node, peers, monkeypatch):
+def test_node_that_is_refused_is_not_advised_to_start_voters(node, peers, monkeypatch):
     monkeypatch.setattr(peers, "call", lambda *_: fail(PeerRejectedError("Compare SECRETS."))())
     assert list(wrong("leader")) == ["refused-by-members"]
     assert "b, c" in text_of("refused-by-members")
@@ -238,7 +238,7 @@ def test_missing_leader_is_reported(node, peers):
     assert text_of("leader") == "Node b leads term 1."
 
 
-def test_removed_node_is_told_so_and_nothing_else_of_its_peers(node, peers):
+def test_removed_node_reports_its_removal_and_nothing_about_its_peers(node, peers):
     """It may not have stored its removal, and was told to correct the way to a healthy leader."""
     peers.answers["probe"] = fail(PeerRejectedError("it was removed"))
     peers.facts["b"] = {"role": "leader", "leader_id": "b", "members": ("b", "c")}

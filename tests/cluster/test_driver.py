@@ -52,7 +52,7 @@ def test_leader_whose_driver_is_busy_goes_on_sending_heartbeats(leader, standby)
     assert leader.state.is_leader
 
 
-def test_operator_is_told_that_only_a_web_process_drives_the_node(leader, standby):
+def test_status_shows_that_only_a_web_process_drives_the_node(leader, standby):
     leader.clock.skipped += 0.5
     before = len(leader.transport.sent)
     standby.drive_if_overdue(leader)

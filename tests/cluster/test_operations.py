@@ -211,7 +211,7 @@ def test_operator_who_gives_no_time_gets_one_attempt(node, peers):
         perform(Operation("remove", "c"), timeout_seconds=0)
 
 
-def test_newcomer_is_not_told_that_voters_of_no_cluster_are_missing(raft_settings, peers):
+def test_newcomer_does_not_report_that_voters_of_no_cluster_are_missing(raft_settings, peers):
     joining = {"NODE_ID": "d", "URL": "http://d.test/raft", "JOIN": "http://a.test/raft"}
     kept = {each: raft_settings[each] for each in ("SECRETS", "VERSION_FILE")}
     with override_settings(RAFT_CONFIG={**joining, **kept}):

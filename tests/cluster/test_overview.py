@@ -109,9 +109,7 @@ def test_headline_tells_how_many_more_may_be_lost(node, down, health, says):
         ),
     ],
 )
-def test_operator_is_told_in_plain_words_what_may_be_switched_off(
-    node, members, down, says, advice
-):
+def test_overview_says_in_plain_words_what_may_be_switched_off(node, members, down, says, advice):
     found = composed(members=members, **dict.fromkeys(down, DOWN))
     assert headlines.headline(found) == says
     assert [headlines.whether_to_stop(found, each) for each in found.nodes] == advice
@@ -173,7 +171,7 @@ def test_leader_of_another_cluster_says_nothing_of_this_one(node, leader, code):
     assert (found.leader_id, found.summary.code) == (leader, code)
 
 
-def test_removed_node_is_told_so_with_the_way_back(node):
+def test_removed_node_reports_its_removal_with_the_way_back(node):
     """It may not have stored its removal, and counted itself among those that are up or down."""
     found = composed(leader="b", b=said("b", role="leader", members=("b", "c"), up=("b", "c")))
     assert (found.health, found.summary.code, found.findings) == (Health.NO_QUORUM, "removed", ())
@@ -292,7 +290,7 @@ def test_leader_that_other_wiped_nodes_have_elected_is_none(node):
     assert "On node a: `manage.py raft_recover`" in found.summary.remedy
 
 
-def test_wiped_majority_is_not_told_to_remove_the_node_that_has_the_settings(node):
+def test_wiped_majority_is_not_advised_to_remove_the_node_that_has_the_settings(node):
     own = said("a", role="leader", up=("a", "b"), last_log_index=2, commit_index=2)
     found = composed(a=own, c=said("c", last_log_index=900, commit_index=900))
     (only,) = found.findings

@@ -120,7 +120,7 @@ def test_backup_is_written_where_a_file_has_one_name_only(written, tmp_path, mon
     assert not (tmp_path / "b.part").exists()
 
 
-def test_backup_asks_the_leader_unless_told_not_to(written, peers, tmp_path):
+def test_backup_asks_the_leader_by_default(written, peers, tmp_path):
     written.receive(from_peer(written, append(written.state.current_term + 1)))
     peers.answers["read_index"] = lambda **_: {"index": written.state.last_applied + 1}
     ended = run(tmp_path / "b", command="raft_backup")

@@ -33,7 +33,7 @@ def wrong(node):
     ]
 
 
-def test_node_that_is_well_is_told_so_line_by_line(written):
+def test_healthy_node_is_reported_line_by_line(written):
     assert wrong(written) == []
     subjects = [each.subject for each in verify(written, ask_peers=False)]
     assert subjects == ["indexes", "log", "snapshot", "members", "tables"]

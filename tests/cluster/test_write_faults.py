@@ -39,7 +39,7 @@ def test_every_door_says_why_the_database_cannot_be_written(
     assert page.context["cluster"].summary == wanted
 
 
-def test_other_nodes_are_told(leader, peers):
+def test_other_nodes_learn_of_the_fault(leader, peers):
     with read_only():
         assert describe(leader).write_fault == WriteFault.READ_ONLY
     peers.facts["b"] = {"write_fault": "full"}

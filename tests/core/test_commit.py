@@ -172,7 +172,7 @@ def test_outcome_is_certain_only_once_the_index_is_committed(index, term, expect
     assert outcome_of(NODE.state, NODE.view, index, term) is expected
 
 
-def test_outcome_of_an_entry_that_is_compacted_is_not_told_by_the_log():
+def test_outcome_of_an_entry_that_is_compacted_cannot_be_read_from_the_log():
     node = follower(term=2, log="1 1 1", commit=3, compacted=2)
     assert outcome_of(node.state, node.view, 1, 1) is Outcome.COMPACTED
 
@@ -222,7 +222,7 @@ def test_what_is_derived_again_may_be_lost(what):
     assert not durable(node, event, now=NOW + TIMEOUT if event == Tick() else NOW)
 
 
-def test_leadership_is_durable_whatever_comes_with_it():
+def test_leadership_is_durable_in_any_batch_of_events():
     """It survives the death of the process."""
     before = candidate(term=2, log="2").state
     after = replace(before, role=leader(term=2, log="2").role)

@@ -83,7 +83,7 @@ def test_messages_carry_the_generation_of_their_sender():
     assert answer.envelope.generation == "new"
 
 
-def test_newcomer_takes_over_the_generation_of_whoever_lets_it_in():
+def test_newcomer_takes_over_the_generation_of_the_node_that_adds_it():
     node = follower(term=0, configuration=NOBODY)
     meta = snapshot_meta(3, 2, b"[]", replace(NEW, index=3))
     effects = node.receive("b", InstallSnapshot(2, meta, 0, b"[]"), generation="new")
@@ -94,7 +94,7 @@ def test_newcomer_takes_over_the_generation_of_whoever_lets_it_in():
     assert messages_to(effects, "b") == [Rejected(2, Rejection.OTHER_GENERATION)]
 
 
-def test_newcomer_that_was_told_its_generation_takes_no_other():
+def test_newcomer_that_knows_its_generation_takes_no_other():
     """As one that joins again, while the old leader goes on speaking to it."""
     node = follower(term=0, configuration=replace(NOBODY, generation="new"))
     effects = node.receive("b", append_entries(9, terms="9"), generation="")

@@ -57,7 +57,7 @@ def boss(**more):
 # -- the value
 
 
-def test_initial_members_are_the_same_in_whatever_order_they_are_given():
+def test_initial_members_are_the_same_in_any_order():
     given = [Member("b"), Member("a")]
     assert initial_configuration(given) == initial_configuration(reversed(given))
 
@@ -368,7 +368,7 @@ REMOVED = members("ab", index=2).with_member(Member("x")).without_member("x")
 
 
 @pytest.mark.parametrize(("commit", "removed"), [(2, True), (1, False)])
-def test_removed_node_is_told_so_once_that_is_committed(commit, removed):
+def test_removed_node_is_notified_once_that_is_committed(commit, removed):
     node = follower(log="1 1", commit=commit, configuration=REMOVED, leader_id="b")
     effects = node.receive("x", RequestPreVote(1, 1, 1))
     assert effects[0] == reply("x", PreVoteResponse(1, 1, vote_granted=False, removed=removed))

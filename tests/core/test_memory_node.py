@@ -93,7 +93,7 @@ def test_tick_returns_the_instant_of_the_next_one():
         ({"max_uncommitted_entries": 1}, b"x", UnavailableError),
     ],
 )
-def test_refusals_are_told_apart_by_who_is_at_fault(limits, command, error):
+def test_refusals_are_distinguished_by_who_is_at_fault(limits, command, error):
     network = cluster("abc", settings=replace(QUICK, **limits), machine=ListMachine())
     boss = elect(network)
     settle(network)
@@ -109,7 +109,7 @@ def test_proposal_of_nothing_is_refused_as_a_proposal():
         boss.propose()
 
 
-def test_change_of_members_that_must_wait_is_told_apart_from_one_that_cannot_be():
+def test_change_of_members_that_must_wait_is_distinguished_from_one_that_cannot_be():
     network = cluster("abc")
     boss = elect(network)
     settle(network)
@@ -269,7 +269,7 @@ def test_condition_that_does_not_come_true_is_a_timeout():
         cluster("a").run_until(lambda: False, at_most_seconds=2)
 
 
-def test_time_passes_as_told():
+def test_time_advances_by_the_given_amount():
     network = MemoryNetwork()
     network.run(3)
     assert 3 <= network.now < 3 + 2 * network.tick_interval_seconds

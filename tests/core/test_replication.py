@@ -252,7 +252,7 @@ def test_heartbeat_restarts_the_election_timer_and_names_the_leader():
     assert node.role == Follower(NEXT_DEADLINE + 0.5, "b", NOW + 0.5)
 
 
-def test_leader_of_an_older_term_is_refused_and_told_the_term():
+def test_leader_of_an_older_term_is_refused_with_the_current_term():
     """1. Reply false if term < currentTerm (figure 2): a delayed message of a deposed leader."""
     node = follower(term=3, log=LOG, leader_id="c")
     before = node.state

@@ -200,7 +200,7 @@ def test_node_without_a_leader_says_so():
         network.nodes["a"].propose(put("X", "1"))
 
 
-def test_leader_that_cannot_be_reached_is_told_apart_from_no_leader():
+def test_leader_that_cannot_be_reached_is_distinguished_from_no_leader():
     network = cluster("abc")
     boss = elect(network)
     node = others(network, boss.node_id)[0]
@@ -263,7 +263,7 @@ def test_leader_removed_steps_down_and_the_others_go_on():
     assert old.node_id not in new.state.configuration.by_id
 
 
-def test_node_removed_while_cut_off_can_neither_win_nor_disturb_and_is_told():
+def test_node_removed_while_cut_off_can_neither_win_nor_disturb_and_is_notified():
     news = []
     network = cluster("abcd", listener=lambda node_id, each: news.append((node_id, each)))
     boss = elect(network)

@@ -268,7 +268,7 @@ def test_cancelling_too_late_is_reported(machine, schedule_id):
     assert machine.do(CancelSchedule("c", schedule_id)) == Answer(4, (NOT_PENDING,))
 
 
-def test_retry_of_a_cancellation_is_told_that_the_first_one_succeeded(machine):
+def test_retry_of_a_cancellation_learns_that_the_first_one_succeeded(machine):
     machine.put(X="1", apply_at=10.0)
     machine.do(CancelSchedule("c", 1))
     assert machine.do(CancelSchedule("c", 1)) == Answer(2)

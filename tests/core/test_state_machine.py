@@ -186,7 +186,7 @@ def test_command_without_note_or_times_has_none():
 
 
 @pytest.mark.parametrize("instant", [5, 5.0, 0, -0.0])
-def test_instant_has_one_form_whatever_json_said(instant):
+def test_instant_has_one_form_for_any_json_spelling(instant):
     """Databases give a float back, and never -0.0: so must memory."""
     data = encode_command(Command("r", apply_at=instant, note=Note(instant)))
     found = decode_command(data)
@@ -200,7 +200,7 @@ def test_instant_that_is_no_number_is_an_error(instant):
         decode_command(json.dumps(content).encode())
 
 
-def test_same_command_gives_the_same_bytes_in_whatever_order_it_was_made():
+def test_same_command_gives_the_same_bytes_for_any_order_of_its_keys():
     one = Command("r", {"A": "1", "B": "2"}, expected={"A": 0, "B": 0})
     other = Command("r", {"B": "2", "A": "1"}, expected={"B": 0, "A": 0})
     assert encode_command(one) == encode_command(other)

@@ -72,7 +72,7 @@ def test_a_term_within_reach_is_followed():
     assert node.state.current_term == FURTHEST
 
 
-def test_a_newcomer_follows_whatever_term_its_cluster_has():
+def test_a_newcomer_follows_its_cluster_in_any_term():
     node = follower(term=0, log="", configuration=NOBODY)
     node.receive("b", append_entries(FURTHEST + 1, terms="", commit=0))
     assert node.state.current_term == FURTHEST + 1

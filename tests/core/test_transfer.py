@@ -33,7 +33,7 @@ def boss(**more):
 # -- the leader's end
 
 
-def test_target_that_has_everything_is_told_to_campaign_at_once():
+def test_target_that_has_everything_is_asked_to_campaign_at_once():
     """The prior leader sends a TimeoutNow request to the target (§3.10, step 3)."""
     node = boss()
     effects = node.step(TransferLeadership("b"))
@@ -86,7 +86,7 @@ def test_without_a_target_the_voter_with_the_most_complete_log_is_taken():
     assert node.role.transfer.target == "c"
 
 
-def test_target_that_did_not_hear_is_told_again_after_the_retry_interval():
+def test_target_that_did_not_hear_is_asked_again_after_the_retry_interval():
     node = boss()
     node.step(TransferLeadership("b"))
     effects = node.receive("b", success(2, 3), now=NOW + RETRY)
@@ -117,7 +117,7 @@ def test_transfer_that_cannot_be_is_refused(node, target, why, leader_id):
     assert node.role is before.role or node.role.transfer is None
 
 
-def test_target_is_not_told_again_by_every_message_that_comes_in():
+def test_target_is_not_asked_again_by_every_message_that_comes_in():
     """Or leader and target answer each other as fast as the network goes, until the timeout."""
     node = boss()
     effects = node.step(TransferLeadership("b"))

@@ -50,7 +50,7 @@ def test_vote_asked_for_twice_is_given_twice_to_the_same_candidate():
     assert node.state is before
 
 
-def test_candidate_of_an_older_term_is_refused_and_told_the_term():
+def test_candidate_of_an_older_term_is_refused_with_the_current_term():
     """Reply false if term < currentTerm (figure 2)."""
     node = follower(term=5, log="1")
     before = node.state

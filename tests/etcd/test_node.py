@@ -123,7 +123,7 @@ def test_retry_under_its_request_id_has_one_effect(etcd_node):
     assert config.LIMIT == 30
 
 
-def test_linearizable_read_sees_what_another_node_was_told_is_done(etcd_node, other):
+def test_linearizable_read_sees_an_acknowledged_write_of_another_node(etcd_node, other):
     config.set("LIMIT", 20)
     other.write(put("LIMIT", text(5)))
     assert config.LIMIT == 20

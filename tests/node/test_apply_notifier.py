@@ -46,7 +46,7 @@ def waiting(apply_notifier):
         thread.join(FOR_LONG)
 
 
-def test_what_was_told_since_ends_the_wait_at_once(apply_notifier):
+def test_earlier_notification_ends_the_wait_at_once(apply_notifier):
     seen = apply_notifier.token()
     apply_notifier.notify()
     begun_at = time.monotonic()

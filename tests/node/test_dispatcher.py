@@ -208,7 +208,7 @@ def test_database_that_fails_is_a_line_and_a_fault_of_ours_a_traceback(
     assert (logged.levelname == "ERROR", bool(logged.exc_info)) == (has_traceback, has_traceback)
 
 
-def test_refusal_is_told_once_until_the_peer_answers_again(dispatcher, network, stepped, caplog):
+def test_refusal_is_logged_once_until_the_peer_answers_again(dispatcher, network, stepped, caplog):
     def post():
         dispatcher.post(append(), "")
         eventually(lambda: not dispatcher._under_way["b"])

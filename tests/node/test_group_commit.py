@@ -145,14 +145,14 @@ def test_one_that_is_too_large_takes_no_other_with_it():
 
 
 @pytest.mark.parametrize("refusal", [Refusal.NOT_LEADER, Refusal.TRANSFERRING])
-def test_what_is_refused_whatever_it_is_is_not_asked_again(refusal):
+def test_refusal_of_a_whole_group_is_not_retried(refusal):
     log = Log(refusal=refusal)
     found = proposed(log, (b"a",), (b"b",), (b"c",))
     assert log.appends == [(b"a",), (b"b", b"c")]
     assert found[b"b",] == found[b"c",] == Refused(refusal, "b")
 
 
-def test_an_error_is_told_to_all_of_a_group_and_the_next_one_goes_on():
+def test_an_error_is_raised_for_the_whole_group_and_the_next_one_goes_on():
     log = Log(error=ValueError("the disk"))
     found = proposed(log, (b"a",), (b"b",), (b"c",))
     assert found[b"a",] == Accepted(1, 7)

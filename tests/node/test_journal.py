@@ -185,7 +185,7 @@ def test_lag_of_a_leader_is_that_of_the_slowest_member_that_it_has_heard():
     assert lag_of(state_of(commit_index=5, last_applied=4)) == 1
 
 
-def test_write_is_told_to_prometheus_with_its_outcome(journal):
+def test_write_is_reported_to_prometheus_with_its_outcome(journal):
     def count(outcome):
         name, labels = "raft_config_write_seconds_count", {"outcome": outcome}
         return instruments.REGISTRY.get_sample_value(name, labels) or 0
@@ -196,7 +196,7 @@ def test_write_is_told_to_prometheus_with_its_outcome(journal):
     assert count("UnavailableError") == before + 1
 
 
-def test_members_are_told_anew_only_when_somebody_comes_goes_or_gets_a_vote(journal):
+def test_members_are_reported_again_only_when_somebody_comes_goes_or_gets_a_vote(journal):
     for members in (
         (Member("a"), Member("b", "http://b")),
         (Member("a"), Member("b", "http://c")),

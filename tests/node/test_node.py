@@ -212,7 +212,7 @@ def newer_snapshot():
     return messages.InstallSnapshot(1, meta, 0, data)
 
 
-def test_snapshot_of_a_newer_release_halts_the_node_and_is_told_once(node, caplog):
+def test_snapshot_of_a_newer_release_halts_the_node_and_is_logged_once(node, caplog):
     for _ in range(3):
         with pytest.raises(UnknownCommandError, match="Upgrade this node"):
             node.receive(from_peer(node, newer_snapshot()))
@@ -406,9 +406,7 @@ class Turn:
         self.lock.release()
 
 
-def test_what_was_applied_by_one_that_died_before_it_told_is_read_by_who_waited(
-    node, make, monkeypatch
-):
+def test_waiter_reads_what_a_process_applied_but_died_before_publishing(node, make, monkeypatch):
     """Else a linearizable read would give the values that its process had loaded before."""
     file = version_file_of(node.config)
     before = file.token()
@@ -625,7 +623,7 @@ def test_leader_whose_web_tier_answers_nobody_steps_down(leader, peers, monkeypa
     assert not leader.state.is_leader
 
 
-def test_leader_that_is_not_reached_at_all_steps_down_whoever_was_answered(leader, peers):
+def test_leader_that_is_not_reached_at_all_steps_down_even_if_it_serves_requests(leader, peers):
     peers.down = {"a"}
     for _ in range(2):
         version_file_of(leader.config).note_served()

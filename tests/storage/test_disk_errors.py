@@ -130,7 +130,7 @@ def test_what_lies_beside_the_database_is_found_where_a_link_leads_to_it(
     assert [each.name for each in tmp_path.iterdir()] == ["db.sqlite3"]
 
 
-def test_open_result_is_told_from_other_failures(storage):
+def test_open_result_is_distinguished_from_other_failures(storage):
     """Of a connection that shows what was there before another one wrote."""
     with open_result():
         writer = threading.Thread(target=write_apart)
@@ -156,7 +156,7 @@ def test_another_database_has_no_wal_of_ours(storage, flushed, monkeypatch):
 # -- a flush that failed where nobody was told
 
 
-def test_what_another_descriptor_was_told_is_asked_for_before_a_promise(
+def test_error_reported_to_another_descriptor_is_checked_before_a_promise(
     storage, wal, flushed, monkeypatch
 ):
     flush_errors = [OSError("a flush has failed"), None]

@@ -75,7 +75,7 @@ def test_vote_that_was_expected_to_be_nothing_is_durable_all_the_same(storage):
     assert storage.load().voted_for == "b"
 
 
-def test_first_row_is_durable_whatever_the_step():
+def test_first_row_is_durable_after_any_step():
     """A node that loses its incarnation has lost its votes, too."""
     storage = DatabaseStorage("default", lambda: state_of(role=Follower(200.0)))
     levels, left = levels_of(storage, Tick(), likely_durable=False)
@@ -145,7 +145,7 @@ def test_database_without_such_a_setting_is_always_durable(storage, monkeypatch)
     assert level() == DURABLE
 
 
-def test_postgresql_is_told_before_the_commit(storage, monkeypatch):
+def test_postgresql_is_configured_before_the_commit(storage, monkeypatch):
     """Seen here on every database; what the server makes of it, only on PostgreSQL."""
     executed = []
     monkeypatch.setattr(connection, "vendor", "postgresql")

@@ -79,7 +79,7 @@ def test_state_machine_that_was_removed_is_asked_for_nothing():
     restore_all(["removed"], {"removed": b"TypeError"})
 
 
-def test_snapshot_that_cannot_be_restored_is_told_apart_from_a_database_that_fails():
+def test_snapshot_that_cannot_be_restored_is_distinguished_from_a_database_that_fails():
     with pytest.raises(SnapshotError, match="TypeError: restored"):
         restore_all(["echo"], {"echo": b"TypeError"})
     with pytest.raises(OperationalError):

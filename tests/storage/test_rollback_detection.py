@@ -145,7 +145,7 @@ def test_another_life_of_the_database_counts_anew(node):
     assert node.storage.rolled_back() is None
 
 
-def test_peer_status_and_health_are_told_what_to_do(node):
+def test_peer_status_and_health_say_what_to_do(node):
     elect(node)
     copy = copied()
     node.propose([put("X", "1")], timeout_seconds=20)

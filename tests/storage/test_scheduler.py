@@ -147,7 +147,7 @@ def test_temporary_change_is_put_back(leader):
     assert changes()[0].note.origin == "expiry"
 
 
-def test_follower_proposes_nothing_whatever_is_due(leader, peers, request):
+def test_follower_proposes_nothing_even_if_a_change_is_due(leader, peers, request):
     propose(leader, Command("r", {"X": "1"}, apply_at=soon()))
     peers.down |= {"b", "c"}
     leader.clock.skipped += 70
