@@ -124,13 +124,13 @@ class PeerDispatcher:
                 yield self._refusals.get_nowait()
 
     def close(self) -> None:
-        """End the threads. Messages that are still waiting for a thread are lost, as in a crash."""
+        """Send what is held or waiting, and end the threads."""
         with self._changed:
             self._send_held()
             self._is_closed = True
             pools = list(self._pools.values())
         for pool in pools:
-            pool.shutdown(wait=True, cancel_futures=True)
+            pool.shutdown()
         with self._changed:
             self._is_over = True
             self._changed.notify()

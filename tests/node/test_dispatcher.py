@@ -366,10 +366,12 @@ def test_round_of_a_read_waits_for_nothing(dispatcher, network, stepped):
 
 
 @pytest.mark.usefixtures("patient")
-def test_close_lets_go_what_is_held(dispatcher, network):
+def test_close_sends_what_is_held(dispatcher, network, stepped):
+    dispatcher.post(append(), "")  # so that the pool has an idle thread
+    eventually(lambda: stepped)
     dispatcher.post(heartbeat(), "")
     dispatcher.close()
-    assert network.messages == [heartbeat().message]
+    assert network.messages == [append().message, heartbeat().message]
 
 
 @pytest.fixture
