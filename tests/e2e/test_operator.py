@@ -45,7 +45,8 @@ def test_node_restored_from_an_older_copy_of_its_file_is_refused_until_it_joins_
         nodes.come_back("c")
         for number in range(3):
             wait_for(lambda number=number: "error" not in nodes.agents["a"].ask(set=str(number)))
-        wait_for(nodes.are_level)
+            # One by one: killed before it acknowledges its only save, c would break no promise.
+            wait_for(nodes.are_level)
         nodes.forget("c")
         for ending in ("-wal", "-shm"):
             database.with_name(database.name + ending).unlink(missing_ok=True)

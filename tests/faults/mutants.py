@@ -123,12 +123,6 @@ MUTANTS: dict[str, Mutant] = {
     "one node is a majority": Mutant(
         edit(Configuration.__post_init__, "len(voters) // 2 + 1", "1"), "leader alone"
     ),
-    "linearizable read without a round": Mutant(
-        read_without_a_round, "leader alone, and without ticks"
-    ),
-    "unknown outcome called certain": Mutant(
-        call_an_unknown_outcome_certain, "no two nodes reach each other"
-    ),
     "compare and set does not compare": Mutant(
         edit(transition._conflicts, "!= expected_index", "!= expected_index and False"),
         "duplicates",
@@ -143,6 +137,15 @@ MUTANTS: dict[str, Mutant] = {
         "delays and reordering",
     ),
     # seen by a test
+    "linearizable read without a round": Mutant(
+        read_without_a_round,
+        test="tests/node/test_node.py::test_read_without_a_majority_is_unavailable",
+    ),
+    "unknown outcome called certain": Mutant(
+        call_an_unknown_outcome_certain,
+        test="tests/api/test_problems.py"
+        "::test_unknown_outcome_names_the_request_to_retry_and_the_retry_has_one_effect",
+    ),
     "WAL with synchronous=NORMAL": Mutant(
         edit(
             sql._run,
@@ -162,8 +165,8 @@ MUTANTS: dict[str, Mutant] = {
             "if getattr(after, name) != getattr(before, name)\n    }",
             'if getattr(after, name) != getattr(before, name) and name != "voted_for"\n    }',
         ),
-        test="tests/storage/test_equality.py"
-        "::test_random_events_give_the_same_in_the_database_and_in_memory[0]",
+        test="tests/storage/test_durability.py"
+        "::test_vote_that_was_expected_to_be_nothing_is_durable_all_the_same",
     ),
     "vote not flushed": Mutant(
         edit(effects.must_be_durable, "or after.voted_for != before.voted_for", ""),

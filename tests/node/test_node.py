@@ -163,6 +163,7 @@ def test_answer_is_not_answered(node):
 def test_nothing_is_sent_before_the_commit(node, peers):
     """What is sent promises what is stored."""
     node.state  # noqa: B018 - make the row
+    node.storage.load()  # names this process in the row, by a commit of its own
     sent_at_commit = []
     node.clock.skipped += 10.0
 
@@ -178,6 +179,7 @@ def test_nothing_is_sent_before_the_commit(node, peers):
 
 def test_nothing_is_sent_when_the_commit_fails(node, peers):
     node.state  # noqa: B018 - make the row
+    node.storage.load()  # names this process in the row, by a commit of its own
 
     def fail():
         raise OperationalError("disk full")

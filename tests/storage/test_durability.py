@@ -72,7 +72,7 @@ def test_commit_without_a_promise_is_relaxed_and_the_connection_put_back(storage
 
 def test_vote_that_was_expected_to_be_nothing_is_durable_all_the_same(storage):
     assert levels_of(storage, received(VOTE), likely_durable=False) == ([DURABLE], DURABLE)
-    assert storage.load().voted_for == "b"
+    assert Node.objects.get().voted_for == "b"
 
 
 def test_first_row_is_durable_after_any_step():
