@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import re
 from pathlib import Path
 
@@ -13,6 +14,7 @@ from raft_config.cluster.finding import FindingType, Level
 from tools.operator_messages import LISTED, PAGE, listed, reworded, rewordings, sentences
 
 TEXT = PAGE.read_text("utf-8")
+ENTRIES = re.findall(r"^- .+\n(?:  .+\n)*", TEXT, re.MULTILINE)
 
 
 def test_every_sentence_is_listed_once_and_no_other() -> None:
@@ -27,12 +29,29 @@ def test_every_finding_that_is_no_good_news_has_an_entry() -> None:
 
 
 def test_every_entry_has_a_message_a_meaning_a_remedy_and_a_warning() -> None:
-    entries = re.findall(r"^- .+\n(?:  .+\n)*", TEXT, re.MULTILINE)
-    assert LISTED.findall("".join(entries)) == LISTED.findall(TEXT)
-    for entry in entries:
+    assert LISTED.findall("".join(ENTRIES)) == LISTED.findall(TEXT)
+    for entry in ENTRIES:
         advice = " ".join(LISTED.sub("", entry).split())
         assert re.fullmatch(r"- .+ \*\*Do:\*\* .+ \*\*Do not\*\* .+", advice)
         assert entry.startswith("- **") or LISTED.search(entry)
+
+
+def test_every_remedy_is_followed_by_a_test() -> None:
+    """See `tests/remedies`."""
+    names = {
+        ast.literal_eval(name)
+        for path in Path(__file__).with_name("remedies").glob("test_*.py")
+        for node in ast.walk(ast.parse(path.read_text("utf-8")))
+        if isinstance(node, ast.Call) and ast.unparse(node.func) == "pytest.mark.follows"
+        for name in node.args
+    }
+    entries = [" ".join(each.split()) for each in ENTRIES]
+    named = {
+        name: [each for each in entries if each.startswith(f"- {name}") or f"** (`{name}`)" in each]
+        for name in names
+    }
+    assert [name for name in names if len(named[name]) != 1] == []
+    assert [each[:100] for each in entries if [each] not in named.values()] == []
 
 
 def test_every_command_on_the_page_exists() -> None:

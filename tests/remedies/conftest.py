@@ -1,0 +1,35 @@
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+
+from benchmarks.nodes import wait_for
+from tests.e2e.growing import Cluster, growing
+
+from .operator import SETTINGS
+
+
+def _running(count: int) -> Iterator[Cluster]:
+    with growing(count, room=5, settings_module=SETTINGS) as found:
+        assert "error" not in found.agents["a"].ask(set="old", timeout=60)
+        wait_for(found.are_level)
+        yield found
+
+
+@pytest.fixture
+def nodes() -> Iterator[Cluster]:
+    """Nodes a, b and c, with SHOP_NAME = "old"."""
+    yield from _running(3)
+
+
+@pytest.fixture
+def alone() -> Iterator[Cluster]:
+    """Node a, with SHOP_NAME = "old"."""
+    yield from _running(1)
+
+
+@pytest.fixture(scope="module")
+def shared() -> Iterator[Cluster]:
+    """Nodes a, b and c for a whole module. A test leaves them healthy, and assumes no value."""
+    yield from _running(3)
