@@ -4,15 +4,24 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from difflib import SequenceMatcher
 from typing import Any, Final, NamedTuple
 
+from django.utils.html import format_html
 from django.utils.safestring import SafeString
+from django.utils.translation import gettext as _
 
 SAME: Final = "same"
 OLD: Final = "old"
 NEW: Final = "new"
+
+MARKS: Final = {
+    SAME: '<span class="raft-value">{}</span>',
+    OLD: "<del>{}</del> ",
+    NEW: "<ins>{}</ins>",
+}
+ARROW: Final = '<span aria-hidden="true">→</span><span class="visually-hidden">{}</span> '
 
 SHORT_CHARACTERS: Final = 40
 """Two values that are no longer than this are compared at a glance."""
@@ -121,3 +130,11 @@ def _by_word(old: str, new: str) -> list[Part]:
         parts += [Part(OLD, removed), Part(NEW, added)]
     parts.append(Part(SAME, "".join(before[len(before) - end :])))
     return [part for part in parts if part.text]
+
+
+def as_html(parts: Sequence[Part]) -> SafeString:
+    """The parts with their marks. A whole replacement reads "old → new"."""
+    marked = [format_html(MARKS[part.kind], part.text) for part in parts]
+    if [part.kind for part in parts] == [OLD, NEW]:
+        marked.insert(1, format_html(ARROW, _("to")))
+    return SafeString("".join(marked))

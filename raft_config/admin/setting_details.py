@@ -22,12 +22,13 @@ from ..schema import (
     declared,
     display,
     display_text,
+    present_names,
     stored_name_of,
 )
 from ..schema.conditions import parse_condition
 from ..schema.files import StoredFile, file_preview
 from ..state_machine import Note, Value, has_conditions
-from .differences import NEW, OLD, Part, difference, shortened, truncated
+from .differences import NEW, OLD, Part, as_html, difference, shortened, truncated
 from .forms import Shown, value_of
 
 ORIGINS: Final = {
@@ -72,9 +73,9 @@ class Step:
         return old, [part for part in parts if part.kind != OLD]
 
     @property
-    def shortened(self) -> list[Part]:
-        """The difference, shortened for a list."""
-        return list(shortened(self.parts))
+    def marked(self) -> str:
+        """The difference as HTML, shortened for a list."""
+        return as_html(list(shortened(self.parts)))
 
 
 @dataclass(frozen=True, slots=True)
@@ -190,7 +191,7 @@ def past_changes(name: str) -> list[PastChange]:
     """The last changes of a setting, the newest first."""
     return [
         PastChange(each.index, author_of(each.note), step_of(name, each.old, each.new))
-        for each in history.changes(names=[name], limit=PAST_CHANGES)
+        for each in history.recent(name, PAST_CHANGES)
     ]
 
 
@@ -261,7 +262,7 @@ def value_display(setting: Setting[Any], value: object) -> str:
 def stored_values() -> dict[str, Value]:
     """The stored values by the current names of their settings."""
     stored = get_node().storage.values()
-    former = {name: stored_name_of(name, stored) for name in declared()}
+    former = {name: stored_name_of(name, stored) for name in present_names().values()}
     return stored | {name: stored[each] for name, each in former.items() if each is not None}
 
 

@@ -19,11 +19,11 @@ from django.db.models.functions import Coalesce, Concat, StrIndex, Substr
 from ..conf import get_config
 from ..exceptions import HistoryUnavailableError
 from ..models import Change as ChangeRow
-from ..models import ScheduledChange, StoredValue
+from ..models import StoredValue
 from ..schema import declared, present_names
 from ..state_machine import HISTORY_ENTRIES, Record, Scheduled
 from ..storage import stored_version
-from ..storage.rows import records_of, scheduled_of
+from ..storage.rows import last_records, records_of, whole_schedule
 
 Change = Record
 """One setting changed by one entry: index, name, old, new (texts, None: not set), note."""
@@ -94,11 +94,19 @@ def _without_type(column: str) -> Concat:
     )
 
 
+def recent(name: str, limit: int) -> list[Change]:
+    """The last changes of one setting, also under its former names; newest first."""
+    former = (old for old, present in present_names().items() if present == name)
+    return last_records(_alias(), (name, *former), limit)
+
+
 def latest(names: Collection[str] | None = None) -> dict[str, Change]:
     """The last change of each name, as far as the history goes back.
 
     It includes changes under the former names of a setting.
     """
+    if names is not None and len(names) == 1:  # without a look at each of its older changes
+        return {name: change for name in names for change in recent(name, 1)}
     present = {old: name for old, name in present_names().items() if names is None or name in names}
     later = _rows().filter(name=OuterRef("name"), index__gt=OuterRef("index"))
     rows = _rows().filter(~Exists(later))
@@ -162,7 +170,7 @@ def restoring(index: int) -> Reversal:
 
 def scheduled() -> list[Scheduled]:
     """The scheduled changes, the next one first."""
-    return [scheduled_of(row) for row in ScheduledChange.objects.using(_alias())]
+    return whole_schedule(_alias())
 
 
 def _reversal(states: NameStates) -> Reversal:

@@ -52,8 +52,9 @@ def setting_of(stored_name: str) -> Setting | None:
 
 def resolve(given: Mapping[str, Found]) -> dict[str, Found]:
     """Return the entries under the current names of their settings; drop undeclared ones."""
-    found = {name: stored_name_of(name, given) for name in declared()}
-    return {name: given[stored] for name, stored in found.items() if stored is not None}
+    renamed = {name for former, name in present_names().items() if former in given}
+    names = (name for name in declared() if name in given or name in renamed)
+    return {name: given[stored] for name in names if (stored := stored_name_of(name, given))}
 
 
 def environment_values() -> dict[str, Any]:

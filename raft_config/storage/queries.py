@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from ..models import NODE_ROW, Node, StoredValue
 from ..state_machine import Value
-from .sql import name_of, select
+from .sql import name_of, placeholders, select
 from .version_file import Identity
 
 _NODE = f'FROM {name_of(Node)} WHERE "id" = {NODE_ROW}'
@@ -37,8 +37,7 @@ def stored_settings(
 
     It is one query, so they belong together.
     """
-    wanted = {f"name{place}": name for place, name in enumerate(names or ())}
-    places = ", ".join(f"%({each})s" for each in wanted)
+    places, wanted = placeholders(names or ())
     which = "" if names is None else f'WHERE "name" IN ({places})'
     rows = select(alias, f"{_VALUES} {which} {_WITH_NODE}", wanted or None)
     values = {name: Value(text, index) for name, text, index in rows}

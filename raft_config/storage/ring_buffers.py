@@ -14,8 +14,14 @@ from django.db.models import QuerySet
 
 from ..models import MAX_COMMENT_CHARACTERS, MAX_NAME_CHARACTERS, Event, Sample
 from .durability import node_transaction, relax_this_commit, relaxed_commits
+from .sql import name_of, select
 
 KEPT_EVENTS = 500
+
+_LAST_COMPARISON = f"""
+    SELECT "kind", "subject" FROM {name_of(Event)} WHERE "kind" IN ('disagreement', 'agreement')
+    ORDER BY "id" DESC LIMIT 1
+"""  # noqa: S608 - our own name
 
 SAMPLE_SECONDS = 10.0
 SAMPLES = 360
@@ -110,9 +116,8 @@ class Rings:
 
     def disagreement(self) -> str:
         """The node that had other values in the last comparison; "" if there is none."""
-        found = Event.objects.using(self.alias).filter(kind__in=("disagreement", "agreement"))
-        latest = found.first()
-        return latest.subject if latest is not None and latest.kind == "disagreement" else ""
+        rows = select(self.alias, _LAST_COMPARISON)
+        return next((subject for kind, subject in rows if kind == "disagreement"), "")
 
     def samples(self, now: float) -> list[Sample]:
         """The samples of the last hour, the oldest first."""

@@ -3,21 +3,22 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
-from dataclasses import fields
-from typing import Any
+from collections.abc import Iterable, Iterator
+from dataclasses import asdict, fields
 
 from django.db.models import QuerySet
 
-from ..models import Change, Noted, ScheduledChange
+from ..models import Change, ScheduledChange
 from ..state_machine import Note, Record, Scheduled
 from .codec import dump_json
-from .sql import Row
+from .sql import Row, Table, placeholders, select
 
 NOTE_COLUMNS = tuple(each.name for each in fields(Note))
-
-
 RECORD_COLUMNS = ("index", "name", "old_text", "new_text", *NOTE_COLUMNS)
+CHANGES = Table(Change, *RECORD_COLUMNS)
+
+SCHEDULE_COLUMNS = ("schedule_id", "apply_at", "values", "expires_at", "guard", *NOTE_COLUMNS)
+SCHEDULE = Table(ScheduledChange, *SCHEDULE_COLUMNS)
 
 
 def record_row(record: Record) -> Row:
@@ -28,8 +29,26 @@ def record_row(record: Record) -> Row:
 
 def records_of(rows: QuerySet[Change]) -> Iterator[Record]:
     """The records in these rows, without a model object for each: there may be many."""
-    for index, name, old, new, *note in rows.values_list(*RECORD_COLUMNS):
-        yield Record(index, name, old, new, Note(*note))
+    return map(_record_of, rows.values_list(*RECORD_COLUMNS))
+
+
+def last_records(alias: str, names: Iterable[str], limit: int) -> list[Record]:
+    """The newest changes under a few names, newest first."""
+    places, wanted = placeholders(names)
+    which = f'WHERE "name" IN ({places}) ORDER BY "index" DESC, "name" LIMIT %(limit)s'
+    rows = select(alias, f"{CHANGES.select} {which}", {**wanted, "limit": limit})
+    return [_record_of(row) for row in rows]
+
+
+def _record_of(row: Row) -> Record:
+    index, name, old, new, *note = row
+    return Record(index, name, old, new, Note(*note))
+
+
+def whole_schedule(alias: str) -> list[Scheduled]:
+    """All scheduled changes, the next one first."""
+    rows = select(alias, f'{SCHEDULE.select} ORDER BY "apply_at", "schedule_id"')
+    return [scheduled_of(row) for row in rows]
 
 
 def scheduled_row(planned: Scheduled) -> ScheduledChange:
@@ -40,25 +59,11 @@ def scheduled_row(planned: Scheduled) -> ScheduledChange:
         values=dump_json(dict(planned.values)),
         expires_at=planned.expires_at,
         guard=planned.guard,
-        **_note_columns(planned.note),
+        **asdict(planned.note),
     )
 
 
-def scheduled_of(row: ScheduledChange) -> Scheduled:
-    """A row of the scheduled changes."""
-    return Scheduled(
-        schedule_id=row.schedule_id,
-        apply_at=row.apply_at,
-        values=json.loads(row.values),
-        note=_note_of(row),
-        expires_at=row.expires_at,
-        guard=row.guard,
-    )
-
-
-def _note_columns(note: Note) -> dict[str, Any]:
-    return {name: getattr(note, name) for name in NOTE_COLUMNS}
-
-
-def _note_of(row: Noted) -> Note:
-    return Note(*(getattr(row, name) for name in NOTE_COLUMNS))
+def scheduled_of(row: Row) -> Scheduled:
+    """The scheduled change in a row with SCHEDULE_COLUMNS."""
+    schedule_id, apply_at, values, expires_at, guard, *note = row
+    return Scheduled(schedule_id, apply_at, json.loads(values), Note(*note), expires_at, guard)

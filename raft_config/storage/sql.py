@@ -1,4 +1,4 @@
-"""Fast statements for what every write does.
+"""Fast statements for what every write, or every page of the admin, does.
 
 Django compiles a query each time, which takes longer than a small database needs to answer it.
 Everything rare uses the models, which are easier to read.
@@ -98,7 +98,8 @@ class Table:
         changes = ", ".join(f"{each} = EXCLUDED.{each}" for each in others)
         self._insert = f"INSERT INTO {self.name} ({names}) VALUES ({places})"  # noqa: S608 - ours
         self._upsert = f"{self._insert} ON CONFLICT ({key}) DO UPDATE SET {changes}"
-        self._find = f"SELECT {names} FROM {self.name} WHERE {key} IN "  # noqa: S608 - likewise
+        self.select = f"SELECT {names} FROM {self.name}"  # noqa: S608 - likewise
+        self._find = f"{self.select} WHERE {key} IN "
         self._forget = f'DELETE FROM {self.name} WHERE "index" <= %(index)s'  # noqa: S608 - likewise
 
     def insert(self, alias: str, rows: Sequence[Row]) -> None:
@@ -114,8 +115,7 @@ class Table:
         wanted = sorted(keys)
         found: list[Row] = []
         for start in range(0, len(wanted), MAX_KEYS):
-            some = {f"key{place}": key for place, key in enumerate(wanted[start:][:MAX_KEYS])}
-            places = ", ".join(f"%({name})s" for name in some)
+            places, some = placeholders(wanted[start : start + MAX_KEYS])
             found += select(alias, f"{self._find} ({places})", some)
         return found
 
@@ -130,6 +130,12 @@ class Table:
         elif named:
             with connection_of(alias).cursor() as cursor:
                 cursor.executemany(statement, named)
+
+
+def placeholders(keys: Iterable[str]) -> tuple[str, dict[str, str]]:
+    """The text between the brackets of `IN ()`, and its parameters."""
+    parameters = {f"key{place}": key for place, key in enumerate(keys)}
+    return ", ".join(f"%({name})s" for name in parameters), parameters
 
 
 def name_of(model: type[Model]) -> str:

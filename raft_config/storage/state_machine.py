@@ -39,7 +39,7 @@ from ..state_machine import (
 from .codec import dump_json
 from .command_validation import check_command
 from .project_machines import apply_command, machine_named, restore_all, snapshots_of
-from .rows import RECORD_COLUMNS, record_row, records_of, scheduled_of, scheduled_row
+from .rows import CHANGES, SCHEDULE_COLUMNS, record_row, records_of, scheduled_of, scheduled_row
 from .sql import Table, name_of, select
 
 Commands = Mapping[int, AnyCommand]
@@ -49,7 +49,6 @@ NO_CONFLICTS = dump_json([])
 
 VALUES = Table(StoredValue, "name", "text", "index")
 ANSWERS = Table(AnsweredRequest, "request_id", "index", "conflicts", "result")
-CHANGES = Table(Change, *RECORD_COLUMNS)
 
 _DUE = f"""
     SELECT "apply_at", "schedule_id" FROM {name_of(ScheduledChange)}
@@ -221,16 +220,15 @@ class DatabaseMachine:
 
     def values(self, names: Iterable[str] | None = None) -> dict[str, Value]:
         """The values of these names that are set, or all of them."""
-        rows: Iterable[tuple[str, str, int]]
-        if names is not None:
-            rows = VALUES.find(self.alias, names)
-        else:
-            rows = self._values().order_by().values_list("name", "text", "index")
+        rows = (
+            select(self.alias, VALUES.select) if names is None else VALUES.find(self.alias, names)
+        )
         return {name: Value(text, index) for name, text, index in rows}
 
     def scheduled(self, which: Q | None = None) -> list[Scheduled]:
         """The scheduled changes, the next one first."""
-        return [scheduled_of(row) for row in self._scheduled().filter(which or Q())]
+        rows = self._scheduled().filter(which or Q()).values_list(*SCHEDULE_COLUMNS)
+        return [scheduled_of(row) for row in rows]
 
     def due_times(self, limit: int) -> list[tuple[float, int]]:
         """When the next scheduled changes are due, and their ids. Under a seal there are none."""
