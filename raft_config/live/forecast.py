@@ -1,6 +1,6 @@
 """What the scheduled changes will do, as far as it can be known now.
 
-A scheduled change may find other values than today's: an earlier one may come first, and the end of
+Values may differ by the time of a scheduled change: an earlier one may come first, and the end of
 a temporary change does not touch a setting that was changed since. So the state machine itself
 applies them, one after the other, to a copy of the current values.
 """

@@ -1,4 +1,4 @@
-/* What the pages are better with, and do not need: filter as you type, the changes of the list in one
+/* Enhancements that the pages also work without: filter as you type, the changes of the list in one
    bar, the sentence beside Save, a note on nodes that are down, and a warning before leaving
    with unsaved changes. */
 "use strict";
@@ -71,7 +71,7 @@ function gatherChanges(form) {
 }
 
 /* A time that is hidden by the choice of “Now” or “Later” is not sent. */
-function sendOnlyWhatIsShown(choice) {
+function omitHiddenTimes(choice) {
   const fields = Array.from(choice.querySelectorAll(".raft-times input"));
   choice.closest("form").addEventListener("submit", () => fields.forEach((field) => { field.disabled = !field.offsetParent; }));
   window.addEventListener("pageshow", () => fields.forEach((field) => { field.disabled = false; }));
@@ -100,7 +100,7 @@ async function fetchText(type, url, options) {
   }
 }
 
-function sayWhatWillHappen(sentence) {
+function previewEffect(sentence) {
   const form = sentence.closest("form");
   whileTyping(form, () => {
     const body = new FormData(form);
@@ -125,7 +125,7 @@ function warnOfUnsavedChanges(form) {
 }
 
 /* Only the other nodes know whether they are up, and no page should wait for them. */
-async function askAboutTheCluster(note) {
+async function loadClusterWarning(note) {
   const text = await fetchText("text/plain", note.dataset.raftAttention);
   const link = note.querySelector("a");
   link.textContent = link.dataset.raftText;
@@ -135,11 +135,11 @@ async function askAboutTheCluster(note) {
 
 function enhance(form) {
   gatherChanges(form);
-  form.querySelectorAll(".raft-decide").forEach(sendOnlyWhatIsShown);
-  form.querySelectorAll(".raft-effect").forEach(sayWhatWillHappen);
+  form.querySelectorAll(".raft-decide").forEach(omitHiddenTimes);
+  form.querySelectorAll(".raft-effect").forEach(previewEffect);
   warnOfUnsavedChanges(form);
 }
 
 document.querySelectorAll("[data-raft-count]").forEach(filterAsYouType);
 document.querySelectorAll("[data-raft-guard]").forEach(enhance);
-document.querySelectorAll("[data-raft-attention]").forEach(askAboutTheCluster);
+document.querySelectorAll("[data-raft-attention]").forEach(loadClusterWarning);

@@ -1,16 +1,15 @@
-/* Looks again every few seconds, and puts only what is new in the place of what was; without it
-   the page is as complete, and is reloaded by hand. */
+/* Refreshes the cluster page every few seconds. Without this script it is reloaded by hand. */
 "use strict";
 
 const SECONDS = 3;
 const live = document.getElementById("raft-live");
 const state = document.getElementById("raft-live-state");
 const pause = document.getElementById("raft-live-pause");
-const news = document.getElementById("raft-live-news");
+const announcement = document.getElementById("raft-live-announcement");
 let isPaused = false;
-let isAsking = false;
+let isLoading = false;
 
-function tell(word) {
+function showState(word) {
   state.textContent = state.dataset[word];
   state.classList.toggle("raft-lost", word === "raftLost");
 }
@@ -20,8 +19,8 @@ function headline() {
   return found ? found.lastChild.textContent.trim() : ""; // without its mark
 }
 
-/* What the reader is doing stays: where the focus is, what is open, how far a list is scrolled. */
-function replace(text) {
+/* Keeps the focus, the open sections and the scroll positions. */
+function replaceContent(text) {
   const before = headline();
   const focused = document.activeElement && live.contains(document.activeElement) ? document.activeElement.id : "";
   const scrolled = Array.from(live.querySelectorAll("[tabindex][id]")).map((each) => [each.id, each.scrollTop, each.scrollLeft]);
@@ -35,35 +34,35 @@ function replace(text) {
   });
   const again = focused && document.getElementById(focused);
   if (again) again.focus({ preventScroll: true });
-  if (headline() !== before) news.textContent = headline();
+  if (headline() !== before) announcement.textContent = headline();
 }
 
-async function look() {
-  if (isPaused || isAsking || document.hidden) return;
-  isAsking = true;
+async function refresh() {
+  if (isPaused || isLoading || document.hidden) return;
+  isLoading = true;
   try {
     const response = await fetch(live.dataset.raftLive, { cache: "no-store", signal: AbortSignal.timeout(10000) });
     if (response.redirected) window.location.reload(); // to the login
     if (!response.ok) throw new Error(String(response.status));
     const text = await response.text();
     if (!isPaused) {
-      replace(text);
-      tell("raftFresh");
+      replaceContent(text);
+      showState("raftFresh");
     }
   } catch {
-    tell("raftLost");
+    showState("raftLost");
   } finally {
-    isAsking = false;
+    isLoading = false;
   }
 }
 
 pause.addEventListener("click", () => {
   isPaused = !isPaused;
   pause.setAttribute("aria-pressed", String(isPaused));
-  tell(isPaused ? "raftPaused" : "raftFresh");
-  look();
+  showState(isPaused ? "raftPaused" : "raftFresh");
+  refresh();
 });
 
 pause.hidden = false;
-tell("raftFresh");
-setInterval(look, SECONDS * 1000);
+showState("raftFresh");
+setInterval(refresh, SECONDS * 1000);
