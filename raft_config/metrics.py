@@ -97,7 +97,7 @@ def _derived(here: ClusterStatus) -> Iterator[tuple[str, str, float]]:
     yield "raft_config_halted", "1 while this node applies no more entries.", bool(here.halted_by)
     yield (
         "raft_config_disagreement",
-        "1 while a node has applied other values than the rest: an alarm.",
+        "1 while a node has values that differ from the rest: an alarm.",
         bool(here.disagreement),
     )
     yield (
