@@ -178,9 +178,9 @@ A_SECRET = {"A": Setting("", secret=True)}
         ({"SESSION": "no.such"}, ["E033"]),
         ({"SESSION": "requests.Session"}, []),
         ({"SESSION": 5}, ["E001"]),
-        ({"STATE_MACHINES": {"stock": "no.such", "old": None}}, ["E037"]),
-        ({"STATE_MACHINES": {"stock": "builtins.dict"}}, ["E037"]),
-        ({"STATE_MACHINES": {"stock": "tests.live.test_replicate.Journal"}}, []),
+        ({"STATE_MACHINES": {"stock": "no.such", "old": None}}, ["E037", "W039"]),
+        ({"STATE_MACHINES": {"stock": "builtins.dict"}}, ["E037", "W039"]),
+        ({"STATE_MACHINES": {"stock": "tests.live.test_replicate.Journal"}}, ["W039"]),
         ({"STATE_MACHINES": {"stock": 5}}, ["E001"]),
         ({"FIELDS": 5}, ["E001"]),
         ({"FIELDSETS": 5}, ["E001"]),
@@ -362,6 +362,19 @@ def test_without_routers_the_default_database_is_right(ids, settings):
 def test_a_router_that_forbids_the_tables_is_refused(ids, settings):
     settings.DATABASE_ROUTERS = [f"{__name__}.ForbiddingRouter"]
     assert ids() == ["E016"]
+
+
+class StockRouter(NodeRouter):
+    def db_for_read(self, model, **_hints):
+        return self.alias
+
+
+def test_state_machine_without_a_model_in_the_nodes_database_is_warned_of(ids, settings):
+    machines = {"stock": "raft_config.storage.file_contents.FileContents"}
+    assert ids({**CLUSTER, "STATE_MACHINES": machines}) == ["W039"]
+    assert ids({**CLUSTER, "STATE_MACHINES": {"stock": None}}) == []
+    settings.DATABASE_ROUTERS = [f"{__name__}.StockRouter"]
+    assert ids({**CLUSTER, "STATE_MACHINES": machines}) == []
 
 
 def test_a_replica_is_refused(ids, database):

@@ -18,6 +18,7 @@ and a warning for a single node, which has no votes to lose. An id always means 
                     E/W010 in memory   E/W013 synchronous_commit off   E015 router
                     E016 not migrated there   E017 a mirror of another alias
                     I030 a connection for each request   E031 autocommit off
+                    W039 state machines in another database
     online          E/W011 not WAL   E/W012 not FULL   E/W013 synchronous_commit off
                     E/W014 fsync off   E/W018 another node's tables   E029 another engine's
                     W034 a database that does not answer

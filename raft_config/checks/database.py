@@ -7,6 +7,7 @@ import sqlite3
 from collections.abc import Iterator
 from typing import Final
 
+from django.apps import apps
 from django.core.checks import CheckMessage, Error, Info, Warning  # noqa: A004 -- Django's name
 from django.db import router
 
@@ -177,6 +178,22 @@ def check_tables_are_migrated(config: RaftConfig) -> Iterator[CheckMessage]:
             f"DATABASE_ROUTERS does not allow the tables of raft_config in {entry_name(config)}.",
             hint=_USE_ROUTER % config.database,
             id="raft_config.E016",
+        )
+
+
+@checks.add
+def check_state_machines_are_routed(config: RaftConfig) -> Iterator[CheckMessage]:
+    """W039: only in the node's database does a command take effect exactly once."""
+    if not any(config.state_machines.values()):
+        return
+    models = {*apps.get_models()} - {*apps.get_app_config("raft_config").get_models()}
+    if all(router.db_for_write(each) != config.database for each in models):
+        yield Warning(
+            f"There are STATE_MACHINES, but no model of the project is in {entry_name(config)}. "
+            "In another database, a failed command is not undone, and a crash can repeat one.",
+            hint="Put a router first in DATABASE_ROUTERS that reads, writes and migrates the "
+            f"models of the state machines in {config.database!r}.",
+            id="raft_config.W039",
         )
 
 
