@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import shlex
 from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
@@ -13,6 +14,7 @@ import django
 from django.core.management import BaseCommand, load_command_class
 
 COMMANDS = Path(__file__).resolve().parent.parent / "raft_config" / "management" / "commands"
+EXAMPLES: Final = Path(__file__).with_name("command_examples.txt")
 OF_DJANGO: Final = {each.dest for each in BaseCommand().create_parser("", "")._actions}  # noqa: SLF001
 COMMON: Final = 5
 """An option that so many commands have is explained once, in a table of its own."""
@@ -29,8 +31,18 @@ def commands() -> str:
         usage = " ".join([name, *(_usage(each) for each in options if not each.option_strings)])
         own = [each for each in options if each.help and each.help not in common]
         explained = "<br>".join(f"`{_usage(each)}`: {each.help}" for each in own)
-        lines.append(f"| `{usage}` | {does} | {explained} |")
+        lines.append(f"| `{usage}` | {does}<br>Example: `{_example(name)}` | {explained} |")
     return "\n".join(["| command | what it does | arguments |", "|---|---|---|", *lines])
+
+
+def _example(name: str) -> str:
+    """Raises CommandError for an example that the command's parser refuses."""
+    for line in EXAMPLES.read_text("utf-8").splitlines():
+        if f"{line} ".startswith(f"{name} "):
+            command, *words = shlex.split(line)
+            load_command_class("raft_config", command).create_parser("", command).parse_args(words)
+            return line
+    raise SystemExit(f"Add an example of `{name}` to {EXAMPLES}.")
 
 
 def common_options() -> str:

@@ -90,7 +90,7 @@ def _checks() -> Iterator[tuple[str, str, str, str]]:
     source = (PACKAGE / "checks" / "__init__.py").read_text("utf-8")
     area = ""
     for line in (ast.get_docstring(ast.parse(source)) or "").splitlines():
-        area = line[:20].strip().replace("live", "connection") or area
+        area = line[:20].strip() or area
         for kind, number, what in re.findall(rf"{CHECK} (.+?)(?=\s+[EWI/]+\d{{3}}|$)", line):
             yield area, kind, number, what
 

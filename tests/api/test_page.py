@@ -76,8 +76,7 @@ def test_page_names_every_path_code_and_limit():
     words = [str(each.pattern).replace("<int:schedule_id>", "<id>") for each in urls.urlpatterns]
     assert all(f"`{word.replace('<str:name>', '<NAME>')}`" in page for word in words)
     codes = {code for _, code, _ in problems._CLUSTER_ERRORS.values()}
-    undocumented = {"entry_lost", "peer_unavailable", "peer_rejected", "unsupported"}
-    assert all(f"`{code}`" in page for code in codes - undocumented)
+    assert all(f"`{code}`" in page for code in codes)
     assert f"{MAX_BODY_BYTES // 2**20} MiB" in page
     assert f"{HISTORY_ENTRIES:,} entries" in page
     assert f"({RaftConfig.watch_max_waiters})" in page

@@ -26,7 +26,9 @@ def _history_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("names", nargs="*", metavar="NAME", help=_("only these settings"))
     parser.add_argument("--by", default="", metavar="USER", help=_("only changes by this user"))
     parser.add_argument(
-        "--origin", default="", help=_("only changes from here: admin, api, cli, import, python")
+        "--origin",
+        default="",
+        help=_("only changes from here: admin, api, cli, import, python, schedule, expiry"),
     )
     parser.add_argument(
         "--since", type=instant, metavar="WHEN", help=_("a day or a time, like 2030-01-31T08:00")
