@@ -22,7 +22,8 @@ from django.utils.decorators import sync_and_async_middleware
 
 from .exceptions import RaftConfigError
 from .live import wait_until_applied
-from .live.cache import latest, pinned_when_read, written
+from .live.cache import latest
+from .live.pins import pinned_when_read, written
 from .live.visitors import VISITOR_COOKIE, Visitor, visiting
 
 INDEX_HEADER: Final = "X-Raft-Config-Index"

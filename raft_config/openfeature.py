@@ -27,7 +27,8 @@ from openfeature.provider import AbstractProvider, Metadata
 
 from .conf import ETCD, did_you_mean, get_config, has_peers
 from .live import config
-from .live.cache import current, latest, state
+from .live.cache import latest, state
+from .live.pins import current
 from .live.visitors import Visitor, current_visitor, lower_names
 from .live.watcher import watcher
 from .schema import Conditional, Setting, declared, own

@@ -16,8 +16,9 @@ from django.utils.translation import gettext_lazy
 from .. import permissions
 from ..conf.translation import localized_message
 from ..exceptions import CommandError, ConflictError, InvalidCommandError, RaftConfigError
-from ..live.cache import Loaded, latest
+from ..live.cache import latest
 from ..live.explanation import described_visitor, explain
+from ..live.loaded import Loaded
 from ..live.visitors import attribute_names
 from ..schema import Conditional, Setting, declared, display
 from .base import PageAdmin

@@ -16,7 +16,7 @@ from typing import Any, Final, NamedTuple
 
 from rest_framework import serializers as s
 
-from ..live.cache import Loaded
+from ..live.loaded import Loaded
 from ..models import MAX_COMMENT_CHARACTERS, MAX_NAME_CHARACTERS
 from ..schema import MASK, Conditional, SchemaError, display_text, setting_of
 from ..schema import Setting as Declared

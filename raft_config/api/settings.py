@@ -13,8 +13,9 @@ from rest_framework.response import Response
 from .. import permissions
 from ..conf import get_config
 from ..live import config, history
-from ..live.cache import Loaded, pinned
 from ..live.explanation import described_visitor, explain
+from ..live.loaded import Loaded
+from ..live.pins import pinned
 from ..live.visitors import current_visitor
 from ..schema import Setting, declared
 from ..schema.fields import choice_keys

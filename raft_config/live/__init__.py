@@ -4,7 +4,8 @@
 kept (`cache`), and one word of shared memory, the version file, says when there are newer ones.
 `reader` turns them into `config.NAME`, and `writer` adds the methods that write. Without a
 database, a read gives the last values known, or the declared defaults. A setting can have other
-values for some `visitors`; `explanation` says which one a visitor gets, and why.
+values for some `visitors`; `explanation` says which one a visitor gets, and why. `loaded` has the
+values of one version, and `pins` lets a request keep that version.
 
 **A write** is one command in the log of the cluster, so it takes effect everywhere or nowhere:
 

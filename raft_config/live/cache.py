@@ -1,13 +1,12 @@
 """Keeps the values of the node in memory, for each process.
 
-    a version is pinned here   -> its values
     nothing has changed        -> the values that were loaded last    (compares a word of memory)
     otherwise                  -> load them again, in one query
 
 If nothing can be loaded (before `migrate`, without the database, in a test that must not use it),
 reads get the values that were loaded last, or the declared defaults.
 
-`config` itself is in `reader` and `writer`; writes are in `proposals`.
+A request can keep one version: see `pins`. `config` itself is in `reader` and `writer`.
 """
 
 from __future__ import annotations
@@ -18,8 +17,7 @@ import time
 import warnings
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
-from contextvars import ContextVar
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
 from django.core.exceptions import AppRegistryNotReady
@@ -38,12 +36,10 @@ from ..schema import (
     declared,
     environment_values,
     resolve,
-    stored_name_of,
 )
 from ..state_machine import has_conditions
 from ..storage.sql import MAX_KEYS
 from ..storage.version_file import (
-    TOKEN,
     VERSION,
     Identity,
     VersionFile,
@@ -51,7 +47,7 @@ from ..storage.version_file import (
     query_current,
     version_file_of,
 )
-from .visitors import current_visitor
+from .loaded import Loaded
 
 if TYPE_CHECKING:
     from ..state_machine import Value
@@ -63,80 +59,6 @@ RETRY_SECONDS = 1.0
 
 NO_TOKEN: Final = -1
 """The token of values that have to be loaded again in any case."""
-
-
-class ValuesForVisitor(dict[str, Any]):
-    """The current values. Conditional ones are left out, and resolved per visitor on each read."""
-
-    def __init__(self, values: Mapping[str, Any], conditional: Mapping[str, Conditional]) -> None:
-        super().__init__((name, each) for name, each in values.items() if name not in conditional)
-        self._conditional = conditional
-
-    def __missing__(self, name: str) -> Any:
-        conditional, visitor = self._conditional[name], current_visitor.get()
-        return conditional.value if visitor is None else visitor.value_of(name, conditional)
-
-
-@dataclass(frozen=True, slots=True, eq=False)
-class Loaded:
-    """The values in force at one version."""
-
-    file: VersionFile
-    words: Any
-    """The shared memory that had the token when this was loaded."""
-    token: int
-    version: int
-    """last_applied of these values."""
-    declared: Mapping[str, Setting]
-    stored: Mapping[str, Value]
-    """All stored values, also under names that are not declared."""
-    values: Mapping[str, Any]
-    """The value of every declared setting, for everybody."""
-    is_complete: bool = True
-    """False if the database did not answer, and these are the declared defaults."""
-    conditional: Mapping[str, Conditional] = field(default_factory=dict)
-    """The settings that have other values for some visitors."""
-    for_visitor: Mapping[str, Any] = field(init=False)
-    """`values`, but with those of the current visitor where there are conditions."""
-
-    def __post_init__(self) -> None:
-        found = ValuesForVisitor(self.values, self.conditional) if self.conditional else self.values
-        object.__setattr__(self, "for_visitor", found)
-
-    def stored_value(self, name: str) -> Value | None:
-        """The stored value of a declared setting, even if it is under a former name."""
-        under = stored_name_of(name, self.stored)
-        return None if under is None else self.stored[under]
-
-    def exactly(self, name: str, value: Any) -> Any:
-        """What to set so that everybody gets `value`: present conditions are removed."""
-        is_plain = name in self.conditional and not isinstance(value, Conditional)
-        return Conditional(value) if is_plain else value
-
-    def index_of(self, name: str) -> int:
-        """The index of the entry that set it last; 0 if it is not set."""
-        stored = self.stored_value(name)
-        return 0 if stored is None else stored.index
-
-
-class Pin:
-    """One version for all reads in a context: the latest one at the first read."""
-
-    __slots__ = ("for_visitor", "loaded", "lock")
-
-    def __init__(self, loaded: Loaded | None = None) -> None:
-        self.loaded = loaded
-        # Not shared: a process forked while another request holds it would wait forever.
-        self.lock = threading.Lock()
-        self.for_visitor: Mapping[str, Any] = {} if loaded is None else loaded.for_visitor
-
-    def get(self) -> Loaded:
-        if self.loaded is None:
-            with self.lock:  # threads of one request may come here at once
-                if self.loaded is None:
-                    self.loaded = latest()
-                    self.for_visitor = self.loaded.for_visitor
-        return self.loaded
 
 
 class ProcessValues:
@@ -174,32 +96,13 @@ class ProcessValues:
 
 
 state: Final = ProcessValues()
-pin: Final[ContextVar[Pin | None]] = ContextVar("raft_config_pinned", default=None)
 _overlay_lock: Final = threading.Lock()
 _load_listeners: Final[list[Callable[[], None]]] = []
-
-written: Final[ContextVar[int]] = ContextVar("raft_config_written", default=0)
-"""The index of the last change made in this request, task or thread; 0 for none."""
 
 
 def on_load(call: Callable[[], None]) -> None:
     """Call this function whenever this process has loaded values."""
     _load_listeners.append(call)
-
-
-def current() -> Loaded:
-    """The pinned version if there is one, otherwise the latest."""
-    pinned_here = pin.get()
-    if pinned_here is not None:
-        return pinned_here.get()
-    loaded = state.loaded
-    if (
-        loaded is not None
-        and loaded.words[TOKEN] == loaded.token
-        and time.monotonic() < loaded.file.check_at
-    ):
-        return loaded
-    return latest()
 
 
 def latest() -> Loaded:
@@ -399,37 +302,3 @@ def overlay(values: Mapping[str, Any]) -> Iterator[None]:
         yield
     finally:
         state.remove_layer(layer)
-
-
-@contextmanager
-def pinned(*, newest: bool = False) -> Iterator[Loaded]:
-    """Let every read in the block see one version, in this thread or asynchronous task.
-
-    A version that is already pinned stays so, unless `newest` asks for the latest.
-    """
-    around = pin.get()
-    if around is not None and not newest:
-        yield around.get()
-        return
-    loaded = latest()
-    token = pin.set(Pin(loaded))
-    try:
-        yield loaded
-    finally:
-        pin.reset(token)
-
-
-@contextmanager
-def pinned_when_read() -> Iterator[None]:
-    """Like `pinned`, but the first read chooses the version: a request may read nothing."""
-    token = pin.set(Pin())
-    try:
-        yield
-    finally:
-        pin.reset(token)
-
-
-def move_pin() -> None:
-    """After a write within `pinned`, let its later reads see it."""
-    if pin.get() is not None:
-        pin.set(Pin())

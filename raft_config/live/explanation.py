@@ -11,7 +11,7 @@ from django.utils.translation import gettext as _
 
 from ..exceptions import InvalidCommandError, noop
 from ..schema import declared
-from .cache import pinned
+from .pins import pinned
 from .visitors import Visitor
 from .writer import config
 

@@ -42,7 +42,7 @@ from ..state_machine import (
 from ..storage.version_file import query_in_thread, version_file_of
 from ..storage.write_faults import WriteFault, fault_of
 from ..transport import tracing
-from .cache import latest, move_pin, shows, written
+from .cache import latest, shows
 from .command_builder import (
     encoded,
     expectations,
@@ -55,6 +55,7 @@ from .command_builder import (
 from .files import store_contents
 from .large_changes import parts_of, submit_in_parts
 from .leader import MIN_ATTEMPT_SECONDS, read_index_at_leader, store_at_leader
+from .pins import move_pin, written
 from .watcher import watcher
 
 logger = logging.getLogger("raft_config")

@@ -20,7 +20,9 @@ from django.http import HttpRequest
 from ..conf import did_you_mean
 from ..schema import MASK, Conditional, Setting, declared, own, stored_name_of
 from ..storage.version_file import TOKEN
-from .cache import Loaded, Pin, ProcessValues, current, latest, pin, pinned, state
+from .cache import ProcessValues, latest, state
+from .loaded import Loaded
+from .pins import Pin, current, pin, pinned
 from .visitors import Visitor, value_for_visitor, visiting
 
 _offering: Final = threading.Lock()

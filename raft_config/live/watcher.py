@@ -31,7 +31,8 @@ from ..schema import (
 )
 from ..signals import config_changed
 from ..storage.version_file import query_apart, version_file_of
-from .cache import Loaded, latest
+from .cache import latest
+from .loaded import Loaded
 
 if TYPE_CHECKING:
     from .history import Change

@@ -17,8 +17,9 @@ from django.db import DatabaseError, connection, transaction
 
 from raft_config import config
 from raft_config.conf import get_config
-from raft_config.live import cache
-from raft_config.live.cache import latest, overlay, pinned, pinned_when_read
+from raft_config.live import cache, pins
+from raft_config.live.cache import latest, overlay
+from raft_config.live.pins import pinned, pinned_when_read
 from raft_config.models import Node
 from raft_config.schema import Setting
 from raft_config.storage import stored_settings, version_file
@@ -365,10 +366,10 @@ def test_request_does_not_wait_for_another_one_that_loads(node, monkeypatch):
             assert config.LIMIT == 10
         connection.close()
 
-    monkeypatch.setattr(cache, "latest", load)
+    monkeypatch.setattr(pins, "latest", load)
     slow, other = threading.Thread(target=read), threading.Thread(target=read)
     slow.start()
-    is_loading.wait()
+    assert is_loading.wait(60)
     other.start()
     other.join(5.0)
     has_waited = other.is_alive()

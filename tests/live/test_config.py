@@ -28,7 +28,8 @@ from raft_config.exceptions import (
     UnavailableError,
 )
 from raft_config.live import cache, history, proposals
-from raft_config.live.cache import latest, overlay, written
+from raft_config.live.cache import latest, overlay
+from raft_config.live.pins import written
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
 

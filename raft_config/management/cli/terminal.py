@@ -37,8 +37,8 @@ from ...exceptions import (
     UnavailableError,
 )
 from ...live import config
-from ...live.cache import Loaded
 from ...live.file_formats import MAX_FILE_BYTES, too_large
+from ...live.loaded import Loaded
 from ...schema import MASK, Conditional, Setting, declared
 from ...schema.files import StoredFile
 from ...storage import stored_version

@@ -15,9 +15,10 @@ from django.utils.translation import gettext as _
 
 from ...exceptions import noop
 from ...live import config
-from ...live.cache import Loaded, latest
+from ...live.cache import latest
 from ...live.explanation import described_visitor, explain
 from ...live.file_formats import decode_text
+from ...live.loaded import Loaded
 from ...schema import Conditional, Setting, declared, groups
 from ...schema.files import as_data_url
 from .terminal import (

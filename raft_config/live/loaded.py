@@ -1,0 +1,66 @@
+"""The values of all settings at one version. They never change: `cache` replaces them whole."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from ..schema import Conditional, Setting, stored_name_of
+from ..state_machine import Value
+from ..storage.version_file import VersionFile
+from .visitors import current_visitor
+
+
+class ValuesForVisitor(dict[str, Any]):
+    """The current values. Conditional ones are left out, and resolved per visitor on each read."""
+
+    def __init__(self, values: Mapping[str, Any], conditional: Mapping[str, Conditional]) -> None:
+        super().__init__((name, each) for name, each in values.items() if name not in conditional)
+        self._conditional = conditional
+
+    def __missing__(self, name: str) -> Any:
+        conditional, visitor = self._conditional[name], current_visitor.get()
+        return conditional.value if visitor is None else visitor.value_of(name, conditional)
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Loaded:
+    """The values in force at one version."""
+
+    file: VersionFile
+    words: Any
+    """The shared memory that had the token when this was loaded."""
+    token: int
+    version: int
+    """last_applied of these values."""
+    declared: Mapping[str, Setting]
+    stored: Mapping[str, Value]
+    """All stored values, also under names that are not declared."""
+    values: Mapping[str, Any]
+    """The value of every declared setting, for everybody."""
+    is_complete: bool = True
+    """False if the database did not answer, and these are the declared defaults."""
+    conditional: Mapping[str, Conditional] = field(default_factory=dict)
+    """The settings that have other values for some visitors."""
+    for_visitor: Mapping[str, Any] = field(init=False)
+    """`values`, but with those of the current visitor where there are conditions."""
+
+    def __post_init__(self) -> None:
+        found = ValuesForVisitor(self.values, self.conditional) if self.conditional else self.values
+        object.__setattr__(self, "for_visitor", found)
+
+    def stored_value(self, name: str) -> Value | None:
+        """The stored value of a declared setting, even if it is under a former name."""
+        under = stored_name_of(name, self.stored)
+        return None if under is None else self.stored[under]
+
+    def exactly(self, name: str, value: Any) -> Any:
+        """What to set so that everybody gets `value`: present conditions are removed."""
+        is_plain = name in self.conditional and not isinstance(value, Conditional)
+        return Conditional(value) if is_plain else value
+
+    def index_of(self, name: str) -> int:
+        """The index of the entry that set it last; 0 if it is not set."""
+        stored = self.stored_value(name)
+        return 0 if stored is None else stored.index

@@ -1,0 +1,92 @@
+"""Lets a request, a task or a block read one version of all settings.
+
+Without a pin, two reads may see the values from before and from after a change. A pin holds one
+version in a context variable. A write in that context moves the pin, so that later reads see it.
+"""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import Any, Final
+
+from ..storage.version_file import TOKEN
+from .cache import latest, state
+from .loaded import Loaded
+
+
+class Pin:
+    """One version for all reads in a context: the latest one at the first read."""
+
+    __slots__ = ("for_visitor", "loaded", "lock")
+
+    def __init__(self, loaded: Loaded | None = None) -> None:
+        self.loaded = loaded
+        # Not shared: a process forked while another request holds it would wait forever.
+        self.lock = threading.Lock()
+        self.for_visitor: Mapping[str, Any] = {} if loaded is None else loaded.for_visitor
+
+    def get(self) -> Loaded:
+        if self.loaded is None:
+            with self.lock:  # threads of one request may come here at once
+                if self.loaded is None:
+                    self.loaded = latest()
+                    self.for_visitor = self.loaded.for_visitor
+        return self.loaded
+
+
+pin: Final[ContextVar[Pin | None]] = ContextVar("raft_config_pinned", default=None)
+written: Final[ContextVar[int]] = ContextVar("raft_config_written", default=0)
+"""The index of the last change made in this request, task or thread; 0 for none."""
+
+
+def current() -> Loaded:
+    """The pinned version if there is one, otherwise the latest."""
+    pinned_here = pin.get()
+    if pinned_here is not None:
+        return pinned_here.get()
+    loaded = state.loaded
+    if (
+        loaded is not None
+        and loaded.words[TOKEN] == loaded.token
+        and time.monotonic() < loaded.file.check_at
+    ):
+        return loaded
+    return latest()
+
+
+@contextmanager
+def pinned(*, newest: bool = False) -> Iterator[Loaded]:
+    """Let every read in the block see one version, in this thread or asynchronous task.
+
+    A version that is already pinned stays so, unless `newest` asks for the latest.
+    """
+    around = pin.get()
+    if around is not None and not newest:
+        yield around.get()
+        return
+    loaded = latest()
+    token = pin.set(Pin(loaded))
+    try:
+        yield loaded
+    finally:
+        pin.reset(token)
+
+
+@contextmanager
+def pinned_when_read() -> Iterator[None]:
+    """Like `pinned`, but the first read chooses the version: a request may read nothing."""
+    token = pin.set(Pin())
+    try:
+        yield
+    finally:
+        pin.reset(token)
+
+
+def move_pin() -> None:
+    """After a write within `pinned`, let its later reads see it."""
+    if pin.get() is not None:
+        pin.set(Pin())
