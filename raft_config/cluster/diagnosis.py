@@ -57,7 +57,7 @@ def diagnose(observed: Observation, probes: Probes | None = None) -> list[Findin
         # Everything else is a consequence of that, or has to wait for it.
         return [_older_copy(observed, observed.own)]
     for each in observed.others:
-        if each.facts and each.facts.has_removed(observed.own.node_id, observed.own.generation):
+        if each.facts and _was_removed_by(each.facts, observed.own):
             names = {
                 "leader": each.node_id,
                 "node": observed.own.node_id,
@@ -71,6 +71,12 @@ def diagnose(observed: Observation, probes: Probes | None = None) -> list[Findin
         found += _member(observed, each, probes)
     found.sort(key=lambda each: WORST_FIRST.index(each.level))
     return [_summary(observed, probes), *found]
+
+
+def _was_removed_by(leader: Facts, own: Facts) -> bool:
+    """A copy from before this node joined does not list it either. Joining that would lose data."""
+    is_older = leader.is_rolled_back or leader.last_log_index < own.commit_index
+    return leader.has_removed(own.node_id, own.generation) and not is_older
 
 
 # -- whether settings can be changed
@@ -98,6 +104,8 @@ def _quorum(observed: Observation) -> Finding:
         return findings.REFUSED_BY_MEMBERS("leader", nodes=", ".join(refusing))
     if up < needed:
         remedy, places = _recovery(observed)
+        if observed.configuration.is_majority({*_sound_voters(observed)}):
+            remedy = findings.NOTHING_LOST
         return findings.NO_QUORUM("leader", remedy=remedy, up=up, voters=voters, **places)
     kind = findings.QUORUM if up > needed else findings.NO_SPARE_VOTER
     if observed.leader_id is None:
@@ -105,6 +113,12 @@ def _quorum(observed: Observation) -> Finding:
     elif len(observed.voters) == 1:
         kind = findings.SINGLE_NODE
     return kind("leader", up=up, voters=voters, spare=up - needed)
+
+
+def _sound_voters(observed: Observation) -> list[str]:
+    """The voters that answer with their own, current database, the most complete log first."""
+    sound = [each.node_id for each in observed.survivors if not each.is_rolled_back]
+    return [each for each in sound if each in observed.configuration.voters]
 
 
 def _recovery(observed: Observation) -> tuple[str, dict[str, str]]:
@@ -340,8 +354,8 @@ def _rejoin(observed: Observation, node_id: str) -> tuple[str, dict[str, str]]:
     for each in observed.others:
         if each.facts and _leads_another_cluster(each.facts, observed.own):
             return findings.REJOIN_AFTER_RECOVERY, {**places, "url": address[each.node_id]}
-    sound = [each.node_id for each in observed.survivors if not each.is_rolled_back]
-    if observed.configuration.is_majority({*sound} & observed.configuration.voters):
+    sound = _sound_voters(observed)
+    if observed.configuration.is_majority({*sound}):
         return findings.LEADER_FIRST, {**places, "survivor": sound[0]}
     remedy, more = _recovery(observed)
     return remedy, {**places, **more}

@@ -47,7 +47,8 @@ LEADER_SLOW: Final = warning(
         "are up."
     ),
     noop(
-        "Check what keeps node %(leader)s busy. To let another node lead: `manage.py raft_transfer`"
+        "Check what keeps node %(leader)s busy. To let another node lead, on node %(leader)s: "
+        "`manage.py raft_transfer`"
     ),
 )
 """Settings may still be changed. Do not restart several nodes at once."""
@@ -87,6 +88,9 @@ the database of this node.
 RECOVER: Final = noop(
     "The other nodes have lost their databases, or have older copies of them. Node %(survivor)s "
     "has the most complete log. On node %(survivor)s: `manage.py raft_recover`"
+)
+NOTHING_LOST: Final = noop(
+    "Enough nodes answer, but too few of them take part. See the other findings."
 )
 NOTHING_TO_RECOVER: Final = noop(
     "Start the nodes that are down (%(down)s). No other node has any settings. Only if they are "
@@ -136,7 +140,7 @@ DATABASE_LOCKED: Final = error(
     noop("Another program keeps the database of node %(node)s locked, so the node has to wait."),
     noop(
         "End that program: an open database shell, a backup, or a transaction that does not end. "
-        "For SQLite, `fuser` with the path of the file names it."
+        "For SQLite, `fuser -v` with the path of the file lists it, and the node's own processes."
     ),
     stops_changes=True,
 )
@@ -225,12 +229,13 @@ NAME_IN_USE: Final = error(
     ),
     noop(
         "If that was this node, on node %(other)s: `manage.py raft_members remove %(node)s`. It "
-        "then joins by itself, if its driver runs. Otherwise give this node another NODE_ID."
+        "then joins by itself, if its driver runs. Otherwise give this node another NODE_ID and a "
+        "new database."
     ),
     stops_changes=True,
 )
-"""Either the node lost its database, or two nodes have the same NODE_ID. Do not copy a database
-from another node.
+"""Either the node lost its database, or two nodes have the same NODE_ID. A database keeps the
+NODE_ID of its first start. Do not copy a database from another node.
 """
 REMOVED: Final = error(
     "removed",
@@ -330,8 +335,8 @@ LEADER_FIRST: Final = noop(
     "The other nodes need a leader first: run `raft_doctor` on node %(survivor)s, and follow it."
 )
 GO_ON_WITH_COPY: Final = noop(
-    "If other nodes have joined this one since the copy was made, run `raft_recover --join` with "
-    "the URL of one of them. Otherwise, to continue with the copy, on node %(node)s: `manage.py "
+    "If other nodes have joined this one since the copy was made, run `raft_doctor` on one of "
+    "them, and follow it. Otherwise, to continue with the copy, on node %(node)s: `manage.py "
     "raft_recover`"
 )
 

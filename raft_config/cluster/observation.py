@@ -117,6 +117,8 @@ def observe(
     leader = facts.get(leader_id or "")
     is_leader_slow = here.hears_leader and answers.get(leader_id or "", NO_ANSWER).is_silent
     up = _up(here, leader, facts, counting)
+    # Such a node may answer heartbeats, but it stores no change.
+    up -= {node_id for node_id, each in facts.items() if each.write_fault}
     if is_leader_slow:
         up.add(str(leader_id))
     last_index = max(here.commit_index, leader.commit_index if leader else 0)
@@ -150,6 +152,9 @@ def _leader(
     term, node_id = max(claims, default=(-1, ""))
     if term >= here.term:
         return node_id
+    followed = facts.get(here.leader_id or "")
+    if followed and followed.role != "leader" and not here.hears_leader:
+        return None  # it has stepped down; without a driver, this node does not notice
     return None if here.leader_id in facts.keys() - counting.keys() else here.leader_id
 
 

@@ -298,6 +298,31 @@ def test_wiped_majority_is_not_advised_to_remove_the_node_that_has_the_settings(
     assert "Do not remove node c" in only.remedy
 
 
+def test_nodes_that_the_leader_does_not_hear_are_not_taken_for_lost(node):
+    found = composed(leader="b", b=said("b", role="leader", up=("b",)))
+    assert found.summary.code == "no-quorum"
+    assert found.summary.remedy.startswith("Enough nodes answer")
+
+
+@pytest.mark.parametrize("sign", [{"is_rolled_back": True}, {"last_log_index": 2}])
+def test_copy_from_before_this_node_joined_has_not_removed_it(node, sign):
+    own = said("a", last_log_index=9, commit_index=9)
+    alone = {"role": "leader", "members": ("b",), "last_log_index": 9}
+    assert composed(leader=None, a=own, b=said("b", **alone)).summary.code == "removed"
+    assert composed(leader=None, a=own, b=said("b", **alone | sign)).summary.code != "removed"
+
+
+def test_leader_that_has_stepped_down_is_not_asked_who_is_up(node):
+    found = composed(leader="b", b=said("b", role="follower"))
+    assert (found.headline, codes(found)) == ("3 of 3 voters up, but none of them leads yet.", [])
+
+
+def test_nodes_that_cannot_store_a_change_are_no_quorum(node):
+    found = composed(b=said("b", write_fault="locked"), c=said("c", write_fault="locked"))
+    assert found.headline == "1 of 3 voters up: no change can be made until more are back."
+    assert found.summary.remedy.startswith("Enough nodes answer")
+
+
 def test_wiped_node_that_is_the_only_one_left_is_not_recovered_from(node):
     found = composed(leader=None, a=wiped("a"), b=DOWN, c=DOWN)
     assert "restore a backup" in found.summary.remedy
