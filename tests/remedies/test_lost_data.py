@@ -5,22 +5,31 @@ Each test damages a cluster of real nodes, and lets this operator begin on each 
 
 from __future__ import annotations
 
+import re
 import sqlite3
 from contextlib import closing
+from pathlib import Path
 
 import pytest
 
 from benchmarks.nodes import wait_for
-from demo_site import processes
 from tests.e2e.growing import Cluster, growing
 
-from .operator import REAL_NODES, Operator, await_finding, check, file_of, start, stop
+from .diagnosis import (
+    PatientOperator,
+    await_health,
+    await_remedy,
+    await_voters,
+    change,
+    run_commands,
+)
+from .operator import REAL_NODES, check, file_of, start, stop
 
 pytestmark = REAL_NODES
 
 
 def backup(nodes: Cluster, *node_ids: str) -> None:
-    """Copy the databases aside while the nodes are stopped."""
+    """Copy the databases aside."""
     for each in node_ids:
         database = file_of(nodes, each)
         copy = database.with_name("yesterday")
@@ -28,14 +37,17 @@ def backup(nodes: Cluster, *node_ids: str) -> None:
             old.backup(new)
 
 
-def restore(nodes: Cluster, *node_ids: str) -> None:
+def restore(nodes: Cluster, *node_ids: str, whole_disk: bool = True) -> None:
+    """With the whole disk, the file is lost by which a node itself recognises an older copy."""
     for each in node_ids:
         database = file_of(nodes, each)
         for path in database.parent.glob("db.sqlite3-*"):
-            path.unlink()
+            if whole_disk or not path.name.endswith("-saves"):
+                path.unlink()
         database.with_name("yesterday").replace(database)
 
 
+@pytest.mark.follows("database-replaced", "With `no-quorum`, if starting", "With `older-copy`")
 @pytest.mark.parametrize("first", "abc")
 @pytest.mark.parametrize("wiped", ["c", "bc"])
 def test_wiped_databases_lose_no_setting(nodes: Cluster, wiped: str, first: str) -> None:
@@ -43,11 +55,16 @@ def test_wiped_databases_lose_no_setting(nodes: Cluster, wiped: str, first: str)
     for each in wiped:
         nodes.wipe(each)
     start(nodes, *"abc")
-    operator = Operator(nodes)
+    if wiped == "c":
+        await_remedy(nodes, first, "database-replaced", "raft_members remove c`. Then on node c")
+    else:
+        await_remedy(nodes, "a", "no-quorum", "The other nodes have lost their databases")
+    operator = PatientOperator(nodes)
     operator.repair(first)
     check(nodes, operator, "old")
 
 
+@pytest.mark.follows("older-copy")
 @pytest.mark.parametrize("first", "abc")
 @pytest.mark.parametrize(("restored", "value"), [("c", "new"), ("bc", "new"), ("abc", "old")])
 def test_older_copies_lose_no_setting(
@@ -61,19 +78,25 @@ def test_older_copies_lose_no_setting(
     stop(nodes, *"abc")
     restore(nodes, *restored)
     start(nodes, *"abc")
-    operator = Operator(nodes)
+    if restored != "abc":  # otherwise nobody knows of a later change
+        await_remedy(nodes, first, "older-copy")
+    operator = PatientOperator(nodes)
     operator.repair(first)
     check(nodes, operator, value)
 
 
+@pytest.mark.follows("no-quorum")
 @pytest.mark.parametrize("lost", ["ab", "bc"])
 def test_lost_majority_loses_no_setting_of_the_survivor(nodes: Cluster, lost: str) -> None:
     stop(nodes, *lost)
-    operator = Operator(nodes)
-    operator.repair(*({*"abc"} - {*lost}))
+    (survivor,) = nodes.agents
+    await_remedy(nodes, survivor, "no-quorum", f"lost for good, on node {survivor}")
+    operator = PatientOperator(nodes)
+    operator.repair(survivor)
     check(nodes, operator, "old")
 
 
+@pytest.mark.follows("name-in-use")
 @pytest.mark.parametrize(("setting", "first"), [("PEERS", "c"), ("JOIN", "a")])
 def test_wiped_node_that_had_joined_later_comes_back(setting: str, first: str) -> None:
     """Its driver asks to be added all the time, also while the operator does."""
@@ -85,57 +108,98 @@ def test_wiped_node_that_had_joined_later_comes_back(setting: str, first: str) -
             stop(nodes, "a")
             nodes.name_in_peers(3)
             start(nodes, *"abc")
-        wait_for(nodes.are_level)
+        await_voters(nodes, 3)
         stop(nodes, "c")
         nodes.wipe("c")
         start(nodes, "c")
-        operator = Operator(nodes)
+        await_remedy(nodes, "c", "name-in-use", "If that was this node")
+        await_remedy(nodes, "a", "database-replaced", "Node c then joins by itself")
+        operator = PatientOperator(nodes)
         operator.repair(first)
         check(nodes, operator, "old")
         # A node that has joined by itself must not be removed a second time.
         assert "Remove it first" not in "".join(operator.did)
 
 
-# -- remedies that are no command
+@pytest.mark.follows("unknown-changes", "With `older-copy`")
+def test_only_copy_survives_a_wiped_majority_that_has_elected_a_leader(nodes: Cluster) -> None:
+    for number in range(10):
+        change(nodes, "a", f"change {number}")
+    wait_for(nodes.are_level)
+    stop(nodes, *"abc")
+    for each in "bc":
+        nodes.wipe(each)
+    start(nodes, *"bc")
+    wait_for(nodes.leader, 120)
+    start(nodes, "a")
+    await_remedy(nodes, "b", "unknown-changes", "Run `raft_doctor` on it")
+    run_commands(nodes, await_remedy(nodes, "a", "no-quorum", "have lost their databases"))
+    for each in "bc":
+        run_commands(nodes, await_remedy(nodes, each, "other-cluster", "It backs up what"))
+    await_health(nodes, "change 9")
 
 
-def test_overdue_change_of_a_single_node_is_made_once_its_driver_runs() -> None:
-    with growing(1, room=2) as nodes:
-        nodes.kill("a")  # its web server would begin to drive it when raft_doctor calls
-        nodes.do("a", "raft_config", "set", "SHOP_NAME=sale", "--apply-at", "+2s")
-        remedy = await_finding(nodes, "a", "change-overdue")["remedy"]
-        assert "start `raft_node` on node a" in remedy
-        assert nodes.agents["a"].ask()["value"] != "sale"
-        nodes.start("a")
-        wait_for(lambda: nodes.agents["a"].ask()["value"] == "sale")
-        wait_for(Operator(nodes).is_healthy)
-
-
-def test_node_without_a_driver_is_healthy_once_it_has_one(nodes: Cluster) -> None:
-    nodes.kill("b", processes.RAFT)
-    assert "Start `raft_node`" in await_finding(nodes, "c", "not-driven")["remedy"]
-    nodes.start_one("b", processes.RAFT)
-    wait_for(Operator(nodes).is_healthy)
-
-
-def test_database_that_another_program_locks_is_named_and_recovers_by_itself(
-    nodes: Cluster,
+@pytest.mark.follows("With `no-quorum`, if starting")
+def test_backup_brings_the_settings_back_if_no_node_has_them(
+    nodes: Cluster, tmp_path: Path
 ) -> None:
-    with closing(sqlite3.connect(file_of(nodes, "a"), isolation_level=None)) as program:
-        program.execute("BEGIN IMMEDIATE")
-        assert "End that program" in await_finding(nodes, "a", "database-locked")["remedy"]
-        program.execute("ROLLBACK")
-    wait_for(Operator(nodes).is_healthy)
-    assert "error" not in nodes.agents["a"].ask(set="new")
+    file = str(tmp_path / "settings.backup")
+    nodes.do("a", "raft_backup", file)
+    stop(nodes, *"abc")
+    for each in "abc":
+        nodes.wipe(each)
+    start(nodes, "a")
+    await_remedy(nodes, "a", "no-quorum", "restore a backup with `raft_restore`")
+    said = nodes.do("a", "raft_restore", file, "--yes")
+    (command,) = re.findall(r"On each other node: (.+)", said)
+    for each in "bc":
+        run_commands(nodes, f"On node {each}: `{command}`")
+        start(nodes, each)
+    await_health(nodes, "old")
 
 
-def test_node_with_another_secret_is_named_and_catches_up_with_the_right_one(
-    nodes: Cluster,
-) -> None:
-    operator = Operator(nodes)
-    nodes.give_secrets("c", "a secret that no other node has ever been given")
-    assert "error" not in nodes.agents["a"].ask(set="new", timeout=60)
-    wait_for(lambda: any("the same secret" in each["text"] for each in operator.wrong("a")))
-    nodes.give_secrets("c")
-    wait_for(operator.is_healthy)
-    check(nodes, operator, "new")
+@pytest.mark.follows("With an older or empty database")
+def test_wiped_node_joins_once_the_others_have_a_leader_again(alone: Cluster) -> None:
+    alone.grow_by(2)
+    await_voters(alone, 3)
+    stop(alone, *"bc")
+    alone.wipe("c")
+    start(alone, "c")
+    await_remedy(alone, "c", "name-in-use", "need a leader first: run `raft_doctor` on node a")
+    await_remedy(alone, "a", "no-quorum", "Start the nodes that are down (b)")
+    start(alone, "b")
+    run_commands(alone, await_remedy(alone, "c", "name-in-use", "If that was this node"))
+    await_health(alone, "old")
+
+
+@pytest.mark.follows("With an older or empty database")
+def test_copy_is_used_if_the_node_that_joined_since_is_lost(alone: Cluster) -> None:
+    backup(alone, "a")
+    alone.grow_by(1)
+    await_voters(alone, 2)
+    stop(alone, *"ab")
+    restore(alone, "a", whole_disk=False)
+    start(alone, "a")
+    run_commands(alone, await_remedy(alone, "a", "older-copy", "to continue with the copy"))
+    await_health(alone, "old")
+    change(alone, "a", "newer")
+
+
+@pytest.mark.follows("With an older or empty database")
+@pytest.mark.parametrize("joined", [1, 2])
+def test_copy_from_before_others_joined_gets_their_changes(alone: Cluster, joined: int) -> None:
+    backup(alone, "a")
+    alone.grow_by(joined)
+    await_voters(alone, 1 + joined)
+    change(alone, "a", "new")
+    wait_for(alone.are_level)
+    stop(alone, "a")
+    restore(alone, "a")
+    start(alone, "a")
+    await_remedy(alone, "a", "older-copy", "run `raft_doctor` on one of them")
+    step = "On node b: `manage.py raft_recover`" if joined == 1 else "raft_members remove a"
+    run_commands(alone, await_remedy(alone, "b", "older-copy", step))
+    if joined == 1:  # as the recovery on node b says at its end
+        url = alone.cluster.node("b").raft_url
+        run_commands(alone, f"On node a: `manage.py raft_recover --join {url}`")
+    await_health(alone, "new")
