@@ -94,7 +94,11 @@ def propose(
         texts = encoded(whole, reset)
         # What a temporary change hides under a former name comes back at its end.
         replaced = () if ends_at is not None else texts
-        store_contents(texts.values(), lambda part: submit(part, timeout_seconds))
+        try:
+            store_contents(texts.values(), lambda part: submit(part, timeout_seconds))
+        except OutcomeUnknownError as error:
+            # A retry with the id of a part would get that part's answer, and change nothing.
+            raise OutcomeUnknownError(request_id) from error
         known = expectations(kept)
         command = Command(
             request_id=request_id,

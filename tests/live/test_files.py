@@ -13,8 +13,8 @@ from django.core.management import call_command
 from django.template import Context, Template
 
 from raft_config import Conditional, config
-from raft_config.exceptions import InvalidCommandError
-from raft_config.live import history, import_export
+from raft_config.exceptions import InvalidCommandError, OutcomeUnknownError
+from raft_config.live import history, import_export, proposals
 from raft_config.models import FileContent
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
@@ -227,3 +227,16 @@ def test_json_of_a_file_can_be_sent_back():
     setting = Setting(None, type="image")
     sent = json.loads(json.dumps(setting.to_json(config.LOGO)))
     assert setting.clean_json(sent) == config.LOGO
+
+
+def test_retry_with_the_id_of_an_unanswered_upload_sets_the_file(monkeypatch):
+    def lose_answer(node, command, deadline, store=proposals.store_at_leader):
+        store(node, command, deadline)
+        raise OutcomeUnknownError(command.request_id)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(proposals, "store_at_leader", lose_answer)
+        with pytest.raises(OutcomeUnknownError) as raised:
+            config.set("LOGO", ContentFile(PNG, name="logo.png"))
+    config.set("LOGO", ContentFile(PNG, name="logo.png"), request_id=raised.value.request_id)
+    assert config.LOGO.read() == PNG
