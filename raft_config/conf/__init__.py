@@ -14,7 +14,7 @@ Validation that needs the database, the network or another app is in `checks`. S
 on as they are: `schema.declared()` turns them into `Setting` objects.
 """
 
-from .loader import get_config, has_peers, problems
+from .loader import get_config, given_keys, has_peers, problems
 from .options import ENGINES, ETCD, KEYS, EtcdOptions, FieldSpec, PeersProvider, RaftConfig, name_of
 from .parsers import MAKE_KEY, did_you_mean, url_problem
 
@@ -29,6 +29,7 @@ __all__ = [
     "RaftConfig",
     "did_you_mean",
     "get_config",
+    "given_keys",
     "has_peers",
     "name_of",
     "problems",

@@ -43,6 +43,12 @@ def problems() -> list[ConfigurationError]:
     return _build(_raw())[1]
 
 
+def given_keys() -> frozenset[str]:
+    """The keys that the project has written in RAFT_CONFIG."""
+    given = _raw()
+    return frozenset(given if isinstance(given, Mapping) else ())
+
+
 def _raw() -> object:
     spec = getattr(sys.modules.get(os.environ.get(ENVIRONMENT_VARIABLE, "")), "__spec__", None)
     if spec is not None and getattr(spec, "_initializing", False):

@@ -44,8 +44,7 @@ FIELDSETS = {"Prices": ("TAX", "SALE_FROM"), "Other": tuple(CONFIG.keys() - {"TA
 def configure(folder, *, is_declared, backend):
     """The settings of the project, before or after the declarations were pasted."""
     raft_config = {"VERSION_FILE": str(folder / "version")}
-    if is_declared:
-        raft_config |= {"SETTINGS": CONFIG | FLAGS, "FIELDS": FIELDS, "FIELDSETS": FIELDSETS}
+    raft_config |= {"SETTINGS": CONFIG | FLAGS, "FIELDS": FIELDS, "FIELDSETS": FIELDSETS}
     settings.configure(
         SECRET_KEY="x",
         USE_TZ=True,
@@ -62,7 +61,7 @@ def configure(folder, *, is_declared, backend):
         CONSTANCE_CONFIG=CONFIG,
         CONSTANCE_ADDITIONAL_FIELDS=FIELDS,
         CONSTANCE_CONFIG_FIELDSETS=FIELDSETS,
-        RAFT_CONFIG=raft_config,
+        RAFT_CONFIG=raft_config if is_declared else {},
     )
     django.setup()
 

@@ -10,6 +10,7 @@ from typing import Any
 from django.core.exceptions import ValidationError
 from django.utils.translation import gettext as _
 
+from ...conf import given_keys
 from ...conf.translation import localized_message
 from ...live import config
 from ...schema import SchemaError, declared
@@ -88,6 +89,19 @@ def copy_values(
     data["notes"] = list(notes)
     terminal.answer({**data, **done}, [*lines, ending])
     return Exit.REFUSED if is_refused else Exit.DONE
+
+
+def declarations_to_paste(sources: Mapping[str, str]) -> list[str]:
+    """Lines that add to keys of RAFT_CONFIG; `sources` has the Python code for each key.
+
+    They must keep what the project has: a node would lose its name, its peers and its settings.
+    """
+    given = given_keys()
+    lines = ["    **RAFT_CONFIG,"] if given else []
+    for key, source in sources.items():
+        both = f'dict({source}) | dict(RAFT_CONFIG["{key}"])'  # FIELDSETS may be pairs
+        lines += f'    "{key}": {both if key in given else source},'.split("\n")
+    return ["RAFT_CONFIG = {", *lines, "}"]
 
 
 def declare_first(

@@ -23,7 +23,7 @@ from django.utils.translation import gettext as _
 from ...exceptions import noop
 from ...schema import Conditional, SchemaError, declared
 from ...schema.conditions import Clause
-from .copied_values import copy_options, copy_values, declare_first
+from .copied_values import copy_options, copy_values, declarations_to_paste, declare_first
 from .terminal import Action, Exit, Terminal
 
 
@@ -45,7 +45,7 @@ def _copy(terminal: Terminal, options: Namespace) -> Exit:
             f'        "{name}": (False, {getattr(found[name][0], "note", "")!r}),'
             for name in undeclared
         ]
-        snippet = ["RAFT_CONFIG = {", '    "SETTINGS": {', *lines, "    },", "}"]
+        snippet = declarations_to_paste({"SETTINGS": "\n".join(["{", *lines, "    }"])})
         return declare_first(terminal, undeclared, snippet, is_dry=options.dry_run)
     notes = [f"{name}: {note}" for name, stored in found.items() for note in _notes(stored[0])]
     return copy_values(terminal, options, values, app="waffle", notes=notes)

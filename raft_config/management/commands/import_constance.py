@@ -20,7 +20,7 @@ from django.utils.translation import gettext as _
 
 from ...exceptions import noop
 from ...schema import SchemaError, declared
-from ..cli.copied_values import copy_options, copy_values, declare_first
+from ..cli.copied_values import copy_options, copy_values, declarations_to_paste, declare_first
 from ..cli.terminal import Exit, Terminal, TranslatedCommand, run_action
 
 PASTED = {"SETTINGS": "CONFIG", "FIELDS": "ADDITIONAL_FIELDS", "FIELDSETS": "CONFIG_FIELDSETS"}
@@ -59,12 +59,9 @@ def _constance() -> ModuleType:
 
 def _snippet(constance: ModuleType) -> list[str]:
     """The declarations, below those of constance in the same file."""
-    lines = [
-        f'    "{key}": CONSTANCE_{name},'
-        for key, name in PASTED.items()
-        if getattr(constance, name)
-    ]
-    return ["RAFT_CONFIG = {", *lines, "}"]
+    return declarations_to_paste(
+        {key: f"CONSTANCE_{name}" for key, name in PASTED.items() if getattr(constance, name)}
+    )
 
 
 def _stored(constance: ModuleType) -> dict[str, Any]:
