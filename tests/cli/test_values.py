@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import datetime as dt
 import getpass
+import io
 import json
 from decimal import Decimal
 
@@ -352,3 +353,21 @@ def test_help_names_every_action(capsys):
 def test_json_is_one_line():
     assert json.loads(run("get", "MAX_ITEMS", "--json").out.strip())["value"] == 20
     assert len(run("list", "--json").lines) == 1
+
+
+def test_change_is_not_reported_as_refused_because_its_value_cannot_be_printed():
+    out = io.TextIOWrapper(io.BytesIO(), encoding="ascii")
+    call_command("raft_config", "set", "SITE_NAME=Café", stdout=out)
+    assert out.buffer.getvalue().startswith(rb"SITE_NAME = Caf\xe9")
+    with pytest.raises(CommandError, match="PYTHONUTF8=1"):
+        call_command("raft_config", "get", "SITE_NAME", stdout=out)
+
+
+def test_file_is_named_by_its_path_at_the_prompt_and_for_a_condition(settings, stdin, tmp_path):
+    declared = {"TERMS": Setting(None, type="file")}
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    for name in ("all.txt", "staff.txt"):
+        (tmp_path / name).write_text(name)
+    stdin(f"{tmp_path / 'all.txt'}\n", is_terminal=True)
+    assert "staff.txt" in run("set", "TERMS", "--when", "staff", tmp_path / "staff.txt").out
+    assert config.TERMS.read() == b"all.txt"

@@ -92,6 +92,9 @@ class Terminal:
         text = "".join(f"{line}\n" for line in lines)
         if not exact or self.out.isatty():
             text = without_controls(text)
+        if not exact and not self.writes_unicode:
+            # An error here would report a change as refused after it was made.
+            text = text.encode(self.out.encoding, "backslashreplace").decode(self.out.encoding)
         self.out.write(text, ending="")
 
     @property

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import getpass
+import os
 import sys
 from argparse import ArgumentParser, Namespace
 from collections.abc import Mapping, Sequence
@@ -177,7 +178,10 @@ def _set(terminal: Terminal, options: Namespace) -> Exit:
         if len(values) > 1:
             raise CommandError(_("Conditions are set for one setting at a time."))
         for name, value in values.items():
-            cases = [(text, settings[name].parse(each)) for text, each in options.when]
+            cases = [
+                (text, settings[name].parse(_with_file_content(settings[name], each)))
+                for text, each in options.when
+            ]
             values[name] = Conditional(value, cases)
     done = write(options, values, expected=expected)
     if not options.apply_at:  # the existing conditions were kept
@@ -220,9 +224,9 @@ def _assignments(words: Sequence[str]) -> dict[str, str | None]:
 def _given_text(setting: Setting, name: str, text: str | None) -> str:
     """The value as text: from the command line, from standard input, or typed at a prompt."""
     if text is None:
-        return _typed_text(setting, name)
+        return _with_file_content(setting, _typed_text(setting, name))
     if setting.kind.stored == "file" and not text.startswith("data:"):
-        return as_data_url("", "" if text == "-" else Path(text).name, read_input(text))
+        return _data_url_of(text)
     if text == "-":
         arrived = decode_text(read_standard_input())
         if not arrived:
@@ -240,6 +244,17 @@ def _given_text(setting: Setting, name: str, text: str | None) -> str:
         )
         raise CommandError(problem % {"name": name})
     return text
+
+
+def _with_file_content(setting: Setting, text: str) -> str:
+    """The content, if the setting is a file and the text is the path of one; otherwise the text."""
+    # Path.is_file() raises an error for a text that is too long for a path, such as a data URL.
+    is_path = setting.kind.stored == "file" and os.path.isfile(text)  # noqa: PTH113
+    return _data_url_of(text) if is_path else text
+
+
+def _data_url_of(path: str) -> str:
+    return as_data_url("", "" if path == "-" else Path(path).name, read_input(path))
 
 
 def _typed_text(setting: Setting, name: str) -> str:
