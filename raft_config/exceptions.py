@@ -214,12 +214,17 @@ class ProposalError(RaftConfigError):
 class NotLeaderError(ProposalError):
     """This node is not the leader. Nothing was stored."""
 
-    def __init__(self, leader_id: str | None, term: int) -> None:
+    def __init__(self, leader_id: str | None, term: int, *, is_removed: bool = False) -> None:
         known = noop("Node %(leader)s leads term %(term)d; send the change there.")
         unknown = noop(
             "No leader is known in term %(term)d. Try again in a moment. If this lasts, run "
             "'manage.py raft_doctor' to find out why."
         )
+        if is_removed:
+            unknown = noop(
+                "This node was removed from the cluster. Use another node, or run "
+                "'manage.py raft_doctor' to see how to bring this one back."
+            )
         super().__init__(known if leader_id else unknown, leader=leader_id, term=term)
         self.leader_id = leader_id
         self.term = term

@@ -22,6 +22,7 @@ from ..exceptions import (
 )
 from ..node.node import Node
 from ..state_machine import AnyCommand, encode_command, version_needed
+from ..storage.ring_buffers import KEPT_EVENTS
 from ..transport.wire import text_of
 
 RETRY_SECONDS = 0.05
@@ -43,7 +44,7 @@ def store_at_leader(node: Node, command: AnyCommand, deadline: float) -> int:
     `deadline` is by the monotonic clock; there is always one attempt. Raises as `propose`.
     """
     data = encode_command(command)
-    attempts = _Attempts(deadline, command.request_id)
+    attempts = _Attempts(node, deadline, command.request_id)
     while True:
         try:
             leader_id, seconds = node.leader_or_self(), attempts.seconds_left()
@@ -62,7 +63,7 @@ def store_at_leader(node: Node, command: AnyCommand, deadline: float) -> int:
 
 def read_index_at_leader(node: Node, deadline: float) -> int:
     """Return the index for a linearizable read that begins now. Each attempt is a fresh round."""
-    attempts = _Attempts(deadline)
+    attempts = _Attempts(node, deadline)
     while True:
         try:
             leader_id, seconds = node.leader_or_self(), attempts.seconds_left()
@@ -83,6 +84,18 @@ def _require_version(node: Node, needed: int) -> None:
             raise UnsupportedCommandError(needed, agreed)
 
 
+def _is_removed(node: Node) -> bool:
+    """Whether this node knows of its removal: from its log, or from a member since its last leader.
+
+    The entry that removes a follower is usually not sent to it.
+    """
+    state = node.state
+    if node.node_id in state.configuration.removed:
+        return state.configuration.index <= state.commit_index
+    kinds = (each.kind for each in node.journal.rings.events(KEPT_EVENTS))
+    return next((each for each in kinds if each in ("removed", "leader")), "") == "removed"
+
+
 class _Attempts:
     """Decides whether a failed request to the leader is repeated.
 
@@ -90,8 +103,9 @@ class _Attempts:
     may have stored it, a later refusal no longer proves that nothing was stored.
     """
 
-    def __init__(self, deadline: float, request_id: str = "") -> None:
+    def __init__(self, node: Node, deadline: float, request_id: str = "") -> None:
         """A read has no request id."""
+        self._node = node
         self._deadline = deadline
         self._request_id = request_id
         self._may_be_stored = False
@@ -111,5 +125,7 @@ class _Attempts:
         if not may_try_again or time.monotonic() + RETRY_SECONDS > self._deadline:
             if self._may_be_stored:
                 raise OutcomeUnknownError(self._request_id) from error
+            if isinstance(error, NotLeaderError) and _is_removed(self._node):
+                raise NotLeaderError(None, error.term, is_removed=True) from error
             raise error
         time.sleep(RETRY_SECONDS)

@@ -5,6 +5,7 @@ each test says.
 """
 
 import threading
+from functools import partial
 from unittest.mock import Mock
 
 import pytest
@@ -12,6 +13,7 @@ from django.core.exceptions import ValidationError
 from django.db import InterfaceError, OperationalError, transaction
 from django.test import override_settings
 
+from raft_config.core.effects import LeaderChanged, Removed
 from raft_config.core.events import ApplyCommit
 from raft_config.core.log import Entry
 from raft_config.exceptions import (
@@ -411,3 +413,13 @@ def test_change_during_which_the_database_fails_may_be_stored(node, monkeypatch)
     with pytest.raises(OutcomeUnknownError) as raised:
         proposals.propose({"LIMIT": 20}, request_id="again")
     assert raised.value.request_id == "again"
+
+
+@pytest.mark.parametrize("ask", [proposals.read_index, partial(proposals.propose, {"LIMIT": 20})])
+def test_removed_node_says_so_until_it_has_followed_a_leader_again(node, ask):
+    node.journal.note_effect(Removed(by="b"), "a", 1)
+    with pytest.raises(NotLeaderError, match="This node was removed"):
+        ask(timeout_seconds=0)
+    node.journal.note_effect(LeaderChanged(leader_id="b", term=2), "a", 2)
+    with pytest.raises(NotLeaderError, match="No leader is known"):
+        ask(timeout_seconds=0)
