@@ -61,7 +61,10 @@ def _problems_of(node: Node) -> OngoingProblems:
 def drive_or_raise(node: Node, seconds: float, *, as_standby: bool = False) -> None:
     """Drive the node for this time. Raises the errors of its database, and RolledBackError."""
     resume_if_missed(node)
-    join_cluster()
+    # Only the driver asks JOIN to add a new node. Until it runs, an operator can add the node by
+    # hand, and decide whether it gets a vote.
+    if not (as_standby and node.config.join and not node.state.configuration.members):
+        join_cluster()
     comparison.run_if_due()
     node.run_for(seconds, as_standby=as_standby)
 

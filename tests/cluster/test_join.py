@@ -5,6 +5,7 @@ import logging
 import pytest
 from django.test import override_settings
 
+from raft_config.cluster.driver import drive_or_raise
 from raft_config.cluster.join import add_joining_node, join_cluster
 from raft_config.cluster.recovery import join_again
 from raft_config.core.configuration import Configuration, Member
@@ -52,6 +53,13 @@ def test_newcomer_asks_the_configured_member_with_its_address_and_incarnation(no
         "promote": True,
     }
     assert node.transport.calls == [("b", URLS["b"], "join", asked)]
+
+
+@pytest.mark.parametrize(("as_standby", "asks"), [(False, True), (True, False)])
+def test_driver_asks_to_be_added_but_a_web_process_does_not(node, as_standby, asks):
+    """Otherwise the node would have a vote before `raft_members add --learner` is confirmed."""
+    drive_or_raise(node, 0.01, as_standby=as_standby)
+    assert any(name == "join" for _, _, name, _ in node.transport.calls) == asks
 
 
 def test_driver_and_operator_who_join_at_once_name_the_same_database(node):

@@ -29,7 +29,9 @@ class Command(OperatorCommand):
         json_option(
             actions.add_parser("list", help=_("list the members; each one reports its own state"))
         )
-        add = self._action(actions, "add", _("add a node; start it with JOIN first"))
+        add = self._action(
+            actions, "add", _("add a node; first set JOIN on it, and start only its web server")
+        )
         add.add_argument(
             "url", help=_("where the members can reach it, like http://10.0.0.4:8000/raft")
         )
