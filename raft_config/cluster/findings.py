@@ -285,7 +285,8 @@ OTHER_CLUSTER: Final = error(
     ),
     noop(
         "Compare the settings of both nodes, and decide which cluster to keep. On each node of "
-        "the other one, run `raft_recover --join` with the URL of a node to keep."
+        "the other one, run `raft_recover --join` with the URL of a node to keep. It says so if "
+        "the node has to be removed there first."
     ),
 )
 """Each cluster accepts changes of its own, and they never mix. Do not run `raft_recover --join`

@@ -197,7 +197,13 @@ def plan_joining(node: Node, url: str) -> Facts:
         )
     generation = node.state.configuration.generation
     is_waiting = not node.state.configuration.members
-    if node.node_id in found.members and found.generation == generation and not is_waiting:
+    is_member = node.node_id in found.members and found.generation == generation
+    # It left that cluster by a restore or a recovery. The leader would refuse it too, but only
+    # after it has forgotten its settings.
+    has_left = not is_empty(node) and found.knows_another_database_of(
+        node.node_id, node.state.incarnation
+    )
+    if (is_member or has_left) and not is_waiting:
         raise MembershipError(
             noop(
                 "Node %(node)s is a member of that cluster, which may need what it stores. Remove "

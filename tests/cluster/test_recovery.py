@@ -356,6 +356,13 @@ def test_member_whose_log_counts_does_not_forget_it(written, peers):
     assert written.state.incarnation == before.incarnation
 
 
+def test_restored_node_keeps_its_settings_while_its_old_cluster_would_refuse_it(written, peers):
+    member_found(peers, members=("a", "b"), member_incarnations=("before the restore", ""))
+    ended = recover("--join", "http://b.test/raft", "--confirm", "forget a")
+    assert (ended.code, texts(written)) == (1, {"LIMIT": "7"})
+    assert "raft_members remove a" in ended.error
+
+
 def test_joining_has_to_be_typed_and_can_be_looked_at_first(written, peers):
     member_found(peers)
     before = written.state.incarnation
