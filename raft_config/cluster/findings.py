@@ -196,8 +196,8 @@ NOT_A_MEMBER: Final = warning(
     "not-a-member",
     noop("This node is not a member of the cluster yet. It is waiting for the leader to add it."),
     noop(
-        "Start its driver, `raft_node`: it asks %(url)s until it is added. The leader's log says "
-        "why if that takes long."
+        "Start its driver, `raft_node`: it asks %(url)s until it is added. If that takes long, "
+        "the log of this node says why."
     ),
     stops_changes=True,
 )
@@ -211,7 +211,7 @@ NOTHING_TO_JOIN: Final = noop(
 JOIN_FAILS: Final = error(
     "join-fails",
     noop("This node cannot join the cluster. %(problem)s"),
-    noop("Start the node at %(url)s, or correct RAFT_CONFIG['JOIN']."),
+    noop("Start the node at %(url)s, or correct RAFT_CONFIG['JOIN'] and restart this node."),
     stops_changes=True,
 )
 """The node keeps asking, and joins as soon as that URL answers. Do not remove `JOIN`: a new node
