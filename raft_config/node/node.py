@@ -114,6 +114,9 @@ class Node(BaseNode):
     def tick(self) -> float:
         """Do what is due; return when something will be due next, by the node's clock."""
         state = self._state_if_leading() or self.storage.load()
+        if state and not state.may_lead and not self._checks_own_url:
+            # PEERS or JOIN was removed while the URL did not answer. No check would end the ban.
+            state, _ = self.process(AllowLeadership(allowed=True))
         if state is None or self.due_in(state) <= 0:
             is_founder = bool(state and state.configuration.members and not state.last_log_index)
             if state and is_founder and not self.before_founding(state):
@@ -243,10 +246,13 @@ class Node(BaseNode):
             # It is committed all the same, and the leader's next message says so again.
             logger.debug("Entry %d is committed, but not here yet: %s", event.index, error)
 
+    @property
+    def _checks_own_url(self) -> bool:
+        return bool((self.config.peers or self.config.join) and self.config.url)
+
     def check_reachability(self) -> None:
         """Do not lead while this node's own URL does not answer, or its log cannot be applied."""
-        has_peers = bool(self.config.peers or self.config.join)
-        if not (has_peers and self.config.url):
+        if not self._checks_own_url:
             return
         is_reachable = self.reachability.look()
         if is_reachable and self.storage.halted_by():
