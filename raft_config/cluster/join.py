@@ -308,8 +308,8 @@ def add_learner(node: Node, newcomer: AddLearner) -> Accepted:
     if node.node_id != node.config.node_id:
         raise MembershipError(
             noop(
-                "The id of this node is %(node)s. Set RAFT_CONFIG['NODE_ID'] to it and restart the "
-                "node, so that other nodes recognise it."
+                "The id of the leader is %(node)s. Set RAFT_CONFIG['NODE_ID'] to it there and "
+                "restart that node, so that other nodes recognise it."
             ),
             node=node.node_id,
         )

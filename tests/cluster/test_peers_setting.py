@@ -274,7 +274,7 @@ def test_lone_node_keeps_its_id_when_the_settings_name_another_one(start):
     node = start(NODE_ID="b", URL=URLS["a"])
     config.set("LIMIT", 6)
     assert (config.LIMIT, node.node_id) == (6, "a")
-    with pytest.raises(MembershipError, match="The id of this node is a"):
+    with pytest.raises(MembershipError, match="The id of the leader is a"):
         join.add_joining_node(node, "c", URLS["c"], "life of c")
 
 
