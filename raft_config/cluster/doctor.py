@@ -73,7 +73,7 @@ def _probe(node: Node, answers: Mapping[str, PeerAnswer]) -> Probes:
         reverse_probes = dict(found)
     return Probes(
         queue=queue,
-        own_url=ping(node, node.node_id, node.config.url) if node.config.url else None,
+        own_url=ping(node, node.config.node_id, node.config.url) if node.config.url else None,
         is_own_url_known=True,
         reverse_probes=reverse_probes,
         join=_ask_member_to_join(node) if not configuration.members else None,
