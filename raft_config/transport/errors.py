@@ -19,8 +19,10 @@ from ..exceptions import (
     PeerRejectedError,
     PeerUnavailableError,
     RaftConfigError,
+    ReplayedError,
     RolledBackError,
     StateMachineError,
+    UnusableAnswerError,
 )
 from .validation import Reader, identifier, integer, load_json, or_none, text
 from .wire import dump_json
@@ -61,7 +63,11 @@ def error_in(peer: str, status: int, content: bytes) -> RaftConfigError:
     """Return the error that a peer's signed reply names, or a PeerError with its text."""
     try:
         found = load_json(content)
-        if not isinstance(found, dict) or found.get("error") not in list(TRAVELLING):
+        name = found.get("error") if isinstance(found, dict) else None
+        if name == ReplayedError.__name__:
+            # Only the second copy was refused: the first may have stored a change.
+            return UnusableAnswerError(str(peer_error(peer, status, content)))
+        if name not in list(TRAVELLING):
             return peer_error(peer, status, content)
         made: Any = getattr(exceptions, found["error"])
         _, readers = TRAVELLING[found["error"]]

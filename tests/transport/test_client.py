@@ -626,3 +626,9 @@ def test_nobody_of_the_cluster_is_no_node(transport):
     for answering, says in ((plain(401), "SECRETS"), (plain(404), "prefix"), (answer, "other")):
         with serving(answering) as server, pytest.raises(PeerRejectedError, match=says):
             transport.identify(server.url)
+
+
+def test_request_that_came_twice_may_have_had_an_effect(transport):
+    answer = signed(401, {"error": "ReplayedError", "detail": "It came twice."})
+    with serving(answer) as server, pytest.raises(UnusableAnswerError, match="came twice"):
+        transport.call("b", server.url, "propose", {}, transport.timeout_seconds)
