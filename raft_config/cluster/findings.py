@@ -77,7 +77,10 @@ all there.
 """
 REFUSED_BY_MEMBERS: Final = error(
     "refused-by-members",
-    noop("Nodes refuse this node (%(nodes)s), so no change can be made from here."),
+    noop(
+        "Messages between this node and others (%(nodes)s) are refused, so no change can be made "
+        "from here."
+    ),
     noop("The cluster may be healthy without this node. See the findings about those nodes."),
     stops_changes=True,
 )
@@ -362,7 +365,7 @@ stopped, and only its proxy answers: start it. Do not remove the node: it catche
 """
 NODE_REFUSES: Final = error(
     "node-refuses",
-    noop("Node %(node)s refuses this node. %(problem)s"),
+    noop("Messages between this node and node %(node)s are refused. %(problem)s"),
     noop("Correct what the message names; the mistake may be on either node."),
 )
 """A secret, a clock, a cluster id, a certificate, a URL, `ALLOWED_HOSTS` or a proxy is wrong. Look

@@ -16,6 +16,7 @@ The error tells what the caller may conclude:
 from __future__ import annotations
 
 import re
+import ssl
 import threading
 from collections.abc import Callable, Mapping
 from functools import lru_cache, partial
@@ -229,7 +230,7 @@ class HttpTransport:
         try:
             response = sessions.post(self._session(base_url), url, body, headers, timeout_seconds)
         except sessions.SEND_ERRORS as error:
-            raise _failure(url, error) from error
+            raise _failure(self.signer.node_id, url, error) from error
         try:
             content = _read(url, response)
         finally:
@@ -254,10 +255,16 @@ class HttpTransport:
             return session
 
 
-def _failure(url: str, error: Exception) -> PeerError:
+def _failure(own_id: str, url: str, error: Exception) -> PeerError:
     kind, cause = sessions.failure_of(error)
     if kind is PeerSilentError:
         return kind(f"{url} does not answer in time.")
+    if any(isinstance(each, ssl.SSLCertVerificationError) for each in cause.args):
+        # By name, because other nodes show this text too.
+        return kind(
+            f"Node {own_id} does not trust the certificate of {url}: {cause}. "
+            f"Renew it, or name its issuer in SSL_CERT_FILE on node {own_id}."
+        )
     if kind is PeerRejectedError:
         return kind(f"{url} cannot be called: {cause}. Correct the URL, or the certificates.")
     return kind(f"{url} does not answer: {cause}")

@@ -103,7 +103,7 @@ def test_only_a_node_with_the_right_certificate_gets_through(transport, tmp_path
             with pytest.raises(PeerRejectedError, match="Correct the URL, or the certificates"):
                 transport(OWN).send(REQUEST, url)
         OPTIONS.update(verify=stranger, cert=a)
-        with pytest.raises(PeerRejectedError, match="certificate verify failed"):
+        with pytest.raises(PeerRejectedError, match=r"Node a does not trust .* verify failed"):
             transport(OWN).send(REQUEST, url)
         assert len(server.requests) == 3
 
