@@ -114,6 +114,9 @@ _REDIRECT: Final = "It redirects. Use the URL that it redirects to, for example 
 _NOT_A_NODE: Final = (
     "Check what is listening there, and whether a proxy removes the Signature headers."
 )
+_LOGIN: Final = "A proxy or a middleware there asks for a login: turn that off for this URL."
+_BLAMES_PROXY: Final = re.compile(rb'"AuthenticationError".* proxy ')
+"""A node's refusal of a message that was changed on its way: the secrets are not the cause."""
 _TITLE: Final = re.compile(rb"<title>([^<]+)</title>", re.IGNORECASE)
 
 
@@ -236,7 +239,7 @@ class HttpTransport:
         finally:
             response.close()  # a connection whose reply was read to its end is kept all the same
         if "Signature" not in response.headers:
-            raise _unsigned(receiver_id, url, response.status_code, content)
+            raise _unsigned(receiver_id, url, response, content)
         # Headers that came twice are joined here, and then match no signature.
         self.signer.verify_reply(signed, response.status_code, response.headers, content)
         return response.status_code, content
@@ -287,9 +290,10 @@ def _read(url: str, response: Response) -> bytes:
 
 
 def _unsigned(
-    receiver_id: str, url: str, status: int, content: bytes
+    receiver_id: str, url: str, response: Response, content: bytes
 ) -> PeerUnavailableError | PeerRejectedError:
     """Return the error for an answer that anybody may have written."""
+    status = response.status_code
     text = (
         f"{url} answered for node {receiver_id} with status {status}, unsigned: {_shown(content)}."
     )
@@ -299,6 +303,10 @@ def _unsigned(
         return PeerUnavailableError(f"{text} Check the logs of that web server and of its proxy.")
     if status < HTTPStatus.MULTIPLE_CHOICES:
         return UnusableAnswerError(f"{text} {_NOT_A_NODE}")
+    if "WWW-Authenticate" in response.headers:
+        return PeerRejectedError(f"{text} {_LOGIN}")
+    if status == HTTPStatus.UNAUTHORIZED and _BLAMES_PROXY.search(content):
+        return PeerRejectedError(text)
     hint = _REDIRECT if status < HTTPStatus.BAD_REQUEST else _HINTS.get(status, _NOT_A_NODE)
     return PeerRejectedError(f"{text} {hint}")
 

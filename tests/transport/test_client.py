@@ -632,3 +632,18 @@ def test_request_that_came_twice_may_have_had_an_effect(transport):
     answer = signed(401, {"error": "ReplayedError", "detail": "It came twice."})
     with serving(answer) as server, pytest.raises(UnusableAnswerError, match="came twice"):
         transport.call("b", server.url, "propose", {}, transport.timeout_seconds)
+
+
+def test_secrets_are_not_blamed_for_a_proxy_that_asks_for_a_password(transport):
+    with pytest.raises(PeerRejectedError, match="asks for a login"):
+        send(transport, plain(401, headers={"WWW-Authenticate": "Basic"}))
+
+
+@pytest.mark.parametrize("header", ["Signature", "Raft-Cluster"])
+def test_secrets_are_not_blamed_for_a_proxy_that_changes_a_header(transport, header):
+    headers = signer().sign_request("POST", "/raft", b"", receiver="b") | {header: "changed"}
+    with pytest.raises(AuthenticationError) as refusal:
+        signer("b").verify_request("POST", "/raft", headers, b"")
+    with pytest.raises(PeerRejectedError, match="proxy") as caught:
+        send(transport, plain(*errors.reply_for(refusal.value)))
+    assert "SECRETS" not in str(caught.value)
