@@ -45,6 +45,8 @@ MAX_CONNECTIONS: Final = 64
 SEND_ERRORS: Final = (OSError, ValueError, urllib3_errors.HTTPError)
 """What `post` raises; `failure_of` tells what it means."""
 _FILE_ERRORS: Final = (FileNotFoundError, PermissionError, IsADirectoryError)
+_BROKEN_TLS: Final = ("BAD_RECORD_MAC", "UNEXPECTED_EOF_WHILE_READING", "(EOF)")
+"""A connection that was damaged or cut says nothing about the certificates, or the request."""
 
 
 def make_session(config: RaftConfig) -> Session:
@@ -181,8 +183,8 @@ def failure_of(error: Exception) -> tuple[type[PeerError], BaseException]:
         return PeerSilentError, cause
     # A file of certificates cannot be read. `requests` raises OSError itself if it does not exist.
     is_of_a_file = isinstance(cause, _FILE_ERRORS) or type(error) is OSError
-    # A reply that was damaged on its way says nothing about the request.
-    is_of_certificates = isinstance(error, SSLError) and "BAD_RECORD_MAC" not in str(cause)
+    is_broken = any(each in str(cause) for each in _BROKEN_TLS)
+    is_of_certificates = isinstance(error, SSLError) and not is_broken
     if is_of_a_file or is_of_certificates or isinstance(error, ValueError):
         return PeerRejectedError, cause
     return PeerUnavailableError, cause

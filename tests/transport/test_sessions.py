@@ -1,6 +1,8 @@
 """The sessions for peers: what ours leave out, and a project's own, against servers on loopback."""
 
+import socket
 import ssl
+from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import urlsplit
 
 import pytest
@@ -204,3 +206,14 @@ def test_authorities_of_the_system_are_trusted_and_no_others(transport, tmp_path
             transport().send(REQUEST, url)
         monkeypatch.setenv("SSL_CERT_FILE", certificate)
         assert transport().send(REQUEST, url) == REPLY
+
+
+def test_connection_that_ends_within_the_handshake_is_no_refusal(transport):
+    """A proxy that is stopping does this, or a forwarded port with nothing behind it."""
+    with socket.create_server(("127.0.0.1", 0)) as server, ThreadPoolExecutor(1) as pool:
+        url = f"https://127.0.0.1:{server.getsockname()[1]}/raft"
+        sending = pool.submit(transport().send, REQUEST, url)
+        with server.accept()[0] as connection:
+            connection.shutdown(socket.SHUT_WR)
+            with pytest.raises(PeerUnavailableError, match="does not answer"):
+                sending.result()
