@@ -23,7 +23,7 @@ from typing import Protocol
 from django.db import connections
 
 from ..core.coalescing import may_be_sent_later, supersedes
-from ..core.messages import Envelope
+from ..core.messages import AppendEntries, Envelope, InstallSnapshot
 from ..exceptions import PeerError, PeerRejectedError
 from ..storage.write_faults import is_fault_of_database
 from ..transport import tracing
@@ -78,7 +78,8 @@ class PeerDispatcher:
         self._on_replies = on_replies
         self._patience = patience
         self._on_failure = on_failure
-        self._refused: set[str] = set()
+        self._refused: set[tuple[str, bool]] = set()
+        """The peers that refuse messages, and whether those were messages with data."""
         self._refusals: queue.SimpleQueue[tuple[str, str]] = queue.SimpleQueue()
         self._changed = threading.Condition(threading.RLock())
         """Guards everything below; notified when there may be work for the stepper."""
@@ -169,9 +170,10 @@ class PeerDispatcher:
             reply = self._transport.send(envelope, base_url)
         except PeerError as error:
             self._on_failure(peer, base_url)
-            self._note_failure(peer, error)
+            self._note_failure(envelope, error)
         else:
-            self._refused.discard(peer)
+            # A proxy that refuses large messages still passes heartbeats.
+            self._refused -= {(peer, False), (peer, _has_data(envelope))}
             with self._changed:
                 self._replies.append(reply)
                 if seconds := self._patience(reply):
@@ -182,14 +184,16 @@ class PeerDispatcher:
             with self._changed:
                 self._under_way[peer] = max(0, self._under_way[peer] - 1)
 
-    def _note_failure(self, peer: str, error: PeerError) -> None:
+    def _note_failure(self, envelope: Envelope, error: PeerError) -> None:
         """Log a refusal once, because an operator has to act. The status shows who is down."""
+        peer, has_data = envelope.recipient, _has_data(envelope)
         instruments.RPC_ERRORS.labels(peer, type(error).__name__).inc()
-        is_new = isinstance(error, PeerRejectedError) and peer not in self._refused
+        is_known = (peer, False) in self._refused or (peer, has_data) in self._refused
+        is_new = isinstance(error, PeerRejectedError) and not is_known
         level = logging.WARNING if is_new else logging.DEBUG
         logger.log(level, "No answer from node %s: %s", peer, error)
         if is_new:
-            self._refused.add(peer)
+            self._refused.add((peer, has_data))
             self._refusals.put((peer, str(error)))
 
     def _log_lack_of_threads(self, error: RuntimeError) -> None:
@@ -278,3 +282,10 @@ class PeerDispatcher:
         """Step each reply alone: nothing was stored, and one must not spoil the others."""
         for reply in replies:
             self._step_together([reply])
+
+
+def _has_data(envelope: Envelope) -> bool:
+    message = envelope.message
+    if isinstance(message, AppendEntries):
+        return bool(message.entries)
+    return isinstance(message, InstallSnapshot)

@@ -225,6 +225,15 @@ def test_refusal_is_logged_once_until_the_peer_answers_again(dispatcher, network
     assert len(caplog.records) == 2
 
 
+def test_refusal_of_entries_is_reported_once_although_heartbeats_arrive(dispatcher, network):
+    too_large = {"b": PeerRejectedError("status 413")}
+    for envelope, network.errors in [(append(), too_large), (heartbeat(), {})] * 2:
+        dispatcher.post(envelope, "")
+        eventually(lambda: not dispatcher._under_way["b"] and network.messages)
+        network.messages.clear()
+    assert list(dispatcher.refusals()) == [("b", "status 413")]
+
+
 def test_peer_that_is_down_is_no_news(dispatcher, network, caplog):
     network.errors["b"] = PeerUnavailableError("down")
     with caplog.at_level(logging.INFO, "raft_config"):
