@@ -29,8 +29,8 @@ REJECTED: Mapping[Rejection, str] = {
     Rejection.OTHER_GENERATION: "belongs to another cluster, or to this one from before or after a "
     "restore or a recovery. Let the node that was left behind join again (raft_recover --join)",
     Rejection.TERM_TOO_FAR: "and this node have terms that no election explains: somebody who "
-    "knows the secret has sent false messages. Change SECRETS, and let the nodes that were left "
-    "behind join again (raft_recover --join)",
+    "knows the secret has sent false messages. Change SECRETS. Then remove the node that the "
+    "leader does not hear from, and let it join again (raft_members remove, raft_recover --join)",
 }
 
 
