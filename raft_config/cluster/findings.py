@@ -361,7 +361,8 @@ NODE_SILENT: Final = error(
     ),
 )
 """The web server of that node is busy or failing: the reason is in its log. With `status 502` it is
-stopped, and only its proxy answers: start it. Do not remove the node: it catches up by itself.
+stopped, and only its proxy answers: start it. If other nodes get answers, check the firewall and
+the proxy in between. Do not remove the node: it catches up by itself.
 """
 NODE_REFUSES: Final = error(
     "node-refuses",
@@ -380,8 +381,9 @@ NODE_NOT_HEARD: Final = warning(
         "both."
     ),
 )
-"""This node reaches it, but the leader does not. The node's settings may be out of date. Do not
-stop another node: this one does not count for the quorum.
+"""This node reaches it, but the leader does not. The node's settings may be out of date. If the
+network is in order, read the leader's log. Do not stop another node: this one does not count for
+the quorum.
 """
 HALTED: Final = error(
     "halted",
@@ -436,10 +438,10 @@ NO_URL_NEEDED: Final = ok("no-url-needed", noop("A cluster of one needs no URL."
 OWN_URL_FAILS: Final = error(
     "own-url-fails",
     noop("This node does not answer at its own URL, so it will not lead. %(problem)s"),
-    noop("Start its web server, or correct RAFT_CONFIG['URL']."),
+    noop("Start its web server, or correct its URL in RAFT_CONFIG (URL or PEERS) and restart it."),
 )
-"""The other nodes use the same URL, so they cannot reach it either. Do not use the address of a
-load balancer: the URL must lead to this node alone.
+"""If the member list has the same URL, the other nodes may not reach it either. Do not use the
+address of a load balancer: the URL must lead to this node alone.
 """
 OTHER_SETTINGS: Final = noop(
     "Correct what the message names. The web server and this command may use different settings."

@@ -110,7 +110,10 @@ _GATEWAY: Final = {HTTPStatus.BAD_GATEWAY, HTTPStatus.GATEWAY_TIMEOUT}
 _NO_WEB_SERVER: Final = (
     "The proxy there gets no answer from the web server: start it, or check its log."
 )
-_REDIRECT: Final = "It redirects. Use the URL that it redirects to, for example one with https."
+_REDIRECT: Final = (
+    "It redirects. Use the URL that it redirects to, for example one with https. If that is the "
+    "same URL, check SECURE_PROXY_SSL_HEADER on that node."
+)
 _NOT_A_NODE: Final = (
     "Check what is listening there, and whether a proxy removes the Signature headers."
 )
