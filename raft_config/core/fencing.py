@@ -35,7 +35,8 @@ def refusal_of(state: NodeState, envelope: Envelope) -> Rejection | None:
     if envelope.recipient_incarnation not in ("", state.incarnation):
         return Rejection.WRONG_INCARNATION
     # After one message with the highest term that can be stored, no node could campaign again.
-    if not configuration.is_unknown and envelope.message.term > state.current_term + MAX_TERM_JUMP:
+    # A node that waits to be added has term 0, and must be able to follow its cluster.
+    if configuration.members and envelope.message.term > state.current_term + MAX_TERM_JUMP:
         return Rejection.TERM_TOO_FAR
     return None
 

@@ -76,3 +76,9 @@ def test_a_newcomer_follows_its_cluster_in_any_term():
     node = follower(term=0, log="", configuration=NOBODY)
     node.receive("b", append_entries(FURTHEST + 1, terms="", commit=0))
     assert node.state.current_term == FURTHEST + 1
+
+
+def test_a_node_that_joins_again_follows_its_cluster_in_any_term():
+    node = follower(term=0, log="", configuration=replace(NOBODY, generation="g"))
+    node.receive("b", append_entries(FURTHEST + 1, terms="", commit=0), generation="g")
+    assert node.state.current_term == FURTHEST + 1
