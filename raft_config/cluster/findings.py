@@ -78,7 +78,10 @@ all there.
 """
 REFUSED_BY_MEMBERS: Final = error(
     "refused-by-members",
-    noop("Nodes refuse this node (%(nodes)s), so no change can be made from here."),
+    noop(
+        "Messages between this node and others (%(nodes)s) are refused, so no change can be made "
+        "from here."
+    ),
     noop("The cluster may be healthy without this node. See the findings about those nodes."),
     stops_changes=True,
 )
@@ -364,11 +367,12 @@ NODE_SILENT: Final = error(
     ),
 )
 """The web server of that node is busy or failing: the reason is in its log. With `status 502` it is
-stopped, and only its proxy answers: start it. Do not remove the node: it catches up by itself.
+stopped, and only its proxy answers: start it. If other nodes get answers, check the firewall and
+the proxy in between. Do not remove the node: it catches up by itself.
 """
 NODE_REFUSES: Final = error(
     "node-refuses",
-    noop("Node %(node)s refuses this node. %(problem)s"),
+    noop("Messages between this node and node %(node)s are refused. %(problem)s"),
     noop("Correct what the message names; the mistake may be on either node."),
 )
 """A secret, a clock, a cluster id, a certificate, a URL, `ALLOWED_HOSTS` or a proxy is wrong. Look
@@ -383,8 +387,9 @@ NODE_NOT_HEARD: Final = warning(
         "both."
     ),
 )
-"""This node reaches it, but the leader does not. The node's settings may be out of date. Do not
-stop another node: this one does not count for the quorum.
+"""This node reaches it, but the leader does not. The node's settings may be out of date. If the
+network is in order, read the leader's log. Do not stop another node: this one does not count for
+the quorum.
 """
 HALTED: Final = error(
     "halted",
@@ -439,10 +444,10 @@ NO_URL_NEEDED: Final = ok("no-url-needed", noop("A cluster of one needs no URL."
 OWN_URL_FAILS: Final = error(
     "own-url-fails",
     noop("This node does not answer at its own URL, so it will not lead. %(problem)s"),
-    noop("Start its web server, or correct RAFT_CONFIG['URL']."),
+    noop("Start its web server, or correct its URL in RAFT_CONFIG (URL or PEERS) and restart it."),
 )
-"""The other nodes use the same URL, so they cannot reach it either. Do not use the address of a
-load balancer: the URL must lead to this node alone.
+"""If the member list has the same URL, the other nodes may not reach it either. Do not use the
+address of a load balancer: the URL must lead to this node alone.
 """
 OTHER_SETTINGS: Final = noop(
     "Correct what the message names. The web server and this command may use different settings."

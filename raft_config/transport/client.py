@@ -16,6 +16,7 @@ The error tells what the caller may conclude:
 from __future__ import annotations
 
 import re
+import ssl
 import threading
 from collections.abc import Callable, Mapping
 from functools import lru_cache, partial
@@ -109,10 +110,16 @@ _GATEWAY: Final = {HTTPStatus.BAD_GATEWAY, HTTPStatus.GATEWAY_TIMEOUT}
 _NO_WEB_SERVER: Final = (
     "The proxy there gets no answer from the web server: start it, or check its log."
 )
-_REDIRECT: Final = "It redirects. Use the URL that it redirects to, for example one with https."
+_REDIRECT: Final = (
+    "It redirects. Use the URL that it redirects to, for example one with https. If that is the "
+    "same URL, check SECURE_PROXY_SSL_HEADER on that node."
+)
 _NOT_A_NODE: Final = (
     "Check what is listening there, and whether a proxy removes the Signature headers."
 )
+_LOGIN: Final = "A proxy or a middleware there asks for a login: turn that off for this URL."
+_BLAMES_PROXY: Final = re.compile(rb'"AuthenticationError".* proxy ')
+"""A node's refusal of a message that was changed on its way: the secrets are not the cause."""
 _TITLE: Final = re.compile(rb"<title>([^<]+)</title>", re.IGNORECASE)
 
 
@@ -229,13 +236,13 @@ class HttpTransport:
         try:
             response = sessions.post(self._session(base_url), url, body, headers, timeout_seconds)
         except sessions.SEND_ERRORS as error:
-            raise _failure(url, error) from error
+            raise _failure(self.signer.node_id, url, error) from error
         try:
             content = _read(url, response)
         finally:
             response.close()  # a connection whose reply was read to its end is kept all the same
         if "Signature" not in response.headers:
-            raise _unsigned(receiver_id, url, response.status_code, content)
+            raise _unsigned(receiver_id, url, response, content)
         # Headers that came twice are joined here, and then match no signature.
         self.signer.verify_reply(signed, response.status_code, response.headers, content)
         return response.status_code, content
@@ -254,10 +261,16 @@ class HttpTransport:
             return session
 
 
-def _failure(url: str, error: Exception) -> PeerError:
+def _failure(own_id: str, url: str, error: Exception) -> PeerError:
     kind, cause = sessions.failure_of(error)
     if kind is PeerSilentError:
         return kind(f"{url} does not answer in time.")
+    if any(isinstance(each, ssl.SSLCertVerificationError) for each in cause.args):
+        # By name, because other nodes show this text too.
+        return kind(
+            f"Node {own_id} does not trust the certificate of {url}: {cause}. "
+            f"Renew it, or name its issuer in SSL_CERT_FILE on node {own_id}."
+        )
     if kind is PeerRejectedError:
         return kind(f"{url} cannot be called: {cause}. Correct the URL, or the certificates.")
     return kind(f"{url} does not answer: {cause}")
@@ -280,9 +293,10 @@ def _read(url: str, response: Response) -> bytes:
 
 
 def _unsigned(
-    receiver_id: str, url: str, status: int, content: bytes
+    receiver_id: str, url: str, response: Response, content: bytes
 ) -> PeerUnavailableError | PeerRejectedError:
     """Return the error for an answer that anybody may have written."""
+    status = response.status_code
     text = (
         f"{url} answered for node {receiver_id} with status {status}, unsigned: {_shown(content)}."
     )
@@ -292,6 +306,10 @@ def _unsigned(
         return PeerUnavailableError(f"{text} Check the logs of that web server and of its proxy.")
     if status < HTTPStatus.MULTIPLE_CHOICES:
         return UnusableAnswerError(f"{text} {_NOT_A_NODE}")
+    if "WWW-Authenticate" in response.headers:
+        return PeerRejectedError(f"{text} {_LOGIN}")
+    if status == HTTPStatus.UNAUTHORIZED and _BLAMES_PROXY.search(content):
+        return PeerRejectedError(text)
     hint = _REDIRECT if status < HTTPStatus.BAD_REQUEST else _HINTS.get(status, _NOT_A_NODE)
     return PeerRejectedError(f"{text} {hint}")
 
