@@ -40,7 +40,7 @@ from ..state_machine import (
     Command,
 )
 from ..storage.version_file import query_in_thread, version_file_of
-from ..storage.write_faults import WriteFault, fault_of
+from ..storage.write_faults import WriteFault, advising_migrate, fault_of
 from ..transport import tracing
 from .cache import latest, move_pin, shows, written
 from .command_builder import (
@@ -142,7 +142,11 @@ def submit(command: AnyCommand, timeout_seconds: float | None = None) -> Answer:
     ):
         return submit_in_parts(command, parts, partial(submit, timeout_seconds=timeout_seconds))
     watcher.listen()  # before the first change, so that its listeners are called too
-    with node.journal.timed_write(), tracing.writing(node.node_id):
+    with (
+        advising_migrate(node.config.database),
+        node.journal.timed_write(),
+        tracing.writing(node.node_id),
+    ):
         node.leader_or_self()  # if the database fails here, certainly nothing is stored
         deadline = _deadline(node, timeout_seconds)
         try:
@@ -221,7 +225,8 @@ def read_index(timeout_seconds: float | None = None) -> int:
                 "this node from applying what is to be read. Read before the block."
             )
         )
-    return read_index_at_leader(node, _deadline(node, timeout_seconds))
+    with advising_migrate(node.config.database):
+        return read_index_at_leader(node, _deadline(node, timeout_seconds))
 
 
 def catch_up(timeout_seconds: float | None = None) -> None:

@@ -14,8 +14,15 @@ from enum import Enum
 from typing import Final
 
 from django.apps import apps
+from django.db import (
+    DEFAULT_DB_ALIAS,
+    InterfaceError,
+    OperationalError,
+    ProgrammingError,
+    connections,
+    transaction,
+)
 from django.db import Error as DatabaseFailure
-from django.db import InterfaceError, OperationalError, ProgrammingError, connections, transaction
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.models import QuerySet
 
@@ -80,6 +87,19 @@ def is_fault_of_database(error: BaseException) -> bool:
     if isinstance(error, (OperationalError, InterfaceError)):
         return True
     return isinstance(error, DatabaseFailure) and fault_of(error) is not WriteFault.AWAY
+
+
+@contextmanager
+def advising_migrate(alias: str) -> Iterator[None]:
+    """Add the remedy to an error about missing tables. It keeps its class and its cause."""
+    try:
+        yield
+    except DatabaseFailure as error:
+        if fault_of(error) is WriteFault.NO_TABLES:
+            option = "" if alias == DEFAULT_DB_ALIAS else f" --database {alias}"
+            problem = str(error).partition("\n")[0]  # PostgreSQL adds the query
+            error.args = (f"A migration is missing ({problem}). Run 'manage.py migrate{option}'.",)
+        raise
 
 
 def find_fault(alias: str) -> tuple[WriteFault, str] | None:

@@ -5,16 +5,19 @@ from __future__ import annotations
 import time
 
 import pytest
+from django.db import OperationalError, ProgrammingError
 from django.test import Client
 from django.urls import reverse
 
 from raft_config.cluster import describe
 from raft_config.cluster.findings import DATABASE_FAULTS
-from raft_config.storage.write_faults import WriteFault
+from raft_config.live.proposals import read_index, submit
+from raft_config.state_machine import Command
+from raft_config.storage.write_faults import WriteFault, fault_of
 
 from ..cli.conftest import run
 from ..storage.helpers import IS_SQLITE
-from ..storage.write_faults import FAULTS, locked, read_only
+from ..storage.write_faults import FAULTS, execute, locked, read_only
 
 MOST_SECONDS = 6.0
 """For a loaded machine; each door waits for a lock for a second."""
@@ -56,3 +59,19 @@ def test_lock_that_keeps_readers_out_is_reported_too(leader, admin_client):
         assert "End that program" in run(command="raft_status").error
         page = admin_client.get(reverse("admin:raft_config_node_changelist"))
         assert (page.status_code, "End that program" in page.text) == (503, True)
+
+
+@pytest.mark.parametrize(
+    "call",
+    [lambda: submit(Command("first", values={"LIMIT": "1"})), read_index],
+    ids=["change", "read"],
+)
+def test_call_before_migrate_raises_the_error_of_django_with_the_remedy(transactional_db, call):
+    kind = OperationalError if IS_SQLITE else ProgrammingError
+    execute("ALTER TABLE raft_config_node RENAME TO later")
+    try:
+        with pytest.raises(kind, match=r"raft_config_node.*Run 'manage.py migrate'") as caught:
+            call()
+    finally:
+        execute("ALTER TABLE later RENAME TO raft_config_node")
+    assert fault_of(caught.value) is WriteFault.NO_TABLES
