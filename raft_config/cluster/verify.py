@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from contextlib import suppress
 from itertools import pairwise
 from typing import Any
 
@@ -16,10 +17,16 @@ from django.utils.translation import gettext as _
 
 from ..conf import ETCD
 from ..conf.translation import localized_message
-from ..exceptions import InvariantViolatedError, RaftConfigError, noop
+from ..exceptions import (
+    InvalidCommandError,
+    InvariantViolatedError,
+    RaftConfigError,
+    UnknownCommandError,
+    noop,
+)
 from ..memory import MemoryStateMachine
 from ..node.node import Node
-from ..state_machine import digest_of
+from ..state_machine import decode_command, digest_of
 from ..storage.bootstrap import ProgressListener, ignore_progress
 from ..storage.inspection import Examined, examine
 from .finding import Finding, Level
@@ -27,6 +34,10 @@ from .finding import Finding, Level
 REJOIN = noop(
     "Keep a copy of this database for a bug report. Then, on another node, run `raft_members "
     "remove`, and on this one `raft_recover --join`."
+)
+RESTORE = noop(
+    "Keep a copy of this database for a bug report. Then restore a backup from before the damage: "
+    "`raft_restore FILE --replace`."
 )
 MAX_SHOWN = 5
 
@@ -67,9 +78,11 @@ def check(found: Examined, on_progress: ProgressListener = ignore_progress) -> l
         ("members", _wrong_members(found), _("match the log")),
         ("tables", tables, _("match a replay of the log")),
     )
+    is_alone = found.state.configuration.by_id.keys() == {found.state.node_id}
+    remedy = _(RESTORE if is_alone else REJOIN)
     findings: list[Finding] = []
     for subject, problems, text in checks:
-        errors = [error(subject, each, _(REJOIN)) for each in problems]
+        errors = [error(subject, each, remedy) for each in problems]
         findings += errors or [ok(subject, text)]
     return findings
 
@@ -101,6 +114,12 @@ def _wrong_log(found: Examined) -> Iterator[str]:
         if entry.term < term:
             terms = {"index": entry.index, "high": term, "low": entry.term}
             yield _("the term decreases from %(high)d to %(low)d at entry %(index)d") % terms
+        if entry.command and entry.index > found.state.last_applied:  # the others are replayed
+            try:
+                with suppress(UnknownCommandError):  # that of a newer release is not damage
+                    decode_command(entry.command)
+            except InvalidCommandError as problem:
+                yield _("the log cannot be replayed: %s") % localized_message(problem)
         index, term = entry.index, entry.term
     if (index, term) != (found.state.last_log_index, found.state.last_log_term):
         yield _(
@@ -166,9 +185,9 @@ def replay(found: Examined, through: int, on_progress: ProgressListener = ignore
         if not index < entry.index <= through:
             continue
         on_progress(entry.index - first, through - first)
-        index += 1
-        if entry.index != index:
+        if entry.index != index + 1:
             break
+        index += 1
         if entry.command:
             machine.apply(entry.index, entry.command)
     if index != through:
@@ -228,7 +247,7 @@ def _check_peer(node: Node, peer: str) -> Finding:
     if digest != expected:
         text = _("its values, history or schedules at index %d differ from this node's log")
         remedy = _("Run `raft_verify` there as well, to see which node is wrong.")
-        return error(subject, text % index, f"{remedy} {_(REJOIN)}")
+        return error(subject, text % index, remedy)
     return ok(subject, _("equal at index %d") % index)
 
 

@@ -96,6 +96,21 @@ def test_damage_is_found_and_named(written, damage, subject, text):
     assert "raft_recover --join" in ended.out
 
 
+@pytest.mark.parametrize(("command", "subjects"), [(b"{", ["log"]), (b'{"kind":"newer"}', [])])
+def test_entry_that_is_not_applied_yet_is_damage_only_if_garbled(written, command, subjects):
+    written.dispatcher.close()
+    entry = LogEntry.objects.create(index=last().index + 1, term=last().term, command=command)
+    Node.objects.update(last_log_index=entry.index)
+    assert [subject for subject, _ in wrong(written)] == subjects
+
+
+def test_replay_names_the_entry_that_is_missing(written):
+    written.dispatcher.close()
+    index = last().index - 1
+    LogEntry.objects.filter(index=index).delete()
+    assert f"Entry {index} is missing" in dict(wrong(written))["tables"]
+
+
 def test_no_value_is_shown_for_it_may_be_a_secret(written):
     StoredValue.objects.filter(name="LIMIT").update(text='"hunter2"')
     assert "hunter2" not in run("--local", command="raft_verify").out
@@ -138,6 +153,7 @@ def test_peer_with_other_values_is_an_error(written, peers):
     ended = run(command="raft_verify")
     assert ended.code == 1
     assert f"node b: its values, history or schedules at index {index} differ" in ended.out
+    assert "raft_recover" not in ended.out  # this node is sound, and must keep what it has
 
 
 def test_peer_that_cannot_be_compared_is_unknown_and_why(written, peers):
