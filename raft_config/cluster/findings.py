@@ -114,13 +114,13 @@ DATABASE_READ_ONLY: Final = error(
     noop(
         "SQLite: make the user of the node's processes the owner of the file, of the files beside "
         "it and of their folder. PostgreSQL: connect to the primary server, not to a standby, "
-        "as the role that owns the tables."
+        "as the role that owns the tables. Then restart the node's processes."
     ),
     stops_changes=True,
 )
 """SQLite says `attempt to write a readonly database`. Usually `migrate` or another command was run
-as root, or the disk was mounted read-only after an error. Do not run `migrate` again, or the node
-as root.
+as root, or the disk was mounted read-only after an error: then repair it, and mount it again. Do
+not run `migrate` again, or the node as root.
 """
 DATABASE_FULL: Final = error(
     "database-full",
@@ -306,8 +306,8 @@ DISAGREEMENT: Final = error(
     "disagreement",
     noop("Nodes have applied different changes (%(nodes)s)."),
     noop(
-        "Back up each of them with `raft_backup --local`. Then run `raft_verify` on each: it says "
-        "which one is wrong."
+        "Back up each of them with `raft_backup --local FILE`. Then run `raft_verify --local` on "
+        "each: it fails on the one that is wrong."
     ),
 )
 """A database was damaged, or changed by hand. Do not restart or remove a node before
@@ -383,7 +383,10 @@ stop another node: this one does not count for the quorum.
 HALTED: Final = error(
     "halted",
     noop("Node %(node)s has stopped applying changes. %(reason)s"),
-    noop("If the message names no other remedy, upgrade the node."),
+    noop(
+        "If the message names no other remedy, run `raft_verify` on that node. If it finds no "
+        "damage, upgrade the node."
+    ),
 )
 """The node serves the last values that it could apply. Usually it runs an older release than the
 others. Do not delete the entry from its log.
