@@ -1,0 +1,179 @@
+"""A node cannot use its database, or the small files beside it."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+
+from tests.e2e.growing import Cluster
+
+from .machine import (
+    NEEDS_ROOT,
+    OTHER_USER,
+    WITHOUT_PRIVILEGES,
+    await_log,
+    change,
+    check_healthy,
+    deploy,
+    execute,
+    page,
+)
+from .operator import REAL_NODES, edit_settings, file_of, refusal, start, stop
+
+pytestmark = REAL_NODES
+
+
+def files_of(nodes: Cluster, node_id: str) -> list[Path]:
+    return list(file_of(nodes, node_id).parent.glob("db.sqlite3*"))
+
+
+@NEEDS_ROOT
+@pytest.mark.follows("database-read-only", "The node's database is away")
+def test_database_of_another_user_works_after_chown_and_a_restart(nodes: Cluster) -> None:
+    stop(nodes, "c")
+    os.chown(file_of(nodes, "c"), OTHER_USER, OTHER_USER)
+    edit_settings(nodes, "c", WITHOUT_PRIVILEGES)
+    start(nodes, "c")
+    change(nodes, "a", "new")
+    await_log(nodes, "c", "fails: attempt to write a readonly database")
+    said = refusal(nodes, "c", "raft_doctor")
+    assert "database-read-only" in said
+    for path in [*files_of(nodes, "c"), file_of(nodes, "c").parent]:
+        os.chown(path, os.geteuid(), -1)
+    assert "Then restart the node" in said
+    nodes.deploy("c")
+    check_healthy(nodes, "new")
+
+
+@pytest.fixture
+def small_disk(tmp_path: Path) -> Iterator[Path]:
+    mount = ["mount", "-t", "tmpfs", "-o", "size=16m,mode=700", "tmpfs", tmp_path]
+    if subprocess.run(mount, check=False).returncode:  # noqa: S603 - our own command
+        pytest.skip("it mounts a file system")
+    yield tmp_path
+    subprocess.run(["umount", "--lazy", tmp_path], check=True)  # noqa: S603, S607 - the same
+
+
+@NEEDS_ROOT
+@pytest.mark.follows("database-full", "The node's database is away")
+def test_node_with_a_full_disk_continues_by_itself_once_there_is_space(
+    small_disk: Path, nodes: Cluster
+) -> None:
+    stop(nodes, "c")
+    execute(nodes, "c", "PRAGMA wal_checkpoint(TRUNCATE)")  # so that each change needs space
+    for path in files_of(nodes, "c"):
+        shutil.move(path, small_disk)
+    file_of(nodes, "c").symlink_to(small_disk / "db.sqlite3")
+    start(nodes, "c")
+    check_healthy(nodes, "old")
+    with pytest.raises(OSError, match="No space left"):
+        (small_disk / "upload").write_bytes(bytes(16 * 1024 * 1024))
+    change(nodes, "a", "new")
+    await_log(nodes, "c", "database or disk is full")
+    assert "database-full" in refusal(nodes, "c", "raft_doctor")
+    (small_disk / "upload").unlink()
+    check_healthy(nodes, "new")
+    await_log(nodes, "c", "No longer a problem")
+
+
+@pytest.mark.follows("database-away")
+def test_node_with_a_wrong_path_has_its_settings_with_the_right_one(alone: Cluster) -> None:
+    deploy(alone, "a", 'DATABASES["default"]["NAME"] = str(DATA_DIR / "typo" / "db.sqlite3")')
+    assert "database-away" in refusal(alone, "a", "raft_doctor")
+    deploy(alone, "a", "")
+    check_healthy(alone, "old")
+
+
+@NEEDS_ROOT
+@pytest.mark.follows("database-away")
+def test_node_that_may_not_open_its_database_continues_once_it_may(alone: Cluster) -> None:
+    stop(alone, "a")
+    file_of(alone, "a").chmod(0)
+    edit_settings(alone, "a", WITHOUT_PRIVILEGES)
+    start(alone, "a")
+    assert "database-away" in refusal(alone, "a", "raft_doctor")
+    assert not page(alone, "a", "raft/health/ready").ok
+    file_of(alone, "a").chmod(0o600)
+    check_healthy(alone, "old")
+    change(alone, "a", "new")
+
+
+@pytest.mark.follows("database-without-tables")
+def test_node_that_was_upgraded_without_migrate_continues_after_it(nodes: Cluster) -> None:
+    stop(nodes, "c")
+    nodes.do("c", "migrate", "raft_config", "0004")
+    start(nodes, "c")
+    change(nodes, "a", "new")
+    said = refusal(nodes, "c", "raft_doctor")
+    assert "database-without-tables" in said
+    assert "Run `manage.py migrate`" in said
+    nodes.do("c", "migrate")
+    check_healthy(nodes, "new")
+
+
+@pytest.mark.follows("database-without-tables")
+def test_first_change_before_migrate_says_to_run_it(alone: Cluster) -> None:
+    stop(alone, "a")
+    for path in files_of(alone, "a"):
+        path.unlink()
+    program = ("shell", "-c", "from raft_config import config; config.set('SHOP_NAME', 'new')")
+    assert "manage.py migrate" in alone.manage("a", *program).stderr.splitlines()[-1]
+    assert "database-without-tables" in refusal(alone, "a", "raft_doctor")
+    alone.do("a", "migrate")
+    alone.do("a", *program)
+    start(alone, "a")
+    check_healthy(alone, "new")
+
+
+@NEEDS_ROOT
+@pytest.mark.follows("A small file of the node")
+def test_small_files_work_once_their_folder_exists_and_is_the_nodes(alone: Cluster) -> None:
+    alone.kill("a")  # one process keeps the database open, so that SQLite's own files stay
+    folder = file_of(alone, "a").parent
+    small = [folder, folder / "db.sqlite3-saves"]
+    for path in small:
+        os.chown(path, OTHER_USER, OTHER_USER)
+    source = 'RAFT_CONFIG["VERSION_FILE"] = str(DATA_DIR / "run" / "version")'
+    edit_settings(alone, "a", WITHOUT_PRIVILEGES + source)
+    alone.start("a")
+    alone.do("a", "raft_config", "set", "SHOP_NAME=new")
+    await_log(alone, "a", "run/version cannot be used")
+    await_log(alone, "a", "-saves cannot be used")
+    (folder / "run").mkdir()
+    for path in small:
+        os.chown(path, os.geteuid(), -1)
+    check_healthy(alone, "new")
+    ended = alone.manage("a", "raft_config", "set", "SHOP_NAME=newer")
+    assert (ended.returncode, "cannot be used" in ended.stderr) == (0, False)
+    check_healthy(alone, "newer")
+
+
+@pytest.mark.follows("The database of a single node was restored")
+def test_single_node_has_its_later_changes_again_with_the_newer_database(alone: Cluster) -> None:
+    database = file_of(alone, "a")
+    older, newer = database.with_name("older"), database.with_name("newer")
+
+    def replace_by(copy: Path) -> None:
+        stop(alone, "a")
+        for ending in ("-wal", "-shm"):
+            with suppress(FileNotFoundError):
+                Path(f"{database}{ending}").replace(f"{copy}-replaced{ending}")
+        copy.replace(database)
+        start(alone, "a")
+
+    execute(alone, "a", f"VACUUM INTO '{older}'")
+    change(alone, "a", "new")
+    execute(alone, "a", f"VACUUM INTO '{newer}'")
+    replace_by(older)
+    await_log(alone, "a", "was replaced by an older copy")
+    check_healthy(alone, "old")
+    replace_by(newer)
+    check_healthy(alone, "new")
+    change(alone, "a", "newer")
+    alone.do("a", "raft_verify")
