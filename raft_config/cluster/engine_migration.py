@@ -110,8 +110,9 @@ def _why_not_follow(node: Node, page: LogPage) -> str:
         return _(
             "The settings in etcd were not moved from the cluster of this node. Choose another "
             "PREFIX in RAFT_CONFIG['ETCD']. Or, if this node should follow them and forget its "
-            "own: run `raft_backup --local`, `migrate raft_config zero`, then `migrate`. Or, if "
-            "nobody needs them: `etcdctl del --prefix %s/`"
+            "own: stop its processes, run `raft_backup --local FILE` and `migrate raft_config "
+            "zero`, set ENGINE to 'etcd', run `migrate`, and start them again. Or, if nobody "
+            "needs them: `etcdctl del --prefix %s/`"
         ) % (prefix,)
     is_sealed = bool(node.storage.values([SEAL]))
     if is_sealed or _follows_etcd(node.state) or node.state.last_applied <= page.identity.index:
@@ -156,7 +157,10 @@ def cancel(node: Node, *, user: str = "") -> int:
     """Allow changes again if nothing was moved yet. Raises MembershipError."""
     if _follows_etcd(node.state) or etcd_log_of(node.config).read(1, limit=1) is not None:
         raise MembershipError(
-            noop("The settings were already moved. Move them back: `raft_config move --to raft`.")
+            noop(
+                "The settings were already moved. Complete the move on every node, then move them "
+                "back: `raft_config move --to raft`."
+            )
         )
     return submit(_command(node, user, "Not moved.", reset=(SEAL,))).index
 

@@ -3,6 +3,7 @@
 import http.client
 import ipaddress
 import json
+import shutil
 import threading
 import time
 from contextlib import contextmanager, suppress
@@ -25,12 +26,13 @@ from raft_config.exceptions import (
     UnavailableError,
 )
 from raft_config.live import history
-from raft_config.node.etcd.client import EtcdClient
+from raft_config.node.etcd.client import EtcdClient, encoded
 from raft_config.node.node import get_node
-from tests.peers import eventually
+from tests.peers import eventually, put
 
 from .conftest import settings_for
 from .server import HOST, Etcd, needs_etcd
+from .test_node import OtherNode, text
 
 pytestmark = needs_etcd
 
@@ -73,6 +75,37 @@ def test_driver_tells_once_that_etcd_is_away_and_once_that_it_is_back(mortal, ow
     messages = [each.message for each in caplog.records if "etcd" in each.message]
     assert ["cannot read from" in each for each in messages] == [True, False]
     assert "again" in messages[1]
+
+
+def test_driver_tells_that_etcd_has_come_back_empty(mortal, own_etcd, caplog):
+    config.set("LIMIT", 20)
+    own_etcd.kill()
+    eventually(lambda: mortal.run_for(0.1) or "ConnectionRefusedError" in caplog.text)
+    shutil.rmtree(own_etcd.folder / "etcd")
+    own_etcd.start()
+    eventually(lambda: mortal.run_for(0.1) or "etcd has no settings" in caplog.text)
+
+
+def test_driver_follows_a_full_etcd_and_tells_once_that_it_is_full(mortal, own_etcd, caplog):
+    mortal.pull()
+    OtherNode(mortal).write(put("LIMIT", text(20)))
+    own_etcd.request("maintenance/alarm", {"action": "ACTIVATE", "alarm": "NOSPACE"})
+    mortal.run_for(4.0)
+    assert config.LIMIT == 20
+    messages = [each.message for each in caplog.records if "from etcd" in each.message]
+    assert ["has reached its quota" in each for each in messages] == [True]
+
+
+@pytest.mark.parametrize("name", ["tail", "snapshot", "generation"])
+def test_deleted_key_is_reported_with_its_remedy(etcd_node, shared_etcd, name):
+    config.set("LIMIT", 20)
+    key = encoded(f"{etcd_node.etcd.prefix}/{name}".encode())
+    shared_etcd.request("kv/deleterange", {"key": key})
+    with pytest.raises(PeerRejectedError, match=r"were deleted.*etcdctl del"):
+        etcd_node.pull()
+    if name != "snapshot":  # an append does not read it
+        with pytest.raises(PeerRejectedError, match=r"were deleted.*etcdctl del"):
+            config.set("LIMIT", 30)
 
 
 class Proxy:

@@ -9,6 +9,7 @@ from django.test import override_settings
 from raft_config import config, health
 from raft_config.cluster import overview
 from raft_config.cluster.overview import Health
+from raft_config.node.etcd.log import MOVED
 from raft_config.node.etcd.status import OWN_TOOLS
 from raft_config.node.node import get_node
 from tests.peers import eventually
@@ -118,3 +119,18 @@ def test_snapshot_of_this_node_is_taken_when_asked_for(etcd_node):
     config.set("LIMIT", 20)
     output_of("raft_snapshot", "--yes")
     assert etcd_node.state.snapshot_index == 2
+
+
+@pytest.mark.parametrize(
+    ("key", "value", "words"),
+    [
+        ("tail", b"1", "etcd has lost entries"),
+        ("generation", MOVED, "moved from etcd to another engine"),
+    ],
+)
+def test_headline_says_why_an_etcd_that_answers_cannot_be_followed(etcd_node, key, value, words):
+    config.set("LIMIT", 20)
+    etcd_node.etcd._txn([], [etcd_node.etcd._put(key, value)])
+    found = overview.read()
+    assert found.summary.code == "etcd-down"
+    assert words in found.headline

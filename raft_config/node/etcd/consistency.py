@@ -19,8 +19,8 @@ def require_same(state: NodeState, log: LogView, page: LogPage, etcd: EtcdLog) -
         raise PeerRejectedError(
             noop(
                 "etcd has lost entries that node %(node)s has applied, through %(index)d. If "
-                "it was restored from a backup, restore a later one. Or replace what it has by "
-                "what this node has: etcdctl del --prefix %(prefix)s/ && manage.py raft_config "
+                "it was restored from a backup, restore a later one. Or, on the node with the "
+                "highest index, run: etcdctl del --prefix %(prefix)s/ && manage.py raft_config "
                 "move --to etcd."
             ),
             node=state.node_id,

@@ -42,9 +42,9 @@ class Lease:
         now = time.monotonic()
         if now - self._asked_at < RENEWED_SECONDS:
             return
-        self._asked_at = now
         if (self._lease and self._renew()) or self._take():
             self._held_until = now + LEASE_SECONDS
+        self._asked_at = now  # not after an error, or the next call would seem to succeed
 
     def _renew(self) -> bool:
         answer = self._client.request("lease/keepalive", {"ID": self._lease})

@@ -105,14 +105,17 @@ class EtcdLog:
         life, tail, snapshot, whose, found = (_found(each) for each in answer["responses"])
         if not life:
             return None
+        identity = _life(life[0][1])  # first, because another format may have other keys
+        if not (tail and snapshot and whose):
+            raise self._damaged_log_error()
         self._tail = int(tail[0][1])
         numbered = tuple((int(key[-20:]), value) for key, value in found)
         return LogPage(
-            _life(life[0][1]),
+            identity,
             self._tail,
             EtcdSnapshot(**json.loads(snapshot[0][1])),
             tuple(each for place, each in enumerate(numbered) if each[0] == numbered[0][0] + place),
-            has_ended=bool(whose) and whose[0][1] == MOVED,
+            has_ended=whose[0][1] == MOVED,
         )
 
     def tail(self) -> int:
@@ -195,6 +198,8 @@ class EtcdLog:
             self._tail = last
             return first
         whose, tail, found = (_found(each) for each in answer["responses"])
+        if bool(whose) != bool(tail):
+            raise self._damaged_log_error()
         self._require(whose, generation)
         self._tail = int(tail[0][1])
         return first if [value for _, value in found] == list(commands) else None
@@ -260,6 +265,16 @@ class EtcdLog:
             raise self.moved_log_error()
         if found[0][1] != generation.encode():
             raise self.foreign_log_error()
+
+    def _damaged_log_error(self) -> PeerRejectedError:
+        return PeerRejectedError(
+            noop(
+                "Some keys in etcd under %(prefix)s were deleted. On the node with the highest "
+                "index, run: etcdctl del --prefix %(prefix)s/ && manage.py raft_config move --to "
+                "etcd."
+            ),
+            prefix=self.prefix,
+        )
 
     def moved_log_error(self) -> UnavailableError:
         """The error after a move to another engine."""

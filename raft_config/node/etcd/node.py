@@ -46,6 +46,7 @@ from ...exceptions import (
 )
 from ...state_machine import EMPTY_SNAPSHOT, digest_of
 from ...storage import check_command
+from ...storage.version_file import query_in_thread
 from ...transport.sessions import make_session
 from ...transport.validation import data
 from ..group_commit import Answered, GroupCommit
@@ -76,7 +77,7 @@ class EtcdNode(Node):
                 self._accepted_by_etcd([data(each) for each in payload["commands"]])
             ),
             "read_index": lambda _payload, _seconds: {"index": self.last_index()},
-            "describe": lambda _payload, _seconds: describe_etcd(config, self.etcd),
+            "describe": lambda _payload, _seconds: self._describe(),
             "operate": self._answer_operate,
         }
         super().__init__(config, EtcdPeer(answers), **options)
@@ -133,6 +134,12 @@ class EtcdNode(Node):
         if page.has_ended:  # there may be later changes, which etcd does not know
             raise self.etcd.moved_log_error()
         return page.tail
+
+    def _describe(self) -> dict[str, object]:
+        """The facts of etcd. Raises if it answers, but this node cannot follow its log."""
+        # The thread of a survey would leave its connection to the database open.
+        query_in_thread(self.config.database, self.last_index, None)
+        return describe_etcd(self.config, self.etcd)
 
     def _answer_operate(self, payload: dict[str, Any], _seconds: float) -> dict[str, object]:
         if not payload["only_plan"]:
@@ -296,8 +303,8 @@ class EtcdNode(Node):
         return min(super().tick(), next_pull_at)
 
     def _drive(self) -> None:
+        self.pull()  # first, because a full etcd can be read but grants no lease
         self.lease.hold()
-        self.pull()
         if self.monotonic() < self._publish_hash_at:
             return
         self._publish_hash_at = self.monotonic() + PUBLISH_HASH_SECONDS
@@ -321,14 +328,14 @@ class EtcdNode(Node):
             self._scheduled.note_proposed(accepted.term, accepted.index + len(commands) - 1)
 
     def _try(self, attempt: Callable[[], None]) -> None:
-        """Log a failure once; the next tick tries again."""
+        """Log a failure once, and again if its cause changes; the next tick tries again."""
         try:
             attempt()
         except RaftConfigError as error:
-            if type(error).__name__ != self._trouble:
+            if error.sentence != self._trouble:
                 logger.warning("Node %s cannot read from etcd: %s", self.node_id, error)
                 self.journal.refused(ETCD, str(error))
-            self._trouble = type(error).__name__
+            self._trouble = error.sentence
         else:
             if self._trouble:
                 logger.warning("Node %s reads from etcd again", self.node_id)
