@@ -91,8 +91,9 @@ class Etcd:
     def _can_read(self):
         if self.url.startswith("https"):  # with certificates, only the client that is tested can
             return True
+        may_be_learner = "initial_cluster_state" in self.options  # it answers no other reads
         try:
-            self.request("kv/range", {"key": "eA=="})
+            self.request("kv/range", {"key": "eA==", "serializable": may_be_learner})
         except OSError:
             return False
         return True
