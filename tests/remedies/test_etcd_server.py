@@ -170,11 +170,11 @@ SLOW_NETWORK = """
 import time
 import requests
 
-def send(self, request, *, send=requests.Session.send, **options):
+def post(self, url, *, post=requests.Session.post, **options):
     time.sleep(1)
-    return send(self, request, **options)
+    return post(self, url, **options)
 
-requests.Session.send = send
+requests.Session.post = post
 """
 
 
