@@ -17,7 +17,7 @@ PIP_INSTALL := $(PYTHON) -m pip install -qq --disable-pip-version-check
 COVERED_BY := tests/core tests/simulation tests/storage tests/cluster/test_consistency_check.py tests/live/test_replicate.py
 QUICK := -m "not long" --hypothesis-profile quick
 
-.PHONY: demo test check fix messages bench docs pictures faults power long clean
+.PHONY: remedies demo test check fix messages bench docs pictures faults power long clean
 
 demo: $(RUNS)
 	@$(PYTHON) -m demo_site
@@ -84,6 +84,10 @@ power: $(INSTALLED)
 # An hour of whole clusters that grow, move, fail and are upgraded; .ci/run runs some of them.
 long: $(INSTALLED)
 	$(PYTHON) -m pytest -m long
+
+remedies: $(INSTALLED)
+	RAFT_CONFIG_TEST_ETCD=1 RAFT_CONFIG_TEST_REDIS=1 RAFT_CONFIG_TEST_BROWSER=1 \
+		$(PYTHON) -m pytest -n 2 --dist loadfile tests/remedies
 
 clean:
 	rm -rf $(VENV) build dist htmlcov .coverage .coverage.* .hypothesis \

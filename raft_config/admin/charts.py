@@ -119,7 +119,7 @@ def _kind(seen: MemberOverview, *, is_leader: bool) -> tuple[str, str]:
         return "down", _("older copy")
     if not seen.is_up:
         silence = _("no contact") if seen.facts else _("no answer")
-        return "down", _("refuses this node") if seen.refuses else silence
+        return "down", _("messages are refused") if seen.refuses else silence
     if is_leader:
         return "leader", _("leader")
     if not seen.member.is_voter:

@@ -515,7 +515,7 @@ NOT_DRIVEN: Final = error(
     noop("No driver is running on node %(node)s."),
     noop("Start `raft_node` on it, or `raft_tick`, or its Celery worker and beat."),
 )
-"""As long as other nodes reach the node's web server, its processes do the most urgent work. If the
+"""As long as requests reach the node's web server, its processes do the most urgent work. If the
 server stops as well, the node sends no heartbeats and begins no election. Do not ignore it
 just because changes still work.
 """

@@ -9,11 +9,13 @@ from types import SimpleNamespace
 
 import pytest
 from celery import Celery, signals
+from django.core.management import CommandError
 from django.db import connections
 from kombu import Queue
 
 from raft_config import tasks
 from raft_config.core.events import Drain
+from raft_config.management.cli.operator_command import confirm_by_typing
 
 from ..cli.conftest import Stdin, run
 from ..peers import eventually
@@ -104,6 +106,11 @@ def test_nothing_is_done_unless_a_person_agrees(leader, terminal, answer):
     ended = members("remove", "c")
     assert (ended.code, ended.error) == (2, "Nothing was done.")
     assert "c" in leader.state.configuration.by_id
+
+
+def test_script_is_shown_the_warnings_below_a_plan_too():
+    with pytest.raises(CommandError, match=r"It recovers\. Changes may be lost\.$"):
+        confirm_by_typing("It recovers.\nChanges may be lost.", "a without b", None)
 
 
 def test_script_has_to_say_yes_and_learns_first_that_nothing_was_done(leader):

@@ -203,7 +203,7 @@ def test_nodes_that_refuse_this_one_are_not_reported_as_down(node):
     assert found.summary.code == "refused-by-members"
     assert codes(found) == ["node-refuses"] * 2
     assert "Compare SECRETS." in found.findings[0].text
-    assert [spot.role for spot in charts.draw(found).spots[1:]] == ["refuses this node"] * 2
+    assert [spot.role for spot in charts.draw(found).spots[1:]] == ["messages are refused"] * 2
 
 
 def test_clock_that_differs_is_reported_and_what_differs_from_all_others_is_this_nodes_own(node):

@@ -146,7 +146,7 @@ def test_node_with_a_certificate_of_its_own_catches_up_with_the_common_one(
     proxy.reload()
     said = see(servers, "a", "node-refuses", "certificate verify failed")
     assert f"Node a does not trust the certificate of {proxy.url}" in said
-    assert "refuses this node" not in said
+    assert "messages are refused" not in said
     value = change(servers)
     shutil.copy(servers.proxies["a"].certificate, proxy.certificate)
     proxy.reload()

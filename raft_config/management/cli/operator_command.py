@@ -74,7 +74,7 @@ def confirm(text: str, *, yes: bool) -> None:
     if yes:
         return
     # The letters are the same in every language, because people type them without reading.
-    if answer_to(text + "\n" + _("Do it? [y/N]") + " ").lower() not in ("y", "yes"):
+    if _ask(text, _("Do it? [y/N]")).lower() not in ("y", "yes"):
         raise CommandError(_("Nothing was done."), returncode=Exit.USAGE)
 
 
@@ -82,13 +82,13 @@ def confirm_by_typing(text: str, words: str, given: str | None) -> None:
     """Ask a person to type the words; a script gives them with --confirm."""
     if given is None:
         question = _('Type "%s" to do it:') % words
-        given = answer_to(f"{text}\n{question} ", option=f'--confirm "{words}"')
+        given = _ask(text, question, option=f'--confirm "{words}"')
     if given != words:
         problem = _('Nothing was done: "%s" was not typed.') % words
         raise CommandError(problem, returncode=Exit.USAGE)
 
 
-def answer_to(question: str, option: str = "--yes") -> str:
+def _ask(plan: str, question: str, option: str = "--yes") -> str:
     """What a person at the terminal types. Raises CommandError where there is none."""
     if not sys.stdin.isatty():
         # That nothing happened comes first, because the plan reads like a report.
@@ -96,9 +96,9 @@ def answer_to(question: str, option: str = "--yes") -> str:
             "Nothing was done, because there is no terminal to ask on. Add %(option)s to confirm: "
             "%(plan)s"
         )
-        facts = {"option": option, "plan": question.splitlines()[0]}
+        facts = {"option": option, "plan": " ".join(plan.split())}
         raise CommandError(problem % facts, returncode=Exit.USAGE)
     try:
-        return prompt(question).strip()
+        return prompt(f"{plan}\n{question} ").strip()
     except EOFError:
         return ""
