@@ -4,7 +4,7 @@
 # make bench: the measurements             make docs:  the pages as a site, in build/site
 # make clean: remove what the tools made   make faults: half an hour of faults on real nodes
 # make power: a thousand power cuts        make pictures: the screenshots in the docs
-# make long: an hour of whole clusters
+# make long: the tests of whole clusters   make remedies: follow each remedy of the manual
 
 VENV := .venv
 PYTHON := $(VENV)/bin/python
