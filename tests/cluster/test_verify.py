@@ -164,4 +164,4 @@ def test_peer_that_cannot_be_compared_is_unknown_and_why(written, peers):
     assert "no longer has the log" in found["node c"].text
     ended = run(command="raft_verify")
     assert ended.code == 0
-    assert ended.lines[-1].startswith("There is no error. Look at 2 of 7")
+    assert ended.lines[-1].startswith("There is no error, but 2 findings need attention.")
