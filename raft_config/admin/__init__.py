@@ -1,7 +1,7 @@
 """The admin's pages.
 
 settings             the list, in which settings are changed
-editor               what follows: errors, the review, conflicts; and a setting's own page
+editor               the page of one setting; after Save: errors, review, conflicts
 visitors             other values of a setting for some visitors
 history              what was changed or planned, and what differs between two times
 plan_review          an undo, a restore or an import: first what it would change, then the save

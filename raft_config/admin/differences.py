@@ -21,6 +21,7 @@ MARKS: Final = {
     OLD: "<del>{}</del> ",
     NEW: "<ins>{}</ins>",
 }
+"""For one line. `_value.html` marks the two columns of a review; `admin.css` has the colours."""
 ARROW: Final = '<span aria-hidden="true">→</span><span class="visually-hidden">{}</span> '
 
 SHORT_CHARACTERS: Final = 40

@@ -2,7 +2,7 @@
 
 The project mounts them: path("api/settings/", include("raft_config.api.urls"))
 
-fields         JSON taken literally, and the base that refuses unknown fields
+fields         fields that convert nothing; a base that refuses unknown fields
 serializers    every shape that is accepted or returned; secrets are masked here
 parsing        bodies as strict JSON
 problems       every refusal as one shape of `application/problem+json`

@@ -1,11 +1,11 @@
-"""The system checks: they find a wrong setting before it costs a vote.
+"""The system checks: they find mistakes in the configuration before a node can lose data.
 
 Importing this registers three checks with Django. They import the others when they run, because a
 process that serves pages needs none.
 
 An E stops the command, a W is a warning, an I a hint. A number with E/W is an error in a cluster,
 and a warning for a single node, which has no votes to lose. An id always means the same problem:
-032 was the isolation level, which may be any now.
+032 is retired: it checked the isolation level, and every level now works.
 
     configuration   E001 RAFT_CONFIG   E002 its secrets   E003 its timeouts   E004 its members
                     E019 its ENCRYPTION_KEYS  W020 timeouts out of proportion

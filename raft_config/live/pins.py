@@ -2,6 +2,7 @@
 
 Without a pin, two reads may see the values from before and from after a change. A pin holds one
 version in a context variable. A write in that context moves the pin, so that later reads see it.
+The middleware `pinned_settings` gives each request a pin.
 """
 
 from __future__ import annotations

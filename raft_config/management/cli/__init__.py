@@ -15,7 +15,7 @@ An action is a function: it gets the options, and answers with lines for people,
 and an exit code. The actions share these modules:
 
     terminal           exit codes, output, errors in one line, files and pipes
-    write_options      who, why and when, and the way to the cluster
+    write_options      author, comment and time; sending the change
     diffs              values before and after
     operator_command   show a plan, ask, act: for the commands that change the cluster
     copied_values      take over what another settings app has stored
