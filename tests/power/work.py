@@ -24,6 +24,7 @@ from raft_config.core import messages
 from raft_config.core.events import ChangeAddress, Propose, TakeSnapshot
 from raft_config.core.log import Entry, SnapshotMeta
 from raft_config.core.messages import Envelope
+from raft_config.exceptions import NotLeaderError
 from raft_config.memory import MemoryStateMachine
 from raft_config.state_machine import Command, digest_of, encode_command
 from tests.peers import from_peer
@@ -133,7 +134,7 @@ class Worker:
         """It may fail also later: each descriptor is told of a flush that failed on another one."""
         try:
             act()
-        except DatabaseError as error:
+        except (DatabaseError, NotLeaderError) as error:  # a leader may step down meanwhile
             self.diary.write(failed=str(error))
             self.node.dispatcher.forget()
 
