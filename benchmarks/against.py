@@ -1,4 +1,7 @@
-"""This checkout beside an earlier commit: three nodes of each, which are asked in turn."""
+"""This checkout beside an earlier commit: three nodes of each, which are asked in turn.
+
+Two clusters of the same code can differ by 5 % for as long as they run, so several are started.
+"""
 
 from __future__ import annotations
 
@@ -8,8 +11,10 @@ import statistics
 import subprocess
 import sys
 import tempfile
+from collections import defaultdict
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 
 from demo_site.processes import ROOT
@@ -20,13 +25,14 @@ SERVE = """
 import sys
 from benchmarks.nodes import running
 with running(settings_module="benchmarks.beside.site_settings") as nodes:
-    leader = nodes.wait_for_leader()
-    follower = min(nodes.agents.keys() - {leader})
-    print(*(nodes.cluster.node(each).site_url for each in (leader, follower)), flush=True)
-    sys.stdin.read()
+    for _line in sys.stdin:
+        leader = nodes.wait_for_leader()
+        follower = min(nodes.agents.keys() - {leader})
+        print(*(nodes.cluster.node(each).site_url for each in (leader, follower)), flush=True)
 """
-"""Runs with the code of either checkout."""
+"""Runs with the code of either checkout. It answers each line with a leader and a follower."""
 
+LEADER, FOLLOWER = 0, 1
 CLIENTS = 64
 
 
@@ -34,20 +40,32 @@ def main() -> None:
     """Print the median of each figure, and the quartiles of its ratios round by round."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("commit")
-    parser.add_argument("--rounds", type=int, default=40)
+    parser.add_argument("--rounds", type=int, default=10, help="per start")
+    parser.add_argument("--starts", type=int, default=6)
     options = parser.parse_args()
+    pairs = defaultdict[str, list[tuple[float, float]]](list)
     with tempfile.TemporaryDirectory(prefix="raft-config-bench-") as folder:
         archive = subprocess.check_output(["git", "archive", options.commit], cwd=ROOT)  # noqa: S603, S607
         subprocess.run(["tar", "x"], input=archive, cwd=folder, check=True)  # noqa: S607
-        with measures_of(Path(folder)) as earlier, measures_of(ROOT) as present:
-            for name in present:
-                pairs = [(present[name](), earlier[name]()) for _ in range(options.rounds)]
-                now, then = (1000 * statistics.median(each) for each in zip(*pairs, strict=True))
-                low, middle, high = statistics.quantiles(a / b for a, b in pairs)
-                print(
-                    f"{name:26} {now:5.1f} ms, {options.commit} {then:5.1f} ms; "
-                    f"{middle:.2f} times as long ({low:.2f} to {high:.2f})"
-                )
+        for _ in range(options.starts):
+            with measures_of(Path(folder)) as earlier, measures_of(ROOT) as present:
+                for name in present:
+                    pairs[name] += in_turn(present[name], earlier[name], options.rounds)
+    for name, found in pairs.items():
+        now, then = (1000 * statistics.median(each) for each in zip(*found, strict=True))
+        low, middle, high = statistics.quantiles(a / b for a, b in found)
+        print(
+            f"{name:26} {now:5.1f} ms, {options.commit} {then:5.1f} ms; "
+            f"{middle:.2f} times as long ({low:.2f} to {high:.2f})"
+        )
+
+
+def in_turn(
+    one: Callable[[], float], other: Callable[[], float], rounds: int
+) -> Iterator[tuple[float, float]]:
+    """Yield a pair of measurements per round. Each of the two goes first in half of the rounds."""
+    for number in range(rounds):
+        yield (one(), other()) if number % 2 else (other(), one())[::-1]
 
 
 @contextmanager
@@ -61,16 +79,26 @@ def measures_of(checkout: Path) -> Iterator[dict[str, Callable[[], float]]]:
         stdout=subprocess.PIPE,
         text=True,
     ) as process:
-        assert process.stdout is not None
-        leader, follower = process.stdout.readline().split()
+
+        def url_of(role: int) -> str:
+            """Asked before each measurement, because load can change who leads."""
+            assert process.stdout is not None
+            print(file=process.stdin, flush=True)
+            return str(process.stdout.readline().split()[role])
+
+        url_of(LEADER)  # waits until it runs
         yield {
-            "write through the leader": lambda: statistics.median(times(writer(leader), 20)),
-            "write through a follower": lambda: statistics.median(times(writer(follower), 20)),
-            "linearizable read": lambda: statistics.median(times(reader(leader), 20)),
+            "write through the leader": lambda: median_time(writer(url_of(LEADER))),
+            "write through a follower": lambda: median_time(writer(url_of(FOLLOWER))),
+            "linearizable read": lambda: median_time(reader(url_of(LEADER))),
             f"write with {CLIENTS} clients": lambda: (
-                1 / per_second(lambda: writer(leader), CLIENTS, 0.5)
+                1 / per_second(partial(writer, url_of(LEADER)), CLIENTS, 0.5)
             ),
         }
+
+
+def median_time(ask: Callable[[int], object]) -> float:
+    return statistics.median(times(ask, 20))
 
 
 def writer(url: str) -> Callable[[int], object]:

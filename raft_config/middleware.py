@@ -9,9 +9,10 @@ The app itself adds `settings_for_visitor`, which settings with conditions need.
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager, suppress
-from typing import Any, Final, cast
+from collections.abc import Callable
+from contextlib import suppress
+from contextvars import ContextVar
+from typing import Any, Final, TypeVar, cast
 
 from asgiref.sync import sync_to_async
 from django.core.signing import BadSignature
@@ -23,8 +24,8 @@ from django.utils.decorators import sync_and_async_middleware
 from .exceptions import RaftConfigError
 from .live import wait_until_applied
 from .live.cache import latest
-from .live.pins import pinned_when_read, written
-from .live.visitors import VISITOR_COOKIE, Visitor, visiting
+from .live.pins import Pin, pin, written
+from .live.visitors import VISITOR_COOKIE, Visitor, current_visitor
 
 INDEX_HEADER: Final = "X-Raft-Config-Index"
 INDEX_COOKIE: Final = "raft_config_index"
@@ -38,57 +39,45 @@ MAX_WAIT_SECONDS: Final = 2.0
 """After this, the page is shown with what this node has."""
 
 
-Finish = Callable[[Any], HttpResponseBase]
+T = TypeVar("T")
 Middleware = Callable[[Callable[[HttpRequest], Any]], Callable[[HttpRequest], Any]]
 
 
-def _within(
-    around: Callable[[HttpRequest], AbstractContextManager[Finish]],
+def _per_request(
+    variable: ContextVar[Any],
+    value_for: Callable[[HttpRequest], T],
+    *,
     before: Callable[[HttpRequest], None] | None = None,
+    finish: Callable[[T, HttpRequest, Any], Any] = lambda _value, _request, response: response,
 ) -> Middleware:
-    """Middleware that runs each request in a context, which also finishes the response.
+    """Middleware that gives a context variable a value of its own for each request.
 
-    `before` may ask the database.
+    `before` may ask the database. `finish` gets that value, the request and the response.
     """
 
     @sync_and_async_middleware
     def middleware(get_response: Callable[[HttpRequest], Any]) -> Callable[[HttpRequest], Any]:
-        if inspect.iscoroutinefunction(get_response):
+        async def respond_async(request: HttpRequest) -> Any:
+            if before is not None:
+                await sync_to_async(before)(request)
+            token = variable.set(value := value_for(request))
+            try:
+                return finish(value, request, await get_response(request))
+            finally:
+                variable.reset(token)
 
-            async def respond_async(request: HttpRequest) -> HttpResponseBase:
-                if before is not None:
-                    await sync_to_async(before)(request)
-                with around(request) as finish:
-                    return finish(await get_response(request))
-
-            return respond_async
-
-        def respond(request: HttpRequest) -> HttpResponseBase:
+        def respond(request: HttpRequest) -> Any:
             if before is not None:
                 before(request)
-            with around(request) as finish:
-                return finish(get_response(request))
+            token = variable.set(value := value_for(request))
+            try:
+                return finish(value, request, get_response(request))
+            finally:
+                variable.reset(token)
 
-        return respond
+        return respond_async if inspect.iscoroutinefunction(get_response) else respond
 
     return cast("Middleware", middleware)
-
-
-@_within
-@contextmanager
-def pinned_settings(_request: HttpRequest) -> Iterator[Finish]:
-    """Let a whole request see one version of all settings, the one that its first read finds."""
-    with pinned_when_read():
-        yield lambda response: response
-
-
-@_within
-@contextmanager
-def settings_for_visitor(request: HttpRequest) -> Iterator[Finish]:
-    """Let settings with conditions have the value for the visitor who sent the request."""
-    visitor = Visitor(request)
-    with visiting(visitor):
-        yield lambda response: _with_visitor_cookie(visitor, request, response)
 
 
 def _with_visitor_cookie(visitor: Visitor, request: HttpRequest, response: Any) -> HttpResponseBase:
@@ -121,7 +110,7 @@ def _catch_up(request: HttpRequest) -> None:
             wait_until_applied(index, MAX_WAIT_SECONDS)
 
 
-def _with_index(request: HttpRequest, response: Any) -> HttpResponseBase:
+def _with_index(_first: int, request: HttpRequest, response: Any) -> HttpResponseBase:
     index = written.get()
     if index:
         response[INDEX_HEADER] = str(index)
@@ -137,16 +126,15 @@ def _with_index(request: HttpRequest, response: Any) -> HttpResponseBase:
     return found
 
 
-@contextmanager
-def _noting_changes(request: HttpRequest) -> Iterator[Finish]:
-    token = written.set(0)
-    try:
-        yield lambda response: _with_index(request, response)
-    finally:
-        written.reset(token)
+pinned_settings: Final = _per_request(pin, lambda _request: Pin())
+"""Lets a whole request see one version of all settings, the one that its first read finds."""
 
+settings_for_visitor: Final = _per_request(current_visitor, Visitor, finish=_with_visitor_cookie)
+"""Lets settings with conditions have the value for the visitor who sent the request."""
 
-read_your_writes: Final = _within(_noting_changes, before=_catch_up)
+read_your_writes: Final = _per_request(
+    written, lambda _request: 0, before=_catch_up, finish=_with_index
+)
 """Shows people their own changes, even when another node answers next.
 
 The response to a change has its index, in a header and in a signed cookie. A node that receives the

@@ -77,16 +77,6 @@ def pinned(*, newest: bool = False) -> Iterator[Loaded]:
         pin.reset(token)
 
 
-@contextmanager
-def pinned_when_read() -> Iterator[None]:
-    """Like `pinned`, but the first read chooses the version: a request may read nothing."""
-    token = pin.set(Pin())
-    try:
-        yield
-    finally:
-        pin.reset(token)
-
-
 def move_pin() -> None:
     """After a write within `pinned`, let its later reads see it."""
     if pin.get() is not None:

@@ -18,6 +18,7 @@ from asgiref.sync import sync_to_async
 from ..core.state import Follower
 from ..exceptions import ConflictError, StaleReadError
 from ..schema import bind
+from ..storage.version_file import version_file_of
 from .cache import on_load, shows
 from .reader import Reader, unknown_attribute
 from .watcher import watcher
@@ -195,6 +196,8 @@ def wait_until_applied(
     from ..node.node import get_node  # noqa: PLC0415 - pages that only read need no peers
 
     node = get_node()
+    if version_file_of(node.config).version() == index and shows(index):
+        return  # the usual case of a linearizable read, which needs no query
     seconds = node.config.write_timeout_seconds if timeout_seconds is None else timeout_seconds
     begun_at = time.monotonic() if begun_at is None else begun_at
     left = max(0.0, begun_at + seconds - time.monotonic())

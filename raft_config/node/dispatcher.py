@@ -69,15 +69,18 @@ class PeerDispatcher:
         on_replies: Callable[[Sequence[Envelope]], None],
         patience: Callable[[Envelope], float] = lambda _: 0.0,
         on_failure: Callable[[str, str], None] = lambda _peer, _url: None,
+        intercept: Callable[[Envelope], bool] = lambda _: False,
     ) -> None:
         """`on_replies` steps replies; `patience` says for how many seconds one may wait.
 
-        `on_failure` gets a peer, and the URL at which it gave no usable reply.
+        `on_failure` gets a peer, and the URL at which it gave no usable reply. `intercept` gets
+        each reply first, in the thread that received it, and returns True if it needs no step.
         """
         self._transport = transport
         self._on_replies = on_replies
         self._patience = patience
         self._on_failure = on_failure
+        self._intercept = intercept
         self._refused: set[tuple[str, bool]] = set()
         """The peers that refuse messages, and whether those were messages with data."""
         self._refusals: queue.SimpleQueue[tuple[str, str]] = queue.SimpleQueue()
@@ -174,6 +177,8 @@ class PeerDispatcher:
         else:
             # A proxy that refuses large messages still passes heartbeats.
             self._refused -= {(peer, False), (peer, _has_data(envelope))}
+            if self._intercept(reply):
+                return
             with self._changed:
                 self._replies.append(reply)
                 if seconds := self._patience(reply):

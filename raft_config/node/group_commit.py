@@ -19,8 +19,9 @@ from ..core.state import NodeState
 Answered = tuple[NodeState, Accepted | Refused]
 """The state after a proposal, and whether it was accepted."""
 
-SLEEP_SECONDS = 0.05
-"""A caller that is answered but not woken checks after this time whether it can go on."""
+SLEEP_SECONDS = 0.2
+"""A caller that is answered but not woken checks after this time whether it can go on.
+Longer than a write takes under load: each needless wake-up slows down the thread that stores."""
 
 GATHER_SECONDS = 0.005
 """How long the storing thread waits for as many callers as last time."""

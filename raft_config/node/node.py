@@ -324,6 +324,9 @@ class Node(BaseNode):
 
         Without one, a scheduled change is made with the next write or linearizable read.
         """
+        seen = self.proposal_tracker.seen_within(FRESH_SECONDS)
+        if seen is not None and seen.is_leader and len(seen.configuration.voters) > 1:
+            return
         # Another process may have scheduled a change that is due before this one.
         state = self._known_state()
         if state.configuration.voters != {self.node_id}:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import threading
 import uuid
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from weakref import WeakValueDictionary
 
 from ..core.messages import Envelope, RequestTermResponse
@@ -45,6 +45,7 @@ class LinearizableReads:
         self._monotonic = monotonic
         self._retry_seconds = retry_seconds
         self._beginning = threading.Lock()
+        self._counting = threading.Lock()
         self._begun = 0
         self._last: _Shared | None = None
         self._rounds = WeakValueDictionary[str, _Shared]()
@@ -60,18 +61,25 @@ class LinearizableReads:
         while not shared.is_over.wait(OTHERS_ASKED_SECONDS):
             if self._monotonic() > deadline:
                 raise _too_late()
-            if (
-                self._monotonic() >= shared.ask_again_at
-            ):  # and no other read of this round has asked
+            if self._monotonic() >= shared.ask_again_at:  # another read may have just asked
                 self._ask(shared, self._retry_seconds)
         if not shared.round.is_confirmed:
             raise NotLeaderError(None, shared.round.state.current_term)
         shared.round.require_known_saves(self._load)
         return shared.round.index
 
-    def without_answers(self, replies: Sequence[Envelope]) -> list[Envelope]:
-        """Count the answers to our rounds; return the other replies, which have to be stepped."""
-        return [each for each in replies if not self._is_counted(each)]
+    def count_answer(self, reply: Envelope) -> bool:
+        """Count an answer to a round. False if the reply has to be stepped, as for a later term."""
+        if not isinstance(reply.message, RequestTermResponse):
+            return False
+        shared = self._rounds.get(reply.message.read_id)
+        if shared is None:
+            return False
+        with self._counting:
+            shared.round.handle_response(reply)
+            if shared.round.is_confirmed or shared.round.is_deposed:
+                shared.is_over.set()
+            return not shared.round.is_deposed
 
     def _begin_or_share(self, timeout_seconds: float) -> _Shared:
         """Return a round that began after this call."""
@@ -102,18 +110,6 @@ class LinearizableReads:
         shared.ask_again_at = self._monotonic() + patience_seconds
         for envelope in shared.round.requests():
             self._send(envelope, shared.round.state)
-
-    def _is_counted(self, reply: Envelope) -> bool:
-        """Count an answer to a round. False if it has to be stepped, e.g. for a later term."""
-        if not isinstance(reply.message, RequestTermResponse):
-            return False
-        shared = self._rounds.get(reply.message.read_id)
-        if shared is None:
-            return False
-        shared.round.handle_response(reply)
-        if shared.round.is_confirmed or shared.round.is_deposed:
-            shared.is_over.set()
-        return not shared.round.is_deposed
 
 
 def _too_late() -> UnavailableError:

@@ -80,9 +80,6 @@ class BaseNode:
         self.journal = Journal(config.database, clock)
         self._member_log = MemberLog()
         self.addresses = PeerAddresses(config.peers)
-        self.dispatcher = PeerDispatcher(
-            transport, self._step_replies, self._patience, self.addresses.note_failure
-        )
         self._transaction_lock = threading.Lock()
         self.apply_notifier = ApplyNotifier(config)
         self.proposal_tracker = ProposalTracker(
@@ -93,6 +90,13 @@ class BaseNode:
             self._send,
             monotonic,
             config.timing.append_retry_seconds,
+        )
+        self.dispatcher = PeerDispatcher(
+            transport,
+            self._step_replies,
+            self._patience,
+            self.addresses.note_failure,
+            self._reads.count_answer,
         )
 
     def close(self) -> None:
@@ -214,8 +218,7 @@ class BaseNode:
     def _step_replies(self, envelopes: Sequence[Envelope]) -> None:
         """Step the replies of peers, in the dispatcher's thread and with its own connection."""
         try:
-            if replies := self._reads.without_answers(envelopes):
-                self.process(*map(Receive, replies))
+            self.process(*map(Receive, envelopes))
         finally:
             # CONN_MAX_AGE is for requests, and this thread has none.
             connections[self.config.database].close_at = None
@@ -223,7 +226,7 @@ class BaseNode:
 
     def _process_with_replies(self, event: Event) -> tuple[NodeState, list[Effect]]:
         """Step the replies that have arrived and then the event, all in one transaction."""
-        replies = self._reads.without_answers(self.dispatcher.take_replies())
+        replies = self.dispatcher.take_replies()
         try:
             return self.process(*map(Receive, replies), event)
         except InvariantViolatedError:

@@ -24,6 +24,9 @@ from django.db.models import Model
 MAX_KEYS = 500
 """The maximum number of keys in one statement. Every database allows more parameters."""
 
+MAX_ROWS = 64
+"""The maximum number of rows in one INSERT. An old SQLite allows 999 parameters."""
+
 Row = tuple[Any, ...]
 Parameters = Mapping[str, Any]
 
@@ -94,21 +97,22 @@ class Table:
         self.name = name_of(model)
         self._columns = columns
         key, *others = (f'"{column}"' for column in columns)
-        names, places = ", ".join((key, *others)), ", ".join(f"%({each})s" for each in columns)
+        names = ", ".join((key, *others))
+        self._places = ", ".join(f"%({each})s" for each in columns)
         changes = ", ".join(f"{each} = EXCLUDED.{each}" for each in others)
-        self._insert = f"INSERT INTO {self.name} ({names}) VALUES ({places})"  # noqa: S608 - ours
-        self._upsert = f"{self._insert} ON CONFLICT ({key}) DO UPDATE SET {changes}"
+        self._insert = f"INSERT INTO {self.name} ({names}) VALUES"
+        self._on_conflict = f"ON CONFLICT ({key}) DO UPDATE SET {changes}"
         self.select = f"SELECT {names} FROM {self.name}"  # noqa: S608 - likewise
         self._find = f"{self.select} WHERE {key} IN "
         self._forget = f'DELETE FROM {self.name} WHERE "index" <= %(index)s'  # noqa: S608 - likewise
 
     def insert(self, alias: str, rows: Sequence[Row]) -> None:
         """Store new rows."""
-        self._execute(alias, self._insert, rows)
+        self._store(alias, rows, "")
 
     def upsert(self, alias: str, rows: Sequence[Row]) -> None:
-        """Store rows; replace those with the same keys."""
-        self._execute(alias, self._upsert, rows)
+        """Store rows with distinct keys; replace stored ones with the same keys."""
+        self._store(alias, rows, self._on_conflict)
 
     def find(self, alias: str, keys: Iterable[str]) -> list[Row]:
         """The rows with these keys."""
@@ -123,13 +127,19 @@ class Table:
         """Delete the rows of the entries up to `index`."""
         execute(alias, self._forget, {"index": index})
 
-    def _execute(self, alias: str, statement: str, rows: Sequence[Row]) -> None:
-        named = [dict(zip(self._columns, row, strict=True)) for row in rows]
-        if len(named) == 1:
-            execute(alias, statement, named[0])
-        elif named:
+    def _store(self, alias: str, rows: Sequence[Row], on_conflict: str) -> None:
+        if len(rows) == 1:
+            named = dict(zip(self._columns, rows[0], strict=True))
+            execute(alias, f"{self._insert} ({self._places}) {on_conflict}", named)
+            return
+        # Not `executemany`. It releases Python's global lock for each row, and a busy process takes
+        # long to get that back, while this transaction keeps the node locked.
+        row_places = f"({', '.join(['%s'] * len(self._columns))})"
+        for start in range(0, len(rows), MAX_ROWS):
+            some = rows[start : start + MAX_ROWS]
+            statement = f"{self._insert} {', '.join([row_places] * len(some))} {on_conflict}"
             with connection_of(alias).cursor() as cursor:
-                cursor.executemany(statement, named)
+                cursor.execute(statement, [value for row in some for value in row])
 
 
 def placeholders(keys: Iterable[str]) -> tuple[str, dict[str, str]]:

@@ -40,6 +40,8 @@ class SharedTimers:
     def __init__(self, config: RaftConfig) -> None:
         self.heartbeat_seconds = config.timing.heartbeat_interval_seconds
         self._config = config
+        self._last: tuple[NodeState, list[int], NodeState] | None = None
+        """The stored state and the words that `latest` has combined last, and the result."""
 
     @property
     def _words(self) -> Words:
@@ -84,16 +86,21 @@ class SharedTimers:
 
     def latest(self, row: Columns, state: NodeState) -> NodeState:
         """The state in this row, with the timers that were saved since."""
-        words = self._words
-        identity = words[ROW]
-        if not identity or identity != _identity_of(row):
+        words, last = self._words, self._last
+        if not words[ROW]:
             return state
         timers = timers_of(state.role)
         count = len(timers)
-        found = struct.pack(f"{count}Q", *words[TIMERS : TIMERS + count])
-        latest = struct.unpack(f"{count}d", found)
+        identity, *shared = found = [*words[ROW : TIMERS + count]]
+        if last is not None and last[0] is state and last[1] == found:
+            return last[2]
         # Another process may have replaced them while they were read.
-        return state if latest == timers or words[ROW] != identity else with_timers(state, latest)
+        if identity != _identity_of(row) or identity != words[ROW]:
+            return state
+        latest = struct.unpack(f"{count}d", struct.pack(f"{count}Q", *shared))
+        combined = state if latest == timers else with_timers(state, latest)
+        self._last = state, found, combined
+        return combined
 
 
 def _identity_of(row: Columns) -> int:

@@ -19,7 +19,8 @@ from raft_config import config
 from raft_config.conf import get_config
 from raft_config.live import cache, pins
 from raft_config.live.cache import latest, overlay
-from raft_config.live.pins import pinned, pinned_when_read
+from raft_config.live.pins import pinned
+from raft_config.middleware import pinned_settings
 from raft_config.models import Node
 from raft_config.schema import Setting
 from raft_config.storage import stored_settings, version_file
@@ -362,8 +363,7 @@ def test_request_does_not_wait_for_another_one_that_loads(node, monkeypatch):
         return latest()
 
     def read():
-        with pinned_when_read():
-            assert config.LIMIT == 10
+        assert pinned_settings(lambda _request: config.LIMIT)(None) == 10
         connection.close()
 
     monkeypatch.setattr(pins, "latest", load)
