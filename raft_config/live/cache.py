@@ -51,6 +51,7 @@ from .loaded import Loaded
 
 if TYPE_CHECKING:
     from ..state_machine import Value
+    from ..storage.recent_applies import RecentApplies
 
 logger = logging.getLogger("raft_config")
 
@@ -91,8 +92,8 @@ class ProcessValues:
         self.failed: tuple[int, Mapping[str, Setting]] | None = None
         """The token and declarations for which loading failed."""
         self.retry_at = 0.0
-        self.without_conditions: tuple[VersionFile, int, set[str]] | None = None
-        """The token at which these names were last found to have no conditions."""
+        self.without_conditions: tuple[object, set[str]] = (None, set())
+        """A token, and names that have no conditions for as long as it stays the same."""
 
 
 state: Final = ProcessValues()
@@ -117,7 +118,7 @@ def latest() -> Loaded:
     return _load(config, file, token, settings)
 
 
-def may_have_conditions(names: Collection[str]) -> bool:
+def may_have_conditions(names: Collection[str], recent: RecentApplies) -> bool:
     """False if none of these settings has conditions now.
 
     It loads no other values, so what a write costs does not grow with the number of settings.
@@ -131,9 +132,11 @@ def may_have_conditions(names: Collection[str]) -> bool:
         return bool(names)
     known = [settings[name] for name in names if name in settings]
     stored_names = {*names, *(former for each in known for former in each.renamed_from)}
-    # Writers that were answered together come here together, and one query serves them all.
-    question, published = (file, token, stored_names), file.words[VERSION]
-    if state.without_conditions == question:
+    published = file.words[VERSION]
+    current = (file, recent.conditions_token(published) or token)
+    checked_at, checked = state.without_conditions
+    checked = checked if checked_at == current else set()
+    if stored_names <= checked:
         return False
     try:
         identity, stored = _query(config, file, stored_names)
@@ -142,7 +145,7 @@ def may_have_conditions(names: Collection[str]) -> bool:
     if any(has_conditions(each.text) for each in stored.values()):
         return True
     if identity.version >= published:
-        state.without_conditions = question
+        state.without_conditions = current, checked | stored_names
     return False
 
 

@@ -13,6 +13,7 @@ from django.utils import timezone
 
 from ..conf import did_you_mean, get_config
 from ..exceptions import InvalidCommandError, noop
+from ..node.node import get_node
 from ..schema import Conditional, SchemaError, Setting, clean_together, declared, stored_name_of
 from ..state_machine import Note
 from .cache import latest, may_have_conditions
@@ -39,7 +40,7 @@ def with_conditions(values: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str
     ValidationError for a condition on an unknown attribute.
     """
     check_attributes(values)
-    if not may_have_conditions(values):
+    if not may_have_conditions(values, get_node().storage.recent):
         return dict(values), {}
     loaded = latest()
     kept = {

@@ -40,6 +40,10 @@ class ApplyNotifier:
         """Changes after each step of this process, and when any process applies an entry."""
         return self._notifications, self._file.token()
 
+    def may_be_applied(self, index: int) -> bool:
+        """Whether the version file says so. After a power cut, it may be ahead of the database."""
+        return self._file.version() >= index
+
     def notify(self) -> None:
         """A step of this process has ended: wake the threads that waited for it."""
         with self._lock:
@@ -53,7 +57,7 @@ class ApplyNotifier:
         """
 
         def is_over() -> bool:
-            return self._file.version() >= index and self.token() != token
+            return self.may_be_applied(index) and self.token() != token
 
         deadline = time.monotonic() + seconds
         while not is_over() and (left := deadline - time.monotonic()) > 0:
@@ -65,7 +69,7 @@ class ApplyNotifier:
         What another process applies is noticed only while a thread is in `wait`. So the caller has
         to poll as well.
         """
-        one = _Waiting(lambda: self._file.version() >= index, wake)
+        one = _Waiting(lambda: self.may_be_applied(index), wake)
         with self._lock:
             if not one.is_over():
                 self._waiting.append(one)

@@ -10,8 +10,8 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Sequence
-from concurrent.futures import Future
 from dataclasses import dataclass, field, replace
+from typing import cast
 
 from ..core.effects import Accepted, Refusal, Refused
 from ..core.state import NodeState
@@ -34,12 +34,12 @@ FOR_ALL = (Refusal.NOT_LEADER, Refusal.TRANSFERRING)
 """These refusals do not depend on the commands, so they hold for the whole group."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, eq=False)
 class _Waiting:
     """The commands of a caller, which sleeps until they are answered or it is its turn to store."""
 
     commands: tuple[bytes, ...]
-    answer: Future[Answered] = field(default_factory=Future)
+    answer: Answered | BaseException | None = None
     sleeps: threading.Lock = field(default_factory=threading.Lock)
     """Locked while the caller has nothing to do: waking many threads for nothing would cost more
     than the work."""
@@ -95,15 +95,17 @@ class GroupCommit:
                 self._has_come.notify()
         if must_wait:
             self._sleep(mine)
-        if not mine.answer.done():
+        if mine.answer is None:
             self._gather(mine)
             self._store_next_group(mine)
-        return mine.answer.result()
+        if isinstance(mine.answer, BaseException):
+            raise mine.answer
+        return cast("Answered", mine.answer)
 
     def _sleep(self, mine: _Waiting) -> None:
         try:
             while not mine.sleeps.acquire(timeout=SLEEP_SECONDS):
-                if mine.answer.done():
+                if mine.answer is not None:
                     return
         except BaseException:
             self._give_up(mine)
@@ -137,8 +139,8 @@ class GroupCommit:
             self._store(group)
         except BaseException as error:  # noqa: BLE001 - raised again, for each of them
             for each in group:
-                if not each.answer.done():
-                    each.answer.set_exception(error)
+                if each.answer is None:
+                    each.answer = error
         finally:
             with self._lock:
                 self._pass_on()
@@ -148,7 +150,7 @@ class GroupCommit:
 
     def _wake_when_over(self, one: _Waiting) -> None:
         """Wake a caller when it need not wait any longer: what is accepted must also be applied."""
-        if one.answer.exception() is None and isinstance(found := one.answer.result()[1], Accepted):
+        if isinstance(one.answer, tuple) and isinstance(found := one.answer[1], Accepted):
             self._when_applied(found.index + len(one.commands) - 1, one.wake)
         else:
             one.wake()
@@ -167,6 +169,6 @@ class GroupCommit:
                 self._store([each])
             return
         for each in group:
-            each.answer.set_result((state, effect))
+            each.answer = state, effect
             if isinstance(effect, Accepted):
                 effect = replace(effect, index=effect.index + len(each.commands))

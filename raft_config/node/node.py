@@ -72,7 +72,7 @@ class Node(BaseNode):
         self._scheduled = ScheduledChanges(
             self.storage.due_times,
             at_once=config.timing.max_uncommitted_entries,
-            are_same=self.storage.has_same_schedules,
+            are_same=self.storage.recent.has_same_schedules,
         )
         self.reachability = ReachabilityCheck(config, transport, self.monotonic)
         self.before_founding: Callable[[NodeState], bool] = lambda _state: True

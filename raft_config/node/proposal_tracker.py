@@ -82,6 +82,8 @@ class ProposalTracker:
             return None
         if seen.last_applied >= index:
             return Outcome.APPLIED
+        if self.apply_notifier.may_be_applied(index):
+            return None  # by another process
         return Outcome.PENDING if self.seen_within(POLL_SECONDS) else None
 
     def _load_outcome(self, index: int, term: int) -> Outcome:

@@ -15,6 +15,7 @@ An event:
     project_machines, file_contents   further state machines: the project's own, and files
     constraints         whether what such a state machine has written can be committed
     codec, rows, sql    values <-> columns, and fast statements for what every write does
+    recent_applies      what a process knows without a query, because it has applied it
     command_validation  what is checked before a command enters the log
 
 Faults:

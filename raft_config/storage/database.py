@@ -11,7 +11,7 @@ from __future__ import annotations
 import logging
 import time
 import uuid
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from typing import cast
 
@@ -38,6 +38,7 @@ from .heartbeats import Heartbeats, Performed
 from .log import DatabaseLog
 from .node_row import LOCKED_COLUMNS, NodeRow
 from .project_machines import require_machine
+from .recent_applies import RecentApplies
 from .rollback_detection import RollbackDetector
 from .sql import one_cursor
 from .state_machine import DatabaseMachine
@@ -49,9 +50,6 @@ logger = logging.getLogger("raft_config.storage")
 
 MAX_SCHEDULED = 1000
 """The maximum number of scheduled changes. All of them are in every snapshot."""
-
-MAX_RECENT_ANSWERS = 1000
-"""How many answers to applied commands a process keeps for the threads that wait."""
 
 RETRY_SNAPSHOT_SECONDS = 60.0
 """After a state machine of the project fails to take a snapshot, the log is kept for this long."""
@@ -79,9 +77,7 @@ class DatabaseStorage:
         self._machine = DatabaseMachine(alias)
         self._row = NodeRow(alias, timers)
         self._flushes = FlushWatch(alias)
-        self._recent_answers: dict[str, Answer] = {}
-        self._same_schedules = (0, -1)
-        """Between these two values of last_applied, no schedule has changed."""
+        self.recent = RecentApplies()
         self._rollback_detector = rollback_detector or RollbackDetector()
         self._heartbeats = Heartbeats(self._row, self._look)
         self._compact_at = 0.0
@@ -164,8 +160,7 @@ class DatabaseStorage:
         self._rollback_detector.record(
             state.incarnation, state.durable_saves, is_alone=_is_only_member(state)
         )
-        self._note_answers(stored.answers)
-        self._note_schedules(before, state, has_changed=stored.has_rescheduled)
+        self.recent.note(stored.machine, before.last_applied, state.last_applied)
         self._row.remember(stored.row, state, stored.log.tail)
         return before, state, effects
 
@@ -268,28 +263,10 @@ class DatabaseStorage:
 
         With the `index` of its entry, no query is needed if this process has applied it.
         """
-        found = self._recent_answers.get(request_id)
+        found = self.recent.answers.get(request_id)
         if found is not None and found.index == index:
             return found
         return self._machine.answer(request_id)
-
-    def _note_answers(self, answers: Mapping[str, Answer]) -> None:
-        if len(self._recent_answers) > MAX_RECENT_ANSWERS:
-            self._recent_answers = {}
-        self._recent_answers.update(answers)
-
-    def _note_schedules(self, before: NodeState, after: NodeState, *, has_changed: bool) -> None:
-        first, last = self._same_schedules
-        if has_changed:
-            first = after.last_applied
-        elif before.last_applied != last:  # another process has applied the entries in between
-            first = before.last_applied
-        self._same_schedules = first, after.last_applied
-
-    def has_same_schedules(self, first: int, last: int) -> bool:
-        """Whether the same changes were scheduled at both indexes, as far as this process knows."""
-        known_from, known_to = self._same_schedules
-        return first == last or known_from <= first <= last <= known_to
 
     def due_times(self, limit: int) -> list[tuple[float, int]]:
         """When the next scheduled changes are due, and their ids; the next one first."""

@@ -34,6 +34,7 @@ from ..state_machine import (
     Value,
     apply,
     dump_snapshot,
+    has_conditions,
     load_snapshot,
 )
 from .codec import dump_json
@@ -94,6 +95,7 @@ class DatabaseMachine:
         """The answers to the commands that this object has applied, by their request ids."""
         self.has_rescheduled = False
         """Whether it has changed the schedules."""
+        self.has_stored_conditions = False
 
     def apply(self, entries: Sequence[Entry]) -> ApplyResult:
         """Apply entries; stop before one that cannot be applied."""
@@ -248,6 +250,9 @@ class DatabaseMachine:
         return {request_id: _answer(*answer) for request_id, *answer in rows}
 
     def _store_values(self, values: Mapping[str, Value | None]) -> None:
+        self.has_stored_conditions |= any(
+            has_conditions(value.text) for value in values.values() if value is not None
+        )
         unset = [name for name, value in values.items() if value is None]
         if unset:
             self._values().filter(name__in=unset).delete()

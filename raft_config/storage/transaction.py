@@ -7,7 +7,7 @@ changed. What may *not* live here: when the transaction begins and ends.
 from __future__ import annotations
 
 import logging
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 
 from ..core.configuration import Configuration
 from ..core.effects import Append, Compact, Effect, Restore, StoreChunk, must_be_durable
@@ -16,7 +16,7 @@ from ..core.log import SnapshotMeta
 from ..core.state import NodeState
 from ..exceptions import InvariantViolatedError, StateMachineError
 from ..models import Member
-from ..state_machine import Answer, digest_of
+from ..state_machine import digest_of
 from .codec import Columns, encode_changes
 from .durability import DurabilityNeededError, relax_this_commit
 from .log import DatabaseLog
@@ -63,7 +63,7 @@ class Transaction:
         self._stored, tail = stored.stored_in(row)
         self.state = stored.state_in(row)
         self.log = DatabaseLog(alias, (row["base_index"], row["base_term"]), tail)
-        self._machine = DatabaseMachine(alias)
+        self.machine = DatabaseMachine(alias)
         self._must_flush = must_flush
         self._will_flush = will_flush
         self._may_compact = may_compact
@@ -72,16 +72,6 @@ class Transaction:
         self._values_hash = row["values_hash"]
         self._columns: Columns = {}
         """Changed columns that are not part of the state."""
-
-    @property
-    def answers(self) -> Mapping[str, Answer]:
-        """The answers to the applied commands, by their request ids."""
-        return self._machine.answers
-
-    @property
-    def has_rescheduled(self) -> bool:
-        """Whether an applied command has changed the schedules."""
-        return self._machine.has_rescheduled
 
     def write(self, effect: Effect) -> None:
         """See `core.pipeline.Storage`."""
@@ -113,7 +103,7 @@ class Transaction:
             )
             if not entries:
                 raise InvariantViolatedError(f"Entry {applied + 1} is committed, but not stored.")
-            count, hash_change, problem = self._machine.apply(entries)
+            count, hash_change, problem = self.machine.apply(entries)
             self._set_hash(self._values_hash + hash_change)
             size += sum(len(entry.command) for entry in entries[:count])
             applied += count
@@ -162,7 +152,7 @@ class Transaction:
 
     def _compact(self, effect: Compact) -> None:
         try:
-            data = self._machine.snapshot()
+            data = self.machine.snapshot()
         except StateMachineError as error:
             raise NoSnapshotError from error
         meta = SnapshotMeta(
@@ -174,7 +164,7 @@ class Transaction:
         data = self.log.incoming_bytes()
         if digest_of(data) != meta.digest:
             raise InvariantViolatedError("The snapshot received is not the one that was sent.")
-        self._set_hash(self._machine.restore(data))
+        self._set_hash(self.machine.restore(data))
         self._note_checked(0, 0)
         self._set_base(self.log.install(meta))
         self.note_halt("")

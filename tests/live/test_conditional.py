@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import datetime as dt
+from contextlib import closing
 
 import pytest
 from django.contrib.auth.models import AnonymousUser, Group, User
@@ -14,18 +15,22 @@ from django.utils import timezone, translation
 from django.utils.functional import SimpleLazyObject
 
 from raft_config import Conditional, config
+from raft_config.conf import get_config
 from raft_config.exceptions import InvalidImportError
 from raft_config.live import history, import_export, proposals
 from raft_config.live.cache import may_have_conditions
+from raft_config.live.command_builder import encoded
 from raft_config.live.revert import plan_revert
 from raft_config.live.visitors import VISITOR_COOKIE
 from raft_config.middleware import settings_for_visitor
+from raft_config.node.node import get_node, raft_node
 from raft_config.schema import Setting, display_text
 from raft_config.signals import config_changed
 from raft_config.testing import override_config
 from tests.cli.conftest import run
 
 from ..lone import stop_periodic_check
+from ..peers import put
 
 
 def context(request):
@@ -338,12 +343,26 @@ def test_setting_that_becomes_a_secret_has_its_value_for_everybody(settings):
 
 
 @pytest.mark.usefixtures("site")
-def test_writers_share_the_query_for_conditions_until_a_change(django_assert_num_queries):
+def test_plain_writes_do_not_ask_for_conditions_again(django_assert_num_queries):
     config.BANNER = "Hello"
+    config.BANNER = "Hello again"
     stop_periodic_check()
-    assert not may_have_conditions(["BANNER"])
     with django_assert_num_queries(0):
-        assert not may_have_conditions(["BANNER"])
+        assert not may_have_conditions(["BANNER"], get_node().storage.recent)
     config.BANNER = Conditional("Hello", {"country is CH": "Hoi"})
+    config.BANNER = "Hi"
+    assert config.context(country="CH").BANNER == "Hoi"
+
+
+@pytest.mark.usefixtures("site")
+@pytest.mark.parametrize("writes_between", [0, 1])
+def test_plain_write_keeps_conditions_that_another_process_has_stored(writes_between):
+    config.BANNER = "Hello"
+    config.BANNER = "Hello again"
+    texts = encoded({"BANNER": Conditional("Hello", {"country is CH": "Hoi"})})
+    with closing(raft_node(get_config())) as other:
+        other.propose([put("BANNER", texts["BANNER"], "other")], timeout_seconds=20)
+    for _ in range(writes_between):
+        config.reset("CHECKOUT")
     config.BANNER = "Hi"
     assert config.context(country="CH").BANNER == "Hoi"

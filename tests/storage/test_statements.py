@@ -166,7 +166,9 @@ def test_process_knows_over_which_entries_nothing_else_was_scheduled():
         (6, storage, put("X", "6")),
     ):
         taken_by(by, Propose((command,)), acknowledged(index), likely_durable=True)
-        same = [first for first in range(1, index + 1) if by.has_same_schedules(first, index)]
+        same = [
+            first for first in range(1, index + 1) if by.recent.has_same_schedules(first, index)
+        ]
         assert same == {2: [1, 2], 3: [3], 4: [3, 4], 5: [5], 6: [5, 6]}[index]
 
 
