@@ -125,8 +125,8 @@ def check_tables_are_of_the_engine(config: RaftConfig) -> Iterator[CheckMessage]
         yield Error(
             f"The tables in {entry_name(config)} follow the engine {followed!r}, and "
             f"{name_of('ENGINE')} is {config.engine!r}.",
-            hint=f"Set it back to {followed!r}, and move the settings with: manage.py raft_config "
-            f"move --to {config.engine}",
+            hint=f"Set it to {followed!r}. That completes a move to {followed}; and a move to "
+            f"{config.engine} begins with it: manage.py raft_config move --to {config.engine}",
             id="raft_config.E029",
         )
 

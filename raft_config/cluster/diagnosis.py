@@ -48,6 +48,8 @@ class Probes:
     reverse_probes: Mapping[str, ReverseProbe] = field(default_factory=dict)
     join: Facts | RaftConfigError | None = None
     """The member at RAFT_CONFIG['JOIN'] or one in PEERS, or why it does not answer."""
+    stuck: tuple[str, ...] = ()
+    """The members that are up, but whose logs stay behind."""
 
 
 def diagnose(observed: Observation, probes: Probes | None = None) -> list[Finding]:
@@ -56,6 +58,8 @@ def diagnose(observed: Observation, probes: Probes | None = None) -> list[Findin
     if observed.own.is_rolled_back:
         # Everything else is a consequence of that, or has to wait for it.
         return [_older_copy(observed, observed.own)]
+    if observed.here.is_moving and not observed.own.write_fault:
+        return _during_move(observed, probes)
     for each in observed.others:
         if each.facts and _was_removed_by(each.facts, observed.own):
             names = {
@@ -73,6 +77,13 @@ def diagnose(observed: Observation, probes: Probes | None = None) -> list[Findin
     return [_summary(observed, probes), *found]
 
 
+def _during_move(observed: Observation, probes: Probes) -> list[Finding]:
+    """The nodes disagree about leader and members then. Only those that do not answer matter."""
+    silent = [each for each in observed.others if each.facts is None]
+    found = [finding for each in silent for finding in _member(observed, each, probes)]
+    return [findings.MOVE_UNFINISHED("node", node=observed.own.node_id), *found]
+
+
 def _was_removed_by(leader: Facts, own: Facts) -> bool:
     """A copy from before this node joined does not list it either. Joining that would lose data."""
     is_older = leader.is_rolled_back or leader.last_log_index < own.commit_index
@@ -85,6 +96,8 @@ def _was_removed_by(leader: Facts, own: Facts) -> bool:
 def _summary(observed: Observation, probes: Probes) -> Finding:
     if observed.own.write_fault:
         return _write_fault(observed.own, "node")
+    if not observed.voters and observed.config.engine == ETCD:
+        return findings.ETCD_DOWN("leader", problem="")  # it has never reached etcd
     if not observed.voters:
         return _not_a_member(observed, probes)
     if ETCD in observed.configuration.voters:
@@ -102,6 +115,8 @@ def _quorum(observed: Observation) -> Finding:
     up = sum(each.is_up for each in observed.voters)
     if up < needed and (refusing := [each.node_id for each in observed.voters if each.refuses]):
         return findings.REFUSED_BY_MEMBERS("leader", nodes=", ".join(refusing))
+    if up < needed and (moving := [each for each in observed.others if _follows_etcd(each)]):
+        return findings.MOVE_UNFINISHED("leader", node=moving[0].node_id)
     if up < needed:
         remedy, places = _recovery(observed)
         if observed.configuration.is_majority({*_sound_voters(observed)}):
@@ -110,9 +125,13 @@ def _quorum(observed: Observation) -> Finding:
     kind = findings.QUORUM if up > needed else findings.NO_SPARE_VOTER
     if observed.leader_id is None:
         kind = findings.NO_LEADER
-    elif len(observed.voters) == 1:
+    elif observed.is_alone:
         kind = findings.SINGLE_NODE
     return kind("leader", up=up, voters=voters, spare=up - needed)
+
+
+def _follows_etcd(member: MemberOverview) -> bool:
+    return member.facts is not None and ETCD in member.facts.members
 
 
 def _sound_voters(observed: Observation) -> list[str]:
@@ -138,7 +157,9 @@ def _not_a_member(observed: Observation, probes: Probes) -> Finding:
     if not url:
         return findings.NOT_A_MEMBER("node", remedy=findings.NOTHING_TO_JOIN)
     if isinstance(probes.join, RaftConfigError):
-        return findings.JOIN_FAILS("node", problem=localized_message(probes.join), **names)
+        remedy = "" if observed.config.join else findings.NODE_REFUSES.remedy
+        problem = localized_message(probes.join)
+        return findings.JOIN_FAILS("node", remedy=remedy, problem=problem, **names)
     database = observed.own.node_id, observed.own.incarnation
     if probes.join is None or not probes.join.knows_another_database_of(*database):
         return findings.NOT_A_MEMBER("node", **names)
@@ -237,6 +258,8 @@ def _member(observed: Observation, each: MemberOverview, probes: Probes) -> Iter
             yield _reverse_probe_finding(each.node_id, subject, probes.reverse_probes[each.node_id])
     if not each.is_up and observed.leader_id and not facts.write_fault:
         yield findings.NODE_NOT_HEARD(subject, leader=observed.leader_id, **names)
+    if each.node_id in probes.stuck:
+        yield findings.NODE_STUCK(subject, leader=observed.leader_id, **names)
     yield from _condition(observed, facts, probes)
 
 
@@ -252,6 +275,8 @@ def _condition(observed: Observation, facts: Facts, probes: Probes) -> Iterator[
         yield findings.DRAINED(subject, node=node_id)
     if not facts.may_lead and not (is_self and probes.own_url):
         yield findings.NOT_AT_OWN_URL(subject, node=node_id)
+    if facts.write_fault:
+        return  # a driver that waits for the database looks as if it had stopped
     if observed.is_alone:
         yield findings.NO_DRIVER_NEEDED("driver")
     elif is_self:
@@ -295,6 +320,8 @@ def _wrong_database(observed: Observation, each: MemberOverview, facts: Facts) -
     subject, names = f"node {each.node_id}", {"node": each.node_id}
     if facts.is_rolled_back:
         return _older_copy(observed, facts)
+    if _follows_etcd(each):
+        return findings.MOVE_UNFINISHED(subject, **names)
     if facts.is_newcomer and not facts.generation:  # it takes that of the cluster that adds it
         facts = replace(facts, generation=observed.own.generation)
     if facts.generation != observed.own.generation:

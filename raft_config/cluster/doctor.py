@@ -6,6 +6,7 @@ from every peer back to this node. `diagnosis` turns that into findings.
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 
@@ -13,7 +14,7 @@ from django.core.checks import WARNING, run_checks
 from django.db import Error as DatabaseFailure
 
 from ..conf.translation import localized_message
-from ..exceptions import RaftConfigError
+from ..exceptions import PeerRejectedError, RaftConfigError
 from ..node.etcd.node import EtcdNode
 from ..node.etcd.status import endpoints_of
 from ..node.node import Node
@@ -23,8 +24,11 @@ from .diagnosis import Probes, ReverseProbe, diagnose
 from .driver_check import inspect_queue
 from .facts import Facts
 from .finding import Finding, Level, as_sentence
+from .observation import Observation
 from .overview import combine
-from .survey import PeerAnswer, ask, begin_survey, collect, ping
+from .survey import PeerAnswer, ask, ask_all, begin_survey, collect, ping
+
+STUCK_SECONDS = 3.0
 
 
 def examine_cluster(node: Node) -> list[Finding]:
@@ -41,7 +45,7 @@ def _examine(node: Node) -> list[Finding]:
     observed = combine(node, answers)
     if observed.own.is_rolled_back:
         return diagnose(observed)
-    found = [*diagnose(observed, _probe(node, answers)), *_check_project(node)]
+    found = [*diagnose(observed, _probe(node, answers, observed)), *_check_project(node)]
     return [*found, *_check_etcd(node)] if isinstance(node, EtcdNode) else found
 
 
@@ -59,7 +63,7 @@ def _check_project(node: Node) -> Iterator[Finding]:
         yield findings.SETTINGS_VALID("settings")
 
 
-def _probe(node: Node, answers: Mapping[str, PeerAnswer]) -> Probes:
+def _probe(node: Node, answers: Mapping[str, PeerAnswer], observed: Observation) -> Probes:
     configuration = node.state.configuration
     is_alone = configuration.voters == {node.node_id}
     queue = None if is_alone else inspect_queue(node.config.queue)
@@ -77,7 +81,25 @@ def _probe(node: Node, answers: Mapping[str, PeerAnswer]) -> Probes:
         is_own_url_known=True,
         reverse_probes=reverse_probes,
         join=_ask_member_to_join(node) if not configuration.members else None,
+        stuck=_stuck_members(node, observed),
     )
+
+
+def _stuck_members(node: Node, observed: Observation) -> tuple[str, ...]:
+    """The members that lack committed entries, and receive none within STUCK_SECONDS."""
+    committed = observed.leader.commit_index if observed.leader else 0
+    up = [each.facts for each in observed.nodes if each.is_up and each.facts]
+    behind = {
+        (each.node_id, each.last_log_index)
+        for each in up
+        if each.last_log_index < committed and not each.halted_by
+    }
+    deadline = time.monotonic() + STUCK_SECONDS
+    while behind and time.monotonic() < deadline:
+        time.sleep(STUCK_SECONDS / 10)
+        again = [each.facts for each in ask_all(node).values() if each.facts]
+        behind &= {(each.node_id, each.last_log_index) for each in again}
+    return tuple(node_id for node_id, _index in behind)
 
 
 def _reverse_probe(node: Node, peer: str, address: str) -> ReverseProbe:
@@ -96,7 +118,9 @@ def _ask_member_to_join(node: Node) -> Facts | RaftConfigError | None:
         answers = collect(begin_survey(node, node.config.rpc_timeout_seconds, node.config.peers))
         members = [each.facts for each in answers.values() if each.facts and each.facts.members]
         generation = node.state.configuration.generation
-        return next((each for each in members if each.generation == generation), None)
+        refusals = (each.error for each in answers.values())
+        refusal = next((each for each in refusals if isinstance(each, PeerRejectedError)), None)
+        return next((each for each in members if each.generation == generation), refusal)
     try:
         return ask(node, node.transport.identify(url), url)
     except RaftConfigError as problem:

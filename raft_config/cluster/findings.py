@@ -112,6 +112,18 @@ ETCD_DOWN: Final = error(
 """etcd is down, refuses the login, or no longer has the log that this node followed: see
 [etcd](#with-etcd). Do not delete the node's database: it may be the only copy.
 """
+MOVE_UNFINISHED: Final = error(
+    "move-unfinished",
+    noop("Node %(node)s has not finished a move between engines."),
+    noop(
+        "Run the same `raft_config move` on every node, with the old ENGINE. Then set the new "
+        "ENGINE on every node, and restart its processes."
+    ),
+    stops_changes=True,
+)
+"""Pages keep showing the last values. See [the steps of a move](etcd.md#move-to-etcd), and how to
+cancel one. Do not run `raft_recover`, and do not remove a member.
+"""
 
 # -- a database that cannot be written
 
@@ -148,8 +160,9 @@ DATABASE_LOCKED: Final = error(
     stops_changes=True,
 )
 """SQLite says `database is locked`. A node waits for some seconds, then its changes fail. On
-PostgreSQL it waits until `lock_timeout`, which is off by default. Do not delete
-the files beside a SQLite database (`-wal`, `-shm`): they contain the latest changes.
+PostgreSQL it waits until `lock_timeout`, which is off by default; look for `idle in transaction` in
+`pg_stat_activity`, and end that session with `pg_terminate_backend(pid)`. Do not delete the
+files beside a SQLite database (`-wal`, `-shm`): they contain the latest changes.
 """
 DATABASE_AWAY: Final = error(
     "database-away",
@@ -173,11 +186,27 @@ DATABASE_WITHOUT_TABLES: Final = error(
 upgrade. If the node had settings before and has none now, this is another database: check
 `DATABASES` first. Do not run `migrate` as root.
 """
+DATABASE_DAMAGED: Final = error(
+    "database-damaged",
+    noop("The database of node %(node)s is damaged. %(problem)s"),
+    noop(
+        "Stop the node's processes, and keep a copy of the database. Replace it by a backup of the "
+        "database, or by an empty one. Run `%(migrate)s`, start the node, and run `raft_doctor` "
+        "again."
+    ),
+    stops_changes=True,
+)
+"""SQLite says `database disk image is malformed` or `file is not a database`. Check the disk, and
+move the `-wal` and `-shm` files away with the database. In a cluster, the other nodes have all
+settings; a single node needs a backup. Do not delete the damaged database: the site's own tables
+may be in it too.
+"""
 DATABASE_FAULTS: Final[Mapping[str, FindingType]] = {
     WriteFault.READ_ONLY: DATABASE_READ_ONLY,
     WriteFault.FULL: DATABASE_FULL,
     WriteFault.LOCKED: DATABASE_LOCKED,
     WriteFault.NO_TABLES: DATABASE_WITHOUT_TABLES,
+    WriteFault.DAMAGED: DATABASE_DAMAGED,
     WriteFault.AWAY: DATABASE_AWAY,
 }
 
@@ -391,6 +420,14 @@ NODE_NOT_HEARD: Final = warning(
 network is in order, read the leader's log. Do not stop another node: this one does not count for
 the quorum.
 """
+NODE_STUCK: Final = warning(
+    "node-stuck",
+    noop("Node %(node)s answers the leader, but does not receive the latest changes."),
+    noop("If this lasts, read the log of node %(leader)s: it says what is refused."),
+)
+"""Usually a proxy refuses large messages with `status 413`. It is normal while a large snapshot is
+being sent. Only `raft_doctor` waits long enough to see it. Do not stop another node meanwhile.
+"""
 HALTED: Final = error(
     "halted",
     noop("Node %(node)s has stopped applying changes. %(reason)s"),
@@ -524,7 +561,7 @@ DRIVER_LATE: Final = warning(
     noop("The driver of node %(node)s was up to %(late)d ms late, which can cause an election."),
     noop(
         "If Celery drives it, start a worker for its ticks alone: `celery -A PROJECT worker "
-        "-Q raft.%(node)s -c 1`. Check what else keeps the machine busy."
+        "-Q raft.%(node)s -c 1 -n ticks.%(node)s`. Check what else keeps the machine busy."
     ),
 )
 """Other tasks in the same queue or on the same machine delay the heartbeats. It is also reported

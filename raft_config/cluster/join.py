@@ -104,7 +104,7 @@ class Joining:
         problems, level = [], logging.INFO
         for url in urls:
             try:
-                ask_to_be_added(self._node, self._node.transport.identify(url), url)
+                ask_to_be_added(self._node, self._member_at(url, generation), url)
             except RaftConfigError as error:  # noqa: PERF203 - the next one is asked
                 problems.append(f"through {url}: {error}")
                 if not isinstance(error, NotLeaderError):
@@ -117,6 +117,19 @@ class Joining:
             why = "no member of its cluster in PEERS answers"
             self._log_once(logging.INFO, f"Node {config.node_id} cannot join yet: {why}")
         return False
+
+    def _member_at(self, url: str, generation: str) -> str:
+        """The id of the node there. JOIN may be out of date after `raft_recover --join`."""
+        member_id = self._node.transport.identify(url)
+        if generation and ask(self._node, member_id, url).generation != generation:
+            raise MembershipError(
+                noop(
+                    "Node %(node)s is not in the cluster that this node is waiting for. Correct "
+                    "JOIN, or run `raft_recover --join` with the URL of a member."
+                ),
+                node=member_id,
+            )
+        return member_id
 
     def _choose_again(self, founded: list[Facts], silent: list[str], state: NodeState) -> None:
         """Nobody has the cluster that this node waits for: its only node may have joined others."""
@@ -241,6 +254,7 @@ class Joining:
 def ask_to_be_added(node: Node, member_id: str, url: str, seconds: float = 0.0) -> int:
     """Ask a member to add this node, or to note its new URL; return the entry's index."""
     config = node.config
+    require_same_id(node.state.node_id, config.node_id)
     payload: dict[str, object] = {
         "node_id": config.node_id,
         "address": config.url,
@@ -250,6 +264,19 @@ def ask_to_be_added(node: Node, member_id: str, url: str, seconds: float = 0.0) 
     seconds = seconds or config.write_timeout_seconds
     answer = node.transport.call(member_id, url, "join", payload, seconds)
     return int(str(answer["index"]))
+
+
+def require_same_id(stored_id: str, node_id: str) -> None:
+    """Raise MembershipError if a node would be added under a name that it does not answer to."""
+    if stored_id != node_id:
+        raise MembershipError(
+            noop(
+                "This database belongs to node %(stored)s, but NODE_ID is %(node)s. Set NODE_ID to "
+                "%(stored)s, or give this node a new database."
+            ),
+            stored=stored_id,
+            node=node_id,
+        )
 
 
 def forget_all(node: Node, generation: str, *, unused: NodeState | None = None) -> bool:

@@ -93,9 +93,8 @@ def overview_of(observed: Observation) -> ClusterOverview:
     """The overview of an observation; a pure function."""
     summary, *others = diagnose(observed)
     missing = new_peers(observed.config, observed.configuration)
-    if (
-        missing and observed.nodes and observed.config.engine != ETCD
-    ):  # raft_doctor has W036 instead
+    has_peers = observed.nodes and observed.config.engine != ETCD and not observed.here.is_moving
+    if missing and has_peers:  # raft_doctor has W036 instead
         others.append(PEERS_NOT_JOINED("node", nodes=", ".join(missing)))
     return ClusterOverview(
         here=observed.here,

@@ -36,7 +36,7 @@ from ..storage.version_file import version_file_of
 from .backup import Backup
 from .engine_migration import without_seal
 from .facts import Facts, survivors
-from .join import ask_to_be_added, forget_all
+from .join import ask_to_be_added, forget_all, require_same_id
 from .survey import ask, ask_all
 
 logger = logging.getLogger("raft_config")
@@ -147,7 +147,10 @@ def _refusal(configuration: Configuration, own: Facts, left: Sequence[Facts]) ->
             "%(node)s. To abandon that node instead, stop it first."
         ) % {"node": best.node_id, "index": best.last_log_index}
     if own.halted_by and not own.is_rolled_back:
-        return _("This node cannot apply its log to the end: %s. Upgrade it first.") % own.halted_by
+        return _(
+            "This node cannot apply its log to the end: %s. If `raft_verify` finds no damage, "
+            "upgrade it first. Otherwise stop it, and recover on another node or restore a backup."
+        ) % own.halted_by.rstrip(".")
     return ""
 
 
@@ -184,6 +187,8 @@ def plan_joining(node: Node, url: str) -> Facts:
 
     Raises MembershipError, PeerError.
     """
+    _refuse_with_etcd(node)
+    require_same_id(node.node_id, node.config.node_id)
     if not node.config.url:
         raise MembershipError(
             noop("Set RAFT_CONFIG['URL'] to the URL at which the members reach this node.")

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from ..core.configuration import Configuration
 from ..state_machine import digest_of
-from .options import RaftConfig
+from .options import ETCD, RaftConfig
 
 
 class PeersMismatch(NamedTuple):
@@ -29,8 +29,8 @@ def new_peers(config: RaftConfig, configuration: Configuration) -> list[str]:
 
 
 def differences(config: RaftConfig, configuration: Configuration) -> Iterator[PeersMismatch]:
-    """Compare PEERS with the members; yield nothing if either is empty."""
-    if not (config.peers and configuration.members):
+    """Compare PEERS with the members; yield nothing if either is empty, or after a move to etcd."""
+    if not (config.peers and configuration.members) or configuration.voters == {ETCD}:
         return
     if new := ", ".join(new_peers(config, configuration)):
         yield PeersMismatch(

@@ -158,7 +158,8 @@ def submit(command: AnyCommand, timeout_seconds: float | None = None) -> Answer:
             index = store_at_leader(node, command, deadline)
             answer = _answer_when_applied(node, command.request_id, index, deadline)
         except DatabaseFailure as error:
-            if fault_of(error) is not WriteFault.AWAY and _is_not_stored(node, command.request_id):
+            is_readable = fault_of(error) not in (WriteFault.AWAY, WriteFault.DAMAGED)
+            if is_readable and _is_not_stored(node, command.request_id):
                 raise UnavailableError(
                     noop(
                         "Nothing was changed: the node's database cannot be written (%(problem)s)."

@@ -99,7 +99,7 @@ def begin_as_survivor(
         if row is None or row["halted_by"]:
             raise InvariantViolatedError(
                 f"The log of this node cannot be applied to its end: "
-                f"{row['halted_by'] if row else 'there is none'}. Upgrade it first."
+                f"{row['halted_by'] if row else 'there is none'}. Run `raft_doctor`."
             )
         before = decode_state(row)
         log = DatabaseLog(alias, base=(row["base_index"], row["base_term"]))

@@ -48,6 +48,7 @@ class WriteFault(str, Enum):
     """Another program keeps it locked."""
     NO_TABLES = "no tables"
     """Tables, or the columns of a newer release, are missing: `migrate` was not run."""
+    DAMAGED = "damaged"
     AWAY = "away"
     """It does not answer, or its file cannot be opened."""
 
@@ -59,6 +60,9 @@ _TEXTS: Final = {
     "no such table": WriteFault.NO_TABLES,
     "no such column": WriteFault.NO_TABLES,
     "has no column": WriteFault.NO_TABLES,
+    "image is malformed": WriteFault.DAMAGED,
+    "malformed database": WriteFault.DAMAGED,
+    "file is not a database": WriteFault.DAMAGED,
 }
 _SQLSTATES: Final = {
     "25006": WriteFault.READ_ONLY,
@@ -67,6 +71,7 @@ _SQLSTATES: Final = {
     "55P03": WriteFault.LOCKED,
     "42P01": WriteFault.NO_TABLES,
     "42703": WriteFault.NO_TABLES,
+    "XX001": WriteFault.DAMAGED,
 }
 
 

@@ -1,19 +1,37 @@
 """A node that came later asks a member to be let in, once, and the leader does so."""
 
 import logging
+from contextlib import closing
 
 import pytest
 from django.test import override_settings
 
+from raft_config.cluster.doctor import examine_cluster
 from raft_config.cluster.driver import drive_or_raise
-from raft_config.cluster.join import add_joining_node, join_cluster
+from raft_config.cluster.join import add_joining_node, forget_all, join_cluster
 from raft_config.cluster.recovery import join_again
 from raft_config.core.configuration import Configuration, Member
 from raft_config.core.log import Entry
 from raft_config.core.messages import Rejected, Rejection
-from raft_config.exceptions import MembershipError, NotLeaderError, PeerUnavailableError
+from raft_config.exceptions import (
+    MembershipError,
+    NotLeaderError,
+    PeerRejectedError,
+    PeerUnavailableError,
+)
 
-from ..peers import SECRETS, URLS, Peers, adopt, append, elect, eventually, from_peer, make_node
+from ..peers import (
+    GENERATION,
+    SECRETS,
+    URLS,
+    Peers,
+    adopt,
+    append,
+    elect,
+    eventually,
+    from_peer,
+    make_node,
+)
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -80,6 +98,35 @@ def test_operator_does_not_wipe_a_node_that_its_driver_has_added_meanwhile(node,
     monkeypatch.setattr(node.transport, "identify", let_the_driver_be_faster)
     join_again(node, URLS["b"])
     assert node.state.last_log_index == 1
+
+
+@pytest.mark.parametrize(("generation", "joins"), [(GENERATION, True), ("recovered", False)])
+def test_driver_asks_only_the_cluster_that_the_node_waits_for(node, generation, joins):
+    forget_all(node, generation)
+    assert join_cluster() == joins
+    assert any(name == "join" for _, _, name, _ in node.transport.calls) == joins
+
+
+def test_renamed_node_does_not_ask_to_be_added(node, caplog):
+    assert node.state.node_id == "d"
+    with (
+        override_settings(RAFT_CONFIG={**NEWCOMER, "NODE_ID": "e"}),
+        closing(adopt(make_node(node.transport))),
+    ):
+        assert not join_cluster()
+    assert node.transport.calls == []
+    assert "Set NODE_ID to d" in caplog.text
+
+
+def test_doctor_says_why_peers_refuse_a_new_node(one_of_three, monkeypatch):
+    def refuse(*_):
+        raise PeerRejectedError("Compare SECRETS on both nodes.")
+
+    forget_all(one_of_three, GENERATION)
+    monkeypatch.setattr(one_of_three.transport, "call", refuse)
+    summary = examine_cluster(one_of_three)[0]
+    assert summary.code == "join-fails"
+    assert "Compare SECRETS" in summary.text
 
 
 def test_member_does_not_ask_again(node):

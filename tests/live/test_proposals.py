@@ -366,7 +366,7 @@ def test_conflict_is_reported_within_a_loop_over_rows_too(node):
         thread = threading.Thread(target=receive_apart, args=(node, message))
         thread.start()
         thread.join()
-        node.storage._recent_answers.clear()  # as where another process has applied it
+        node.storage.recent.answers.clear()  # as where another process has applied it
         return {"index": LAST + 1, "term": 1, "generation": GENERATION}
 
     node.transport.answers["propose"] = propose

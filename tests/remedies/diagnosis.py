@@ -58,10 +58,6 @@ def await_health(nodes: Cluster, value: str) -> None:
     wait_for(lambda: {agent.ask()["value"] for agent in nodes.agents.values()} == {value})
 
 
-def change(nodes: Cluster, node_id: str, value: str) -> None:
-    assert "error" not in nodes.agents[node_id].ask(set=value, timeout=60)
-
-
 def await_voters(nodes: Cluster, count: int) -> None:
     """Wait until the nodes that join have their votes."""
     wait_for(

@@ -4,8 +4,12 @@ from __future__ import annotations
 
 import os
 import sqlite3
+import subprocess
 import sys
-from contextlib import closing, suppress
+import tempfile
+from collections.abc import Iterator
+from contextlib import closing, contextmanager, suppress
+from pathlib import Path
 
 import pytest
 import requests
@@ -32,12 +36,6 @@ def deploy(nodes: Cluster, node_id: str, source: str) -> None:
     nodes.deploy(node_id)
 
 
-def await_log(nodes: Cluster, node_id: str, text: str) -> None:
-    with suppress(TimeoutError):
-        wait_for(lambda: text in nodes.events(node_id))
-    assert text in nodes.events(node_id), nodes.events(node_id)
-
-
 def page(nodes: Cluster, node_id: str, path: str = "") -> requests.Response:
     """The answer of the web server, once that listens."""
     url = f"{nodes.cluster.node(node_id).site_url.rstrip('/')}/{path}"
@@ -56,11 +54,6 @@ def execute(nodes: Cluster, node_id: str, script: str) -> None:
         shell.executescript(script)
 
 
-def change(nodes: Cluster, node_id: str, value: str) -> None:
-    """Set SHOP_NAME, also during an election."""
-    wait_for(lambda: "error" not in nodes.agents[node_id].ask(set=value))
-
-
 def check_healthy(nodes: Cluster, value: str) -> None:
     """Nothing is wrong, and every node has this SHOP_NAME."""
     operator = Operator(nodes)
@@ -72,3 +65,15 @@ def check_healthy(nodes: Cluster, value: str) -> None:
         wait_for(lambda each=each: page(nodes, each, "raft/health/ready").ok)
         wait_for(lambda each=each: nodes.agents[each].ask()["value"] == value)
     check(nodes, operator, value)
+
+
+@contextmanager
+def small_disk(megabytes: int) -> Iterator[Path]:
+    with tempfile.TemporaryDirectory(prefix="raft-config-disk-") as folder:
+        mount = ["mount", "-t", "tmpfs", "-o", f"size={megabytes}m,mode=700", "tmpfs", folder]
+        if subprocess.run(mount, check=False).returncode:  # noqa: S603 - our own command
+            pytest.skip("it mounts a file system")
+        try:
+            yield Path(folder)
+        finally:
+            subprocess.run(["umount", "--lazy", folder], check=True)  # noqa: S603, S607 - the same

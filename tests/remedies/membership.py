@@ -8,7 +8,7 @@ from dataclasses import replace
 from benchmarks.nodes import wait_for
 from tests.e2e.growing import Cluster
 
-from .operator import edit_settings
+from .operator import await_value, change, edit_settings
 
 
 def url_of(nodes: Cluster, node_id: str) -> str:
@@ -37,18 +37,6 @@ def members(nodes: Cluster, node_id: str) -> dict[str, dict[str, object]]:
 def join(nodes: Cluster, node_id: str, member_id: str) -> None:
     url = url_of(nodes, member_id)
     nodes.do(node_id, "raft_recover", "--join", url, "--confirm", f"forget {node_id}")
-
-
-def change(nodes: Cluster, node_id: str, value: str) -> None:
-    wait_for(lambda: "error" not in nodes.agents[node_id].ask(set=value))
-
-
-def await_log(nodes: Cluster, node_id: str, text: str) -> None:
-    wait_for(lambda: text in nodes.events(node_id))
-
-
-def await_value(nodes: Cluster, value: str) -> None:
-    wait_for(lambda: {each.ask().get("value") for each in nodes.agents.values()} == {value})
 
 
 def await_one_cluster(nodes: Cluster, value: str) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -113,3 +114,18 @@ def start(nodes: Cluster, *node_ids: str) -> None:
 def check(nodes: Cluster, operator: Operator, value: str) -> None:
     wait_for(nodes.are_level)
     assert {agent.ask()["value"] for agent in nodes.agents.values()} == {value}, operator.did
+
+
+def change(nodes: Cluster, node_id: str, value: str) -> None:
+    """Set SHOP_NAME, also during an election."""
+    wait_for(lambda: "error" not in nodes.agents[node_id].ask(set=value))
+
+
+def await_log(nodes: Cluster, node_id: str, text: str) -> None:
+    with suppress(TimeoutError):
+        wait_for(lambda: text in nodes.events(node_id))
+    assert text in nodes.events(node_id), nodes.events(node_id)
+
+
+def await_value(nodes: Cluster, value: str) -> None:
+    wait_for(lambda: {each.ask().get("value") for each in nodes.agents.values()} == {value})

@@ -20,8 +20,8 @@ from tests.browser.conftest import BINARIES, QUIET, Person
 from tests.e2e.growing import Cluster
 from tests.html_forms import read_form
 
-from .diagnosis import await_health, change
-from .operator import REAL_NODES, edit_settings, start, stop
+from .diagnosis import await_health
+from .operator import REAL_NODES, change, edit_settings, start, stop
 
 pytestmark = REAL_NODES
 

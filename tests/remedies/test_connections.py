@@ -160,3 +160,15 @@ def test_node_can_make_changes_once_it_trusts_the_issuer(servers: Servers) -> No
     see(servers, "c", "node-refuses", "does not trust", "SSL_CERT_FILE")
     servers.configure("c")
     await_health(servers, change(servers, "c"))
+
+
+@pytest.mark.follows("With `certificate verify failed`")
+def test_node_catches_up_once_its_port_speaks_tls(servers: Servers) -> None:
+    proxy = servers.proxies["c"]
+    proxy.stop()
+    proxy.start((" ssl;", ";"))
+    see(servers, "a", "node-refuses", "WRONG_VERSION_NUMBER")
+    value = change(servers)
+    proxy.stop()
+    proxy.start()
+    await_health(servers, value)

@@ -7,8 +7,17 @@ import pytest
 from benchmarks.nodes import wait_for
 from tests.e2e.growing import Cluster
 
-from .machine import await_log, change, check_healthy, deploy, execute
-from .operator import REAL_NODES, await_finding, edit_settings, refusal, start, stop
+from .machine import check_healthy, deploy, execute
+from .operator import (
+    REAL_NODES,
+    await_finding,
+    await_log,
+    change,
+    edit_settings,
+    refusal,
+    start,
+    stop,
+)
 
 pytestmark = REAL_NODES
 

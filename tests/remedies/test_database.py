@@ -13,18 +13,18 @@ import pytest
 
 from tests.e2e.growing import Cluster
 
+from .diagnosis import PatientOperator
 from .machine import (
     NEEDS_ROOT,
     OTHER_USER,
     WITHOUT_PRIVILEGES,
-    await_log,
-    change,
     check_healthy,
     deploy,
     execute,
     page,
+    small_disk,
 )
-from .operator import REAL_NODES, edit_settings, file_of, refusal, start, stop
+from .operator import REAL_NODES, await_log, change, edit_settings, file_of, refusal, start, stop
 
 pytestmark = REAL_NODES
 
@@ -52,32 +52,29 @@ def test_database_of_another_user_works_after_chown_and_a_restart(nodes: Cluster
 
 
 @pytest.fixture
-def small_disk(tmp_path: Path) -> Iterator[Path]:
-    mount = ["mount", "-t", "tmpfs", "-o", "size=16m,mode=700", "tmpfs", tmp_path]
-    if subprocess.run(mount, check=False).returncode:  # noqa: S603 - our own command
-        pytest.skip("it mounts a file system")
-    yield tmp_path
-    subprocess.run(["umount", "--lazy", tmp_path], check=True)  # noqa: S603, S607 - the same
+def disk() -> Iterator[Path]:
+    with small_disk(16) as found:
+        yield found
 
 
 @NEEDS_ROOT
 @pytest.mark.follows("database-full", "The node's database is away")
 def test_node_with_a_full_disk_continues_by_itself_once_there_is_space(
-    small_disk: Path, nodes: Cluster
+    disk: Path, nodes: Cluster
 ) -> None:
     stop(nodes, "c")
     execute(nodes, "c", "PRAGMA wal_checkpoint(TRUNCATE)")  # so that each change needs space
     for path in files_of(nodes, "c"):
-        shutil.move(path, small_disk)
-    file_of(nodes, "c").symlink_to(small_disk / "db.sqlite3")
+        shutil.move(path, disk)
+    file_of(nodes, "c").symlink_to(disk / "db.sqlite3")
     start(nodes, "c")
     check_healthy(nodes, "old")
     with pytest.raises(OSError, match="No space left"):
-        (small_disk / "upload").write_bytes(bytes(16 * 1024 * 1024))
+        (disk / "upload").write_bytes(bytes(16 * 1024 * 1024))
     change(nodes, "a", "new")
     await_log(nodes, "c", "database or disk is full")
     assert "database-full" in refusal(nodes, "c", "raft_doctor")
-    (small_disk / "upload").unlink()
+    (disk / "upload").unlink()
     check_healthy(nodes, "new")
     await_log(nodes, "c", "No longer a problem")
 
@@ -177,3 +174,33 @@ def test_single_node_has_its_later_changes_again_with_the_newer_database(alone: 
     check_healthy(alone, "new")
     change(alone, "a", "newer")
     alone.do("a", "raft_verify")
+
+
+@NEEDS_ROOT
+@pytest.mark.follows("database-read-only")
+def test_node_continues_once_its_disk_is_mounted_for_writing(disk: Path, alone: Cluster) -> None:
+    stop(alone, "a")
+    for path in files_of(alone, "a"):
+        shutil.move(path, disk)
+    file_of(alone, "a").symlink_to(disk / "db.sqlite3")
+    subprocess.run(["mount", "-o", "remount,ro", disk], check=True)  # noqa: S603, S607 - our own disk
+    assert "database-read-only" in refusal(alone, "a", "raft_doctor")
+    subprocess.run(["mount", "-o", "remount,rw", disk], check=True)  # noqa: S603, S607 - the same
+    start(alone, "a")
+    check_healthy(alone, "old")
+
+
+@pytest.mark.follows("database-damaged")
+@pytest.mark.parametrize("sound_bytes", [0, 4096])
+def test_node_with_a_damaged_file_joins_with_an_empty_one(nodes: Cluster, sound_bytes: int) -> None:
+    stop(nodes, "c")
+    execute(nodes, "c", "PRAGMA wal_checkpoint(TRUNCATE)")
+    database = file_of(nodes, "c")
+    content = database.read_bytes()
+    database.write_bytes(content[:sound_bytes].ljust(len(content), b"?"))
+    assert "database-damaged" in refusal(nodes, "c", "raft_doctor")
+    database.rename(database.with_name("damaged"))
+    nodes.do("c", "migrate")
+    start(nodes, "c")
+    PatientOperator(nodes).repair("c")
+    check_healthy(nodes, "old")

@@ -15,6 +15,7 @@ from tests.etcd.server import HOST, Etcd
 
 from .operator import (
     await_finding,
+    await_log,
     edit_settings,
     refusal,
     start,
@@ -25,7 +26,6 @@ from .with_etcd import (
     PREFIX,
     TO_ETCD,
     WITH_ETCD,
-    await_log,
     change,
     check_repaired,
     configure,

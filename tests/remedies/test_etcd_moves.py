@@ -6,10 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from benchmarks.nodes import wait_for
+from benchmarks.nodes import free_ports, wait_for
 
 from .operator import (
     Operator,
+    await_finding,
     edit_settings,
     refusal,
     start,
@@ -29,11 +30,14 @@ from .with_etcd import (
 pytestmark = WITH_ETCD
 
 
-@pytest.mark.follows("A [move between engines]")
+@pytest.mark.follows("A [move between engines]", "move-unfinished")
 def test_move_to_etcd_is_completed_after_steps_in_the_wrong_order(tmp_path: Path) -> None:
     with site(tmp_path, 3, "raft") as (nodes, _):
         nodes.do("a", *TO_ETCD)
         wait_for(lambda: "moving to another engine" in refusal(nodes, "b", *CHANGE))
+        for each in "ab":
+            codes = {found["code"] for found in Operator(nodes).wrong(each)}
+            assert codes - {"raft_config.E029"} == {"move-unfinished"}
         assert "were already moved" in refusal(nodes, "b", "raft_config", "move", "--cancel")
         configure(nodes, "c", ENGINE="etcd")
         assert "Move it first" in refusal(nodes, "c", "raft_doctor")
@@ -61,6 +65,9 @@ def test_move_back_is_completed_with_the_same_peers(tmp_path: Path) -> None:
     with site(tmp_path, 2) as (nodes, _):
         nodes.do("a", *TO_RAFT)
         assert "moved from etcd to another engine" in refusal(nodes, "b", *CHANGE)
+        configure(nodes, "a", ENGINE="raft")
+        assert "Node b has not finished" in await_finding(nodes, "a", "move-unfinished")["text"]
+        assert "raft_recover" not in refusal(nodes, "a", "raft_doctor")
         configure(nodes, "b", PEERS={})
         assert "Correct PEERS" in refusal(nodes, "b", *TO_RAFT)
         configure(nodes, "b")
@@ -106,4 +113,18 @@ def test_node_on_raft_forgets_its_settings_to_follow_those_in_etcd(tmp_path: Pat
         for each in range(5):
             assert "error" not in nodes.agents["b"].ask(set=f"its own {each}")
         forget_own_settings(nodes, "b")
+        check_repaired(nodes)
+
+
+@pytest.mark.follows("etcd-down")
+def test_new_node_follows_once_its_endpoints_are_corrected(tmp_path: Path) -> None:
+    with site(tmp_path) as (nodes, _):
+        nodes.name_in_peers(2)
+        mistyped = {"ENDPOINTS": [f"http://127.0.0.1:{free_ports(1)}"]}
+        edit_settings(nodes, "b", f"RAFT_CONFIG['ETCD'] = {mistyped!r}")
+        start(nodes, "b")
+        await_finding(nodes, "b", "etcd-down")
+        url = nodes.cluster.node("a").raft_url
+        assert "This node follows etcd" in refusal(nodes, "b", "raft_recover", "--join", url)
+        configure(nodes, "b")
         check_repaired(nodes)

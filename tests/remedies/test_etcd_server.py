@@ -15,23 +15,14 @@ from tests.transport.certificates import make_certificate
 
 from .operator import (
     await_finding,
+    await_log,
+    await_value,
     edit_settings,
     refusal,
     start,
     stop,
 )
-from .with_etcd import (
-    CHANGE,
-    PREFIX,
-    WITH_ETCD,
-    await_log,
-    await_value,
-    change,
-    check_repaired,
-    configure,
-    etcdctl,
-    site,
-)
+from .with_etcd import CHANGE, PREFIX, WITH_ETCD, change, check_repaired, configure, etcdctl, site
 
 pytestmark = WITH_ETCD
 

@@ -8,22 +8,16 @@ from benchmarks.nodes import Agent, wait_for
 from demo_site import processes
 from tests.e2e.growing import Cluster
 
-from .membership import (
-    await_log,
-    await_one_cluster,
-    await_value,
-    change,
-    configure,
-    install,
-    join,
-    members,
-    url_of,
-)
+from .diagnosis import await_health
+from .membership import await_one_cluster, configure, install, join, members, url_of
 from .operator import (
     COMMAND,
     REAL_NODES,
     Operator,
     await_finding,
+    await_log,
+    await_value,
+    change,
     edit_settings,
     refusal,
     start,
@@ -177,3 +171,24 @@ def test_new_peers_join_when_started_or_their_doctor_says_how(alone: Cluster) ->
     join(alone, "c", "a")
     await_one_cluster(alone, "old")
     assert "PEERS names" not in alone.manage("a", "raft_status").stdout
+
+
+@pytest.mark.follows("The node is not a member, and finds none")
+def test_renamed_new_node_is_added_only_under_its_first_id(alone: Cluster) -> None:
+    install(alone, "b")
+    alone.manage("b", "raft_status")  # its database gets its name
+    configure(alone, "b", NODE_ID="shop")
+    assert "Set NODE_ID to b" in refusal(alone, "b", "raft_recover", "--join", url_of(alone, "a"))
+    assert [*members(alone, "a")] == ["a"]
+    configure(alone, "b")
+    start(alone, "b")
+    await_one_cluster(alone, "old")
+
+
+@pytest.mark.follows("node-unreachable")
+def test_cluster_is_healthy_once_a_lost_node_is_removed(nodes: Cluster) -> None:
+    stop(nodes, "c")
+    change(nodes, "a", "new")
+    assert "raft_members remove" in await_finding(nodes, "a", "node-unreachable")["remedy"]
+    nodes.do("a", "raft_members", "remove", "c", "--yes")
+    await_health(nodes, "new")

@@ -16,8 +16,8 @@ from benchmarks.nodes import wait_for
 from demo_site import processes
 from tests.e2e.growing import Cluster
 
-from .diagnosis import PATIENCE_SECONDS, await_health, await_remedy, change, run_commands, summary
-from .operator import REAL_NODES, edit_settings, file_of, start, stop
+from .diagnosis import PATIENCE_SECONDS, await_health, await_remedy, run_commands, summary
+from .operator import REAL_NODES, change, edit_settings, file_of, start, stop
 
 pytestmark = REAL_NODES
 

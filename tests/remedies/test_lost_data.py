@@ -15,15 +15,8 @@ import pytest
 from benchmarks.nodes import wait_for
 from tests.e2e.growing import Cluster, growing
 
-from .diagnosis import (
-    PatientOperator,
-    await_health,
-    await_remedy,
-    await_voters,
-    change,
-    run_commands,
-)
-from .operator import REAL_NODES, check, file_of, start, stop
+from .diagnosis import PatientOperator, await_health, await_remedy, await_voters, run_commands
+from .operator import REAL_NODES, change, check, file_of, start, stop
 
 pytestmark = REAL_NODES
 

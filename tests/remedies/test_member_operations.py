@@ -9,18 +9,13 @@ import pytest
 from benchmarks.nodes import wait_for
 from tests.e2e.growing import Cluster
 
-from .membership import (
-    await_one_cluster,
-    await_value,
-    change,
-    install,
-    members,
-    url_of,
-)
+from .membership import await_one_cluster, install, members, url_of
 from .operator import (
     REAL_NODES,
     Operator,
     await_finding,
+    await_value,
+    change,
     edit_settings,
     refusal,
     start,

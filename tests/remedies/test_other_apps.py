@@ -47,6 +47,8 @@ def test_values_of_constance_are_copied_after_they_are_corrected_there(alone: Cl
     settings = installing("constance") + CONSTANCE
     store = "from constance import config; config.MOTTO = 'Fresh'; config.PAGE_SIZE = %r"
     fill(alone, settings, store % "many")
+    edit_settings(alone, "a", "import sys; sys.modules['constance'] = None")
+    assert "django-constance is not installed" in refusal(alone, "a", "import_constance")
     paste_declarations(alone, settings, "import_constance")
     message = refusal(alone, "a", "import_constance")
     assert "PAGE_SIZE: cannot be copied" in message

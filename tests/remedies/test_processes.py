@@ -9,17 +9,8 @@ import pytest
 from benchmarks.nodes import wait_for
 from tests.e2e.growing import Cluster
 
-from .machine import (
-    NEEDS_ROOT,
-    OTHER_USER,
-    WITHOUT_PRIVILEGES,
-    await_log,
-    change,
-    check_healthy,
-    deploy,
-    page,
-)
-from .operator import REAL_NODES, edit_settings, file_of, start, stop
+from .machine import NEEDS_ROOT, OTHER_USER, WITHOUT_PRIVILEGES, check_healthy, deploy, page
+from .operator import REAL_NODES, await_log, change, edit_settings, file_of, start, stop
 
 pytestmark = REAL_NODES
 

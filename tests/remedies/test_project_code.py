@@ -6,8 +6,8 @@ import pytest
 
 from tests.e2e.growing import Cluster
 
-from .machine import await_log, check_healthy, deploy, page
-from .operator import REAL_NODES, edit_settings, file_of
+from .machine import check_healthy, deploy, page
+from .operator import REAL_NODES, await_log, edit_settings, file_of
 
 pytestmark = REAL_NODES
 

@@ -56,6 +56,7 @@ def test_node_catches_up_once_its_proxy_asks_nodes_for_no_password(servers: Serv
 
 
 @pytest.mark.follows("`status 413`")
+@pytest.mark.follows("node-stuck")
 def test_large_change_arrives_once_the_proxy_accepts_it(servers: Servers) -> None:
     with led_by(servers, "a"):
         proxy = servers.proxies["c"]
@@ -64,6 +65,8 @@ def test_large_change_arrives_once_the_proxy_accepts_it(servers: Servers) -> Non
         with logging(servers, "a", "status 413"):
             value = change(servers, length=20_000)
         assert servers.agents["c"].ask()["value"] != value
+        for each in "abc":
+            see(servers, each, "node-stuck", "Node c", "the log of node a")
         proxy.reload()
     await_health(servers, value)
 

@@ -10,19 +10,13 @@ import pytest
 from benchmarks.nodes import wait_for
 from tests.e2e.growing import Cluster
 
-from .membership import (
-    await_log,
-    await_one_cluster,
-    await_value,
-    change,
-    install,
-    join,
-    members,
-    url_of,
-)
+from .membership import await_one_cluster, install, join, members, url_of
 from .operator import (
     REAL_NODES,
     await_finding,
+    await_log,
+    await_value,
+    change,
     refusal,
     start,
     stop,
@@ -133,3 +127,12 @@ def test_member_loads_a_dump_without_the_settings_and_imports_those(
     alone.do("b", "loaddata", dump, "--exclude", "raft_config")
     alone.do("b", "raft_config", "import", export)
     await_one_cluster(alone, "old")
+
+
+def test_script_for_a_restore_works_on_an_empty_node_too(alone: Cluster, tmp_path: Path) -> None:
+    alone.do("a", "raft_backup", str(tmp_path / "backup"))
+    stop(alone, "a")
+    alone.wipe("a")
+    alone.do("a", *restore("a", tmp_path / "backup"))
+    start(alone, "a")
+    await_value(alone, "old")

@@ -13,7 +13,15 @@ from benchmarks.nodes import wait_for
 from tests.e2e.growing import Cluster, growing
 from tests.etcd.server import Etcd, needs_etcd
 
-from .operator import REAL_NODES, Operator, edit_settings, refusal, start, stop
+from .operator import (
+    REAL_NODES,
+    Operator,
+    await_value,
+    edit_settings,
+    refusal,
+    start,
+    stop,
+)
 
 WITH_ETCD = [*REAL_NODES, needs_etcd]
 PREFIX = "/raft_config/demo"
@@ -70,14 +78,6 @@ def change(nodes: Cluster, value: str) -> None:
     """Set SHOP_NAME on node a, and wait until all nodes show it."""
     assert "error" not in nodes.agents["a"].ask(set=value, timeout=60)
     await_value(nodes, value)
-
-
-def await_value(nodes: Cluster, value: str) -> None:
-    wait_for(lambda: {each.ask().get("value") for each in nodes.agents.values()} == {value})
-
-
-def await_log(nodes: Cluster, node_id: str, words: str) -> None:
-    wait_for(lambda: words in nodes.events(node_id))
 
 
 def is_healthy(nodes: Cluster) -> bool:

@@ -273,7 +273,7 @@ def test_process_that_applied_a_command_tells_its_answer_without_a_statement():
 
 
 def test_process_that_has_kept_many_answers_asks_for_the_old_ones(monkeypatch):
-    monkeypatch.setattr(database, "MAX_RECENT_ANSWERS", 0)
+    monkeypatch.setattr("raft_config.storage.recent_applies.MAX_ANSWERS", 0)
     commands = [put("X", request_id=request_id) for request_id in ("one", "two")]
     storage = leader((Entry(1, 1), *(Entry(at, 1, each) for at, each in enumerate(commands, 2))))
     for last in (2, 3):

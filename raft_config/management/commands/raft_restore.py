@@ -44,8 +44,9 @@ class Command(OperatorCommand):
             raise CommandError(_("%(path)s cannot be read: %(error)s") % facts) from error
         node = get_node()
         text = describe(backup, node.config.cluster_id)
+        words = f"replace {node.node_id}"
         if is_empty(node):
-            confirm(text, yes=options.yes)
+            confirm(text, yes=options.yes or options.confirm == words)
         elif not options.replace:
             problem = _(
                 "Node %(node)s already has settings, through index %(index)d. Add --replace to "
@@ -53,7 +54,6 @@ class Command(OperatorCommand):
             )
             raise CommandError(problem % {"node": node.node_id, "index": node.state.last_log_index})
         else:
-            words = f"replace {node.node_id}"
             lost = _("This replaces everything that this node has, after a backup.")
             confirm_by_typing(f"{text}\n{lost}", words, options.confirm)
             self.notify(_("A backup of what this node had: %s") % write_last_backup(node))
