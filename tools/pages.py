@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from . import operator_messages
+from .api_reference import parameters
 from .command_reference import commands, common_options
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -125,13 +126,14 @@ TABLES: dict[str, Callable[[], str]] = {
     "RaftConfig": lambda: keys(PACKAGE / "conf" / "options.py", "RaftConfig"),
     "RaftSettings": lambda: keys(PACKAGE / "core" / "settings.py", "RaftSettings"),
     "EtcdOptions": lambda: keys(PACKAGE / "conf" / "options.py", "EtcdOptions"),
+    "parameters": parameters,
     "checks": checks,
     "findings": operator_messages.findings,
     "signals": signals,
     "commands": commands,
     "common_options": common_options,
 }
-PAGES = ("reference.md", "checks.md", "cli.md", "signals.md", "messages.md")
+PAGES = ("reference.md", "checks.md", "cli.md", "api.md", "signals.md", "messages.md")
 
 
 def made(text: str) -> str:

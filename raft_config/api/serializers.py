@@ -119,7 +119,11 @@ class HistoryQuery(ExportQuery):
     search = Text("Only changes with this in the name or comment.")
     before = Number("Only changes before this index: the next page.")
     after = Number("Only changes after this index.")
-    limit = Number("How many changes; an entry is never split.", least=1, most=MAX_PAGE)
+    limit = Number(
+        "How many changes: 50 by default, 500 at most. An entry is never split.",
+        least=1,
+        most=MAX_PAGE,
+    )
 
 
 class DifferenceQuery(ReadQuery):
@@ -136,7 +140,9 @@ class WatchQuery(SelectionQuery):
 
 
 class LongPollQuery(WatchQuery):
-    timeout = Number("How many seconds to wait; 20 by default.", most=MAX_TIMEOUT_SECONDS)
+    timeout = Number(
+        "How many seconds to wait; 20 by default, 60 at most.", most=MAX_TIMEOUT_SECONDS
+    )
 
 
 class VisitorQuery(ReadQuery):
@@ -178,37 +184,43 @@ class ImportQuery(RequestNoteSerializer):
 
 
 class RequestScheduleSerializer(RequestNoteSerializer):
-    apply_at = Instant(required=False)
-    expires_at = Instant(required=False)
+    apply_at = Instant(
+        required=False, help_text="An instant with its offset: store the change now, apply it then."
+    )
+    expires_at = Instant(required=False, help_text="An instant: then the earlier value returns.")
 
 
 class UpdateSerializer(RequestScheduleSerializer):
-    values = s.DictField(child=s.JSONField(allow_null=True), required=False)
+    values = s.DictField(
+        child=s.JSONField(allow_null=True), required=False, help_text="The new values, by name."
+    )
     when = s.DictField(
         child=CaseSerializer(many=True),
         required=False,
         help_text="Values for some visitors, by name. They replace the existing conditions.",
     )
-    reset = s.ListField(child=Text(), required=False)
-    expected = s.DictField(child=Index(), required=False)
+    reset = s.ListField(child=Text(), required=False, help_text="The names to reset.")
+    expected = s.DictField(
+        child=Index(), required=False, help_text="The index that last set each, by name: else 409."
+    )
 
 
 class SetOneSerializer(RequestScheduleSerializer):
-    value = s.JSONField(allow_null=True)
+    value = s.JSONField(allow_null=True, help_text="The new value.")
     when = CaseSerializer(many=True, required=False, help_text="Replaces the existing conditions.")
-    expected = Index(required=False)
+    expected = Index(required=False, help_text="The index that last set it, 0 for none: else 409.")
 
 
 class RevertRequestSerializer(RequestNoteSerializer):
-    index = Index()
-    dry_run = Flag(required=False)
-    force = Flag(required=False)
+    index = Index(help_text="The entry to undo.")
+    dry_run = Flag(required=False, help_text="Show what would change; change nothing.")
+    force = Flag(required=False, help_text="Also undo settings that were changed again since.")
 
 
 class RestoreRequestSerializer(RequestNoteSerializer):
-    index = Index()
-    dry_run = Flag(required=False)
-    names = s.ListField(child=Text(), required=False)
+    index = Index(help_text="Go back to the values after this entry.")
+    dry_run = Flag(required=False, help_text="Show what would change; change nothing.")
+    names = s.ListField(child=Text(), required=False, help_text="Only these settings.")
 
 
 # -- answers

@@ -26,7 +26,7 @@ from django.db import Error as DatabaseFailure
 
 from ..conf import RaftConfig
 from ..exceptions import noop
-from ..storage.write_faults import WriteFault, fault_of
+from ..storage.write_faults import WriteFault, fault_in
 from .finding import Finding, FindingType, error, ok, unknown, warning
 
 # -- whether settings can be changed: one of these comes first
@@ -214,7 +214,7 @@ DATABASE_FAULTS: Final[Mapping[str, FindingType]] = {
 def database_finding(config: RaftConfig, error: DatabaseFailure) -> Finding:
     """What an error of the node's own database means."""
     problem = str(error).partition("\n")[0]  # PostgreSQL adds further lines
-    kind = DATABASE_FAULTS[fault_of(error)]
+    kind = DATABASE_FAULTS[fault_in(config.database, error)]
     return kind("node", node=config.node_id, problem=problem, migrate=migrate_command(config))
 
 

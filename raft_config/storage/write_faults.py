@@ -6,11 +6,13 @@ free space of its disk is read as well.
 
 from __future__ import annotations
 
+import os
 import secrets
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from enum import Enum
+from pathlib import Path
 from typing import Final
 
 from django.apps import apps
@@ -81,6 +83,16 @@ def fault_of(error: DatabaseFailure) -> WriteFault:
         if fault := _SQLSTATES.get(getattr(error.__cause__, name, None) or ""):
             return fault
     return next((fault for text, fault in _TEXTS.items() if text in str(error)), WriteFault.AWAY)
+
+
+def fault_in(alias: str, error: DatabaseFailure) -> WriteFault:
+    """The same, with a look at the files: SQLite cannot even open one on a read-only disk."""
+    fault = fault_of(error)
+    if fault is WriteFault.AWAY and connections[alias].vendor == "sqlite":
+        path = Path(database_file(alias))
+        if os.access(path, os.R_OK) and not os.access(path.parent, os.W_OK):
+            return WriteFault.READ_ONLY
+    return fault
 
 
 def is_fault_of_database(error: BaseException) -> bool:

@@ -116,7 +116,7 @@ def act(person, action, node_id=""):
 
 
 @pytest.mark.parametrize("node_id", "abc")
-def test_page_of_every_node_tells_the_same(whole, operator, node_id):
+def test_page_of_every_node_shows_the_same(whole, operator, node_id):
     ada = operator(node_id)
     reloaded(ada, "All 3 nodes agree. One may fail.")
     leader = whole.wait_for_leader()
@@ -126,7 +126,7 @@ def test_page_of_every_node_tells_the_same(whole, operator, node_id):
     assert ada.page.locator("svg.raft-diagram .raft-link-up").count() == 2
 
 
-def test_page_looks_again_by_itself_until_it_is_paused(whole, operator):
+def test_page_refreshes_itself_until_it_is_paused(whole, operator):
     ada, bob = operator(), operator("b")
     bob.save("name=BANNER", BANNER="Seen without a reload")
     ada.page.get_by_text("BANNER = Seen without a reload").first.wait_for(state="attached")
@@ -139,7 +139,7 @@ def test_page_looks_again_by_itself_until_it_is_paused(whole, operator):
     ada.page.get_by_text("BANNER = Not seen").first.wait_for(state="attached")
 
 
-def test_focus_and_open_details_stay_when_the_page_looks_again(whole, operator):
+def test_focus_and_open_details_stay_when_the_page_refreshes(whole, operator):
     ada = operator()
     ada.page.locator("#raft-details summary").click()
     ada.page.locator("#raft-add").focus()
@@ -179,7 +179,7 @@ def test_axe_finds_nothing_and_nothing_is_wider(whole, operator, axe, scheme, wi
 
 
 @WITHOUT_JAVASCRIPT
-def test_leadership_is_handed_over(whole, operator, javascript):
+def test_leadership_is_transferred(whole, operator, javascript):
     leader = whole.wait_for_leader()
     target = other_than(leader)
     ada = operator(other_than(leader, target), java_script_enabled=javascript)
@@ -195,7 +195,7 @@ def test_leadership_is_handed_over(whole, operator, javascript):
     wait_for(lambda: ada.goto(CLUSTER) and "(admin)" in events.text_content())
 
 
-def test_node_is_drained_and_let_back(whole, operator):
+def test_node_is_drained_and_resumed(whole, operator):
     leader = whole.wait_for_leader()
     ada = operator(other_than(leader))
     reloaded(ada, "3 of 3 voters up")

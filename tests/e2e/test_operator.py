@@ -15,7 +15,7 @@ from .growing import IS_POSTGRES, Cluster, growing
 pytestmark = [pytest.mark.e2e, pytest.mark.long]
 
 
-def test_status_tells_the_same_on_every_node_that_is_left() -> None:
+def test_status_is_the_same_on_every_node_that_is_left() -> None:
     with growing(3, room=3) as nodes:
         wait_for(lambda: reported_health(nodes, "abc") == {(0, "healthy")})
         leader = nodes.wait_for_leader()

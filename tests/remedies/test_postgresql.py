@@ -90,6 +90,7 @@ def test_node_catches_up_once_its_server_is_started(shared: Cluster, server: Ser
 def test_node_on_a_standby_catches_up_on_the_primary(shared: Cluster, server: Server) -> None:
     standby = Server(server.folder.with_name("standby"))
     standby.run("pg_basebackup", "-h", server.folder, "-R", "--checkpoint=fast")
+    (standby.folder / ".s.PGSQL.5432.lock").unlink()
     standby.start()
     try:
         deploy(shared, "d", standby.settings())

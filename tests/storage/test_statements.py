@@ -19,6 +19,8 @@ from raft_config.state_machine import (
     encode_command,
 )
 from raft_config.storage import database
+from raft_config.storage.sql import MAX_ROWS
+from raft_config.storage.state_machine import VALUES
 
 from ..core.build import entries
 from .helpers import (
@@ -330,3 +332,12 @@ def test_looking_takes_one_query_and_no_lock(look):
         look(storage)
     assert len(found.texts) == 1
     assert "FOR UPDATE" not in found.texts[0]
+
+
+@pytest.mark.parametrize("count", [0, 1, 2, MAX_ROWS, MAX_ROWS + 1, 3 * MAX_ROWS])
+def test_any_number_of_rows_is_stored_and_replaced(count):
+    names = [f"NAME_{number}" for number in range(count)]
+    VALUES.insert("default", [(name, "old", 1) for name in names[::2]])
+    rows = [(name, f"100 %s of {name}?", 2) for name in names]
+    VALUES.upsert("default", rows)
+    assert sorted(VALUES.find("default", names)) == sorted(rows)
