@@ -47,7 +47,7 @@ class Probes:
     is_own_url_known: bool = False
     reverse_probes: Mapping[str, ReverseProbe] = field(default_factory=dict)
     join: Facts | RaftConfigError | None = None
-    """The member at RAFT_CONFIG['JOIN'] or one in PEERS, or why it does not answer."""
+    """The member at RAFT_CONFIG['JOIN'] or one in PEERS, or why it or etcd does not answer."""
     stuck: tuple[str, ...] = ()
     """The members that are up, but whose logs stay behind."""
 
@@ -58,7 +58,7 @@ def diagnose(observed: Observation, probes: Probes | None = None) -> list[Findin
     if observed.own.is_rolled_back:
         # Everything else is a consequence of that, or has to wait for it.
         return [_older_copy(observed, observed.own)]
-    if observed.here.is_moving and not observed.own.write_fault:
+    if observed.is_between_engines and not observed.own.write_fault:
         return _during_move(observed, probes)
     for each in observed.others:
         if each.facts and _was_removed_by(each.facts, observed.own):
@@ -96,8 +96,6 @@ def _was_removed_by(leader: Facts, own: Facts) -> bool:
 def _summary(observed: Observation, probes: Probes) -> Finding:
     if observed.own.write_fault:
         return _write_fault(observed.own, "node")
-    if not observed.voters and observed.config.engine == ETCD:
-        return findings.ETCD_DOWN("leader", problem="")  # it has never reached etcd
     if not observed.voters:
         return _not_a_member(observed, probes)
     if ETCD in observed.configuration.voters:
@@ -105,7 +103,12 @@ def _summary(observed: Observation, probes: Probes) -> Finding:
         is_up = observed.leader_id is not None and etcd.is_up
         kind = findings.ETCD_ANSWERS if is_up else findings.ETCD_DOWN
         return kind("leader", problem=etcd.problem)
-    return _quorum(observed)
+    quorum = _quorum(observed)
+    # A move needs a quorum, and a node that is behind may have missed that it was cancelled.
+    is_current = observed.leader and observed.leader.last_applied <= observed.own.last_applied
+    if observed.here.is_sealed and is_current and not quorum.stops_changes:
+        return findings.MOVE_UNFINISHED("node", node=observed.own.node_id)
+    return quorum
 
 
 def _quorum(observed: Observation) -> Finding:
@@ -115,7 +118,7 @@ def _quorum(observed: Observation) -> Finding:
     up = sum(each.is_up for each in observed.voters)
     if up < needed and (refusing := [each.node_id for each in observed.voters if each.refuses]):
         return findings.REFUSED_BY_MEMBERS("leader", nodes=", ".join(refusing))
-    if up < needed and (moving := [each for each in observed.others if _follows_etcd(each)]):
+    if up < needed and (moving := [each for each in observed.others if each.follows_etcd]):
         return findings.MOVE_UNFINISHED("leader", node=moving[0].node_id)
     if up < needed:
         remedy, places = _recovery(observed)
@@ -128,10 +131,6 @@ def _quorum(observed: Observation) -> Finding:
     elif observed.is_alone:
         kind = findings.SINGLE_NODE
     return kind("leader", up=up, voters=voters, spare=up - needed)
-
-
-def _follows_etcd(member: MemberOverview) -> bool:
-    return member.facts is not None and ETCD in member.facts.members
 
 
 def _sound_voters(observed: Observation) -> list[str]:
@@ -151,6 +150,10 @@ def _recovery(observed: Observation) -> tuple[str, dict[str, str]]:
 
 
 def _not_a_member(observed: Observation, probes: Probes) -> Finding:
+    if observed.config.engine == ETCD:
+        if isinstance(probes.join, RaftConfigError):
+            return findings.ETCD_DOWN("leader", problem=localized_message(probes.join))
+        return findings.NOT_A_MEMBER("node", url=ETCD)
     peers = [url for each, url in observed.config.peers.items() if each != observed.own.node_id]
     url = observed.config.join or ", ".join(peers)
     names = {"node": observed.own.node_id, "url": url}
@@ -320,7 +323,7 @@ def _wrong_database(observed: Observation, each: MemberOverview, facts: Facts) -
     subject, names = f"node {each.node_id}", {"node": each.node_id}
     if facts.is_rolled_back:
         return _older_copy(observed, facts)
-    if _follows_etcd(each):
+    if each.follows_etcd:
         return findings.MOVE_UNFINISHED(subject, **names)
     if facts.is_newcomer and not facts.generation:  # it takes that of the cluster that adds it
         facts = replace(facts, generation=observed.own.generation)

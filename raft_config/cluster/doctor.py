@@ -68,7 +68,7 @@ def _probe(node: Node, answers: Mapping[str, PeerAnswer], observed: Observation)
     is_alone = configuration.voters == {node.node_id}
     queue = None if is_alone else inspect_queue(node.config.queue)
     if isinstance(node, EtcdNode):  # nobody calls a node that follows etcd
-        return Probes(queue=queue)
+        return Probes(queue=queue, join=None if configuration.members else _ask_etcd(node))
     addresses = {  # read here, because a thread of the pool would leave its connection open
         each: node.address_of(each) for each, answer in answers.items() if answer.facts
     }
@@ -125,6 +125,14 @@ def _ask_member_to_join(node: Node) -> Facts | RaftConfigError | None:
         return ask(node, node.transport.identify(url), url)
     except RaftConfigError as problem:
         return problem
+
+
+def _ask_etcd(node: EtcdNode) -> RaftConfigError | None:
+    try:
+        node.last_index()
+    except RaftConfigError as problem:
+        return problem
+    return None
 
 
 def _check_etcd(node: EtcdNode) -> Iterator[Finding]:

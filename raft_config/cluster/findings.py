@@ -116,8 +116,8 @@ MOVE_UNFINISHED: Final = error(
     "move-unfinished",
     noop("Node %(node)s has not finished a move between engines."),
     noop(
-        "Run the same `raft_config move` on every node, with the old ENGINE. Then set the new "
-        "ENGINE on every node, and restart its processes."
+        "Run the same `raft_config move` on every node that has not moved yet, with the old "
+        "ENGINE. Then set the new ENGINE on every node, and restart its processes."
     ),
     stops_changes=True,
 )

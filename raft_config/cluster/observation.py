@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
-from ..conf import RaftConfig
+from ..conf import ETCD, RaftConfig
 from ..conf.translation import localized_message
 from ..core.configuration import Configuration
 from .facts import Facts, has_known_database, survivors
@@ -58,6 +58,10 @@ class MemberOverview:
         return self.facts is not None and self.facts.is_rolled_back
 
     @property
+    def follows_etcd(self) -> bool:
+        return self.node_id != ETCD and self.facts is not None and ETCD in self.facts.members
+
+    @property
     def lag_entries(self) -> int | None:
         return self.member.lag_entries
 
@@ -88,6 +92,16 @@ class Observation:
     def is_alone(self) -> bool:
         """The cluster has one member."""
         return len(self.nodes) == 1
+
+    @property
+    def is_between_engines(self) -> bool:
+        """This node's tables do not follow its ENGINE, or other members have left for etcd."""
+        voters = self.configuration.voters
+        if voters and (voters == {ETCD}) != (self.config.engine == ETCD):
+            return True
+        # A move begins a new term. A member in an earlier one has yet to move back from etcd.
+        terms = [each.facts.term for each in self.others if each.facts and each.follows_etcd]
+        return bool(terms) and (self.here.is_sealed or max(terms) > self.own.term)
 
     @property
     def leader(self) -> Facts | None:

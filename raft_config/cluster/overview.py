@@ -93,7 +93,9 @@ def overview_of(observed: Observation) -> ClusterOverview:
     """The overview of an observation; a pure function."""
     summary, *others = diagnose(observed)
     missing = new_peers(observed.config, observed.configuration)
-    has_peers = observed.nodes and observed.config.engine != ETCD and not observed.here.is_moving
+    has_peers = (
+        observed.nodes and observed.config.engine != ETCD and not observed.is_between_engines
+    )
     if missing and has_peers:  # raft_doctor has W036 instead
         others.append(PEERS_NOT_JOINED("node", nodes=", ".join(missing)))
     return ClusterOverview(

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from ..conf import ETCD
 from ..core.configuration import Member
 from ..core.state import UNKNOWN_VERSION, Follower, Leader, NodeState
 from ..node.journal import IDLE_SECONDS
@@ -75,8 +74,8 @@ class ClusterStatus:
     """The node whose values were found to differ from the others'; "" if there is none."""
     next_change_in_seconds: float | None = None
     """Time until the next scheduled change; negative if it is overdue, None if there is none."""
-    is_moving: bool = False
-    """A move between engines has stopped changes, or the tables follow another one than ENGINE."""
+    is_sealed: bool = False
+    """A move between engines has stopped changes."""
 
     @property
     def is_driven(self) -> bool:
@@ -129,15 +128,8 @@ def read() -> ClusterStatus:
         # The alarm about a node that was removed since would never end.
         disagreement=differing if differing in state.configuration.by_id else "",
         next_change_in_seconds=next((at - now for at, _id in storage.due_times(1)), None),
-        is_moving=_is_moving(node, state),
+        is_sealed=bool(storage.values([SEAL])),
     )
-
-
-def _is_moving(node: Node, state: NodeState) -> bool:
-    voters = state.configuration.voters
-    if voters and (voters == {ETCD}) != (node.config.engine == ETCD):
-        return True
-    return bool(node.storage.values([SEAL]))
 
 
 def _driver_age(node: Node, now: float) -> float | None:

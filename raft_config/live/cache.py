@@ -133,7 +133,7 @@ def may_have_conditions(names: Collection[str], recent: RecentApplies) -> bool:
     known = [settings[name] for name in names if name in settings]
     stored_names = {*names, *(former for each in known for former in each.renamed_from)}
     published = file.words[VERSION]
-    current = (file, recent.conditions_token(published) or token)
+    current = (file, recent.conditions_token(token))
     checked_at, checked = state.without_conditions
     checked = checked if checked_at == current else set()
     if stored_names <= checked:

@@ -212,7 +212,8 @@ class BaseNode:
             # Before it is published: the threads that this wakes need not ask the database then.
             self.proposal_tracker.note(after)
             if after.last_applied != before.last_applied:
-                version_file_of(self.config).publish(after.last_applied)
+                tokens = version_file_of(self.config).publish(after.last_applied)
+                self.storage.recent.note_published(*tokens)
             return performed
 
     def _step_replies(self, envelopes: Sequence[Envelope]) -> None:

@@ -13,15 +13,15 @@ MAX_ANSWERS = 1000
 
 
 class RecentApplies:
-    """One thread at a time calls `note`; any thread may ask."""
+    """One thread at a time notes something; any thread may ask."""
 
     def __init__(self) -> None:
         self.answers: dict[str, Answer] = {}
         """By request id, for the threads that wait."""
         self._same_schedules = (0, -1)
         """Between these two values of last_applied, no schedule has changed."""
-        self._conditions = (object(), -1)
-        """See `conditions_token`, and the index at which it holds."""
+        self._conditions = (object(), 0)
+        """See `conditions_token`, and the token of the version file with which it holds."""
 
     def note(self, machine: DatabaseMachine, before: int, after: int) -> None:
         """A transaction was committed, in which `machine` took last_applied to `after`."""
@@ -35,15 +35,20 @@ class RecentApplies:
         elif not is_unbroken:
             first = before
         self._same_schedules = first, after
-        keeps_token = is_unbroken and not machine.has_stored_conditions
-        self._conditions = self._conditions[0] if keeps_token else object(), after
+        if machine.has_stored_conditions or not is_unbroken:
+            self._conditions = object(), 0
+
+    def note_published(self, before: int, after: int) -> None:
+        """This process has changed the token of the version file, for what it has noted last."""
+        token, known = self._conditions
+        self._conditions = token if known == before else object(), after
 
     def has_same_schedules(self, first: int, last: int) -> bool:
         """Whether it is known that the same changes were scheduled at both indexes."""
         known_from, known_to = self._same_schedules
         return first == last or known_from <= first <= last <= known_to
 
-    def conditions_token(self, last_applied: int) -> object | None:
-        """The same object until a value with conditions is stored; None if that is not known."""
-        token, index = self._conditions
-        return token if index == last_applied else None
+    def conditions_token(self, file_token: int) -> object:
+        """Like the token of the version file, but our own applies of plain values keep it."""
+        token, known = self._conditions
+        return token if known == file_token else file_token

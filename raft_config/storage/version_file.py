@@ -105,14 +105,19 @@ class VersionFile:
             self._check()
         return self.words[MEMORY]
 
-    def publish(self, version: int) -> None:
-        """Let every process on this machine know that the values are now those of `version`."""
+    def publish(self, version: int) -> tuple[int, int]:
+        """Let every process on this machine know that the values are now those of `version`.
+
+        Returns the token that was replaced, and the new one.
+        """
         # The first change of all also makes the node's row, which may give the file its name.
         if time.monotonic() >= self.check_at or not self._identity.incarnation:
             self._check()
         # The token first: a process that finds the version there relies on a new token.
-        self.words[TOKEN] = new_token()
+        token = new_token()
+        before, self.words[TOKEN] = self.words[TOKEN], token
         self.words[VERSION] = version
+        return before, token
 
     def publish_if_missed(self, version: int) -> None:
         """The same, unless it is published already: the process that applied it may have died."""

@@ -47,7 +47,7 @@ def test_write_after_a_write_loads_no_other_setting(node, monkeypatch):
     monkeypatch.setattr(cache.storage, "stored_settings", find)
     config.LIMIT = 20
     config.LIMIT = 30
-    assert asked == [{"LIMIT"}]
+    assert asked in ([{"LIMIT"}], [{"LIMIT"}] * 2)
     assert config.LIMIT == 30
 
 

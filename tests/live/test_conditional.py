@@ -23,9 +23,11 @@ from raft_config.live.command_builder import encoded
 from raft_config.live.revert import plan_revert
 from raft_config.live.visitors import VISITOR_COOKIE
 from raft_config.middleware import settings_for_visitor
+from raft_config.models import StoredValue
 from raft_config.node.node import get_node, raft_node
 from raft_config.schema import Setting, display_text
 from raft_config.signals import config_changed
+from raft_config.storage.version_file import version_file_of
 from raft_config.testing import override_config
 from tests.cli.conftest import run
 
@@ -364,5 +366,16 @@ def test_plain_write_keeps_conditions_that_another_process_has_stored(writes_bet
         other.propose([put("BANNER", texts["BANNER"], "other")], timeout_seconds=20)
     for _ in range(writes_between):
         config.reset("CHECKOUT")
+    config.BANNER = "Hi"
+    assert config.context(country="CH").BANNER == "Hoi"
+
+
+@pytest.mark.usefixtures("site")
+def test_plain_write_keeps_the_conditions_of_a_dump_that_ends_at_the_same_index():
+    config.BANNER = "Hello"
+    index = config.set("BANNER", "Hello again")
+    texts = encoded({"BANNER": Conditional("Hello", {"country is CH": "Hoi"})})
+    StoredValue.objects.filter(name="BANNER").update(text=texts["BANNER"])
+    version_file_of(get_config()).publish(index)
     config.BANNER = "Hi"
     assert config.context(country="CH").BANNER == "Hoi"
