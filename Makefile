@@ -35,7 +35,7 @@ check: $(INSTALLED)
 	@$(PYTHON) -m ruff check .
 	@echo "== mypy: types"
 	@$(PYTHON) -m mypy
-	@echo "== lint-imports: floors"
+	@echo "== lint-imports: layers"
 	@$(VENV)/bin/lint-imports --no-logo
 	@echo "== makemigrations: models and migrations agree"
 	@$(PYTHON) manage.py makemigrations --settings tests.settings \

@@ -159,7 +159,7 @@ DATABASE_LOCKED: Final = error(
     ),
     stops_changes=True,
 )
-"""SQLite says `database is locked`. A node waits for some seconds, then its changes fail. On
+"""SQLite says `database is locked`. A node waits up to a minute, then its changes fail. On
 PostgreSQL it waits until `lock_timeout`, which is off by default; look for `idle in transaction` in
 `pg_stat_activity`, and end that session with `pg_terminate_backend(pid)`. Do not delete the
 files beside a SQLite database (`-wal`, `-shm`): they contain the latest changes.
@@ -190,16 +190,16 @@ DATABASE_DAMAGED: Final = error(
     "database-damaged",
     noop("The database of node %(node)s is damaged. %(problem)s"),
     noop(
-        "Stop the node's processes, and keep a copy of the database. Replace it by a backup of the "
-        "database, or by an empty one. Run `%(migrate)s`, start the node, and run `raft_doctor` "
-        "again."
+        "Stop the node's processes, and move the database away. Only a single node, or the site's "
+        "own tables, need a backup in its place. Run `%(migrate)s`, start the node, and run "
+        "`raft_doctor` again."
     ),
     stops_changes=True,
 )
-"""SQLite says `database disk image is malformed` or `file is not a database`. Check the disk, and
-move the `-wal` and `-shm` files away with the database. In a cluster, the other nodes have all
-settings; a single node needs a backup. Do not delete the damaged database: the site's own tables
-may be in it too.
+"""SQLite says `database disk image is malformed` or `file is not a database`. Check the disk. Move
+the `-wal` and `-shm` files with the database, and leave the others; on PostgreSQL, create an empty
+database. In a cluster, the other nodes have all settings. Do not delete the damaged database: the
+site's own tables may be in it too.
 """
 DATABASE_FAULTS: Final[Mapping[str, FindingType]] = {
     WriteFault.READ_ONLY: DATABASE_READ_ONLY,
@@ -565,7 +565,8 @@ DRIVER_LATE: Final = warning(
     ),
 )
 """Other tasks in the same queue or on the same machine delay the heartbeats. It is also reported
-for half a minute after a restart, or an outage of etcd. Do not restart the node for it.
+for half a minute after a restart, or an outage of etcd. With `raft_node` you need no worker. Do not
+restart the node for it.
 """
 SCHEDULE_NEEDS_DRIVER: Final = warning(
     "schedule-needs-driver",

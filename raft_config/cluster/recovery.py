@@ -187,9 +187,8 @@ def plan_joining(node: Node, url: str) -> Facts:
 
     Raises MembershipError, PeerError.
     """
-    _refuse_with_etcd(node)
     require_same_id(node.node_id, node.config.node_id)
-    if not node.config.url:
+    if not node.config.url and node.config.engine != ETCD:  # with etcd, `identify` refuses
         raise MembershipError(
             noop("Set RAFT_CONFIG['URL'] to the URL at which the members reach this node.")
         )
@@ -212,7 +211,8 @@ def plan_joining(node: Node, url: str) -> Facts:
         raise MembershipError(
             noop(
                 "Node %(node)s is a member of that cluster, which may need what it stores. Remove "
-                "it first: on node %(other)s, run `raft_members remove %(node)s`."
+                "it first: on node %(other)s, run `raft_members remove %(node)s`. (A new node "
+                "that `raft_status` shows as up has joined by itself: then do nothing.)"
             ),
             node=node.node_id,
             other=found.node_id,

@@ -165,7 +165,7 @@ def handle_append_entries(context: StepContext, sender: str, message: AppendEntr
         return
     new_entries = _without_known(context, message.entries)
     if new_entries:
-        context.append(new_entries)
+        context.append(new_entries)  # truncates our log at the first conflict (§5.3)
     # What we have after the last of these entries may differ from the leader's: do not commit it.
     last_new_index = prev_log_index + len(message.entries)
     follow_commit_index(context, min(message.leader_commit, last_new_index))

@@ -103,7 +103,7 @@ class DatabaseStorage:
         try:
             with one_cursor(self.alias):
                 require_autocommit(self.alias)
-                self._flushes.settle()
+                self._flushes.rewrite_if_needed()
                 self._heartbeats.announce_memory()
                 if not likely_durable:
                     performed = self._heartbeats.perform(events, settings, now, jitter)
@@ -119,7 +119,7 @@ class DatabaseStorage:
                             return self._commit(events, settings, now, jitter, flush=not relaxed)
                     return self._commit(events, settings, now, jitter, flush=True)
         except OperationalError as error:
-            self._flushes.doubt(error)
+            self._flushes.note_failure(error)
             raise
         except NoSnapshotError as error:
             if any(isinstance(each, TakeSnapshot) for each in events):
@@ -155,7 +155,7 @@ class DatabaseStorage:
             stored.end()
         # Before anything that depends on it is sent.
         if flush:
-            self._flushes.make_good()
+            self._flushes.ensure_flushed()
         state = stored.state
         self._rollback_detector.record(
             state.incarnation, state.durable_saves, is_alone=_is_only_member(state)
@@ -170,7 +170,7 @@ class DatabaseStorage:
             stored = self._begin(will_flush=True)
             stored.note_halt(reason)
             stored.end()
-        self._flushes.make_good()
+        self._flushes.ensure_flushed()
 
     def _begin(self, *, will_flush: bool) -> Transaction:
         # Before anything else is read: two workers must never answer from the same vote (§5.2).

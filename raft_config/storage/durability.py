@@ -1,4 +1,4 @@
-"""Decides which commits are flushed to the disk: only those that other nodes rely on.
+"""Turns the flush (fsync) of a COMMIT on or off; `core.effects.must_be_durable` decides.
 
 SQLite has to know before the transaction begins, PostgreSQL only before it ends. On any other
 database every commit is durable.
@@ -50,7 +50,8 @@ def node_transaction(alias: str, *, durable: bool = False) -> Iterator[None]:
     """`atomic`, for a transaction that locks a row which other processes may change meanwhile.
 
     It must see what they commit while it waits. At a higher isolation level, PostgreSQL would make
-    it fail instead, so our transactions do not use the project's level.
+    it fail instead, so our transactions do not use the project's level. `durable` is
+    Django's word for the outermost block; it causes no flush.
     """
     with transaction.atomic(using=alias, durable=durable):
         connection = connection_of(alias)

@@ -60,17 +60,17 @@ class FlushWatch:
         self._descriptor = -1
         self._close: Callable[[], object] = int  # nothing to close yet
 
-    def doubt(self, error: OperationalError) -> None:
+    def note_failure(self, error: OperationalError) -> None:
         """Note that a transaction failed: a failed flush may have lost earlier commits too."""
         self._is_in_doubt = self._is_in_doubt or may_have_lost(error)
 
-    def settle(self) -> None:
+    def rewrite_if_needed(self) -> None:
         """Write again what may be lost. Raises OperationalError."""
         if self._is_in_doubt:
             with self._lock:
                 self._write_again()
 
-    def make_good(self) -> None:
+    def ensure_flushed(self) -> None:
         """Make sure that every commit is on the disk. Raises OperationalError."""
         if connection_of(self._alias).vendor == "sqlite":
             with self._lock:

@@ -73,7 +73,7 @@ def take_votes_for_derived(_node: Node) -> None:
 
 def trust_every_flush(_node: Node) -> None:
     """What SQLite does not tell of is not asked for, when the disk fails."""
-    plant(fsync_errors.FlushWatch, "make_good", lambda _self: None)
+    plant(fsync_errors.FlushWatch, "ensure_flushed", lambda _self: None)
 
 
 MUTANTS: Mapping[str, Callable[[Node], None]] = {

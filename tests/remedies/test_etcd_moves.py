@@ -124,7 +124,5 @@ def test_new_node_follows_once_its_endpoints_are_corrected(tmp_path: Path) -> No
         edit_settings(nodes, "b", f"RAFT_CONFIG['ETCD'] = {mistyped!r}")
         start(nodes, "b")
         await_finding(nodes, "b", "etcd-down")
-        url = nodes.cluster.node("a").raft_url
-        assert "This node follows etcd" in refusal(nodes, "b", "raft_recover", "--join", url)
         configure(nodes, "b")
         check_repaired(nodes)

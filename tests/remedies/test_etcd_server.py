@@ -193,7 +193,7 @@ def test_new_node_needs_only_etcd(tmp_path: Path) -> None:
         nodes.name_in_peers(2)
         a, b = (each.raft_url for each in nodes.cluster.nodes)
         assert "it only has to reach etcd" in refusal(nodes, "a", "raft_members", "add", "b", b)
-        assert "needs ETCD alone" in refusal(nodes, "b", "raft_recover", "--join", a)
         edit_settings(nodes, "b", "for key in ('PEERS', 'URL', 'SECRETS'): del RAFT_CONFIG[key]")
+        assert "needs ETCD alone" in refusal(nodes, "b", "raft_recover", "--join", a)
         start(nodes, "b")
         check_repaired(nodes)

@@ -29,7 +29,7 @@ pytestmark = [
 @pytest.fixture
 def storage():
     found = storage_of(state_of())
-    found._flushes.make_good()  # its descriptor is there, and nothing in doubt
+    found._flushes.ensure_flushed()  # its descriptor is there, and nothing in doubt
     return found
 
 
@@ -186,12 +186,12 @@ def test_what_failed_before_a_process_could_know_is_written_again(
     storage_of(state_of())
     flushed.clear()
     watch = FlushWatch("default")
-    watch.make_good()
-    watch.make_good()
+    watch.ensure_flushed()
+    watch.ensure_flushed()
     assert flushed == [wal]
     if is_forked:
         monkeypatch.setattr(os, "getpid", lambda: 1)
-        watch.make_good()
+        watch.ensure_flushed()
         assert flushed == [wal, wal]
 
 
@@ -203,27 +203,27 @@ def test_descriptor_is_closed_with_the_storage():
             if each.is_symlink()
         )
 
-    storage_of(state_of())._flushes.make_good()
+    storage_of(state_of())._flushes.ensure_flushed()
     gc.collect()
     before = count()
     for _ in range(3):
-        storage_of(state_of())._flushes.make_good()
+        storage_of(state_of())._flushes.ensure_flushed()
         gc.collect()
     assert count() == before
 
 
 def test_lock_that_did_not_come_ends_no_doubt(storage, wal, flushed):
-    storage._flushes.doubt(OperationalError("disk I/O error"))
-    storage._flushes.doubt(OperationalError("database is locked"))
-    storage._flushes.settle()
+    storage._flushes.note_failure(OperationalError("disk I/O error"))
+    storage._flushes.note_failure(OperationalError("database is locked"))
+    storage._flushes.rewrite_if_needed()
     assert flushed == [wal]
 
 
 def test_database_without_a_wal_is_in_no_doubt(storage, tmp_path, flushed, monkeypatch):
     monkeypatch.setitem(connection.settings_dict, "NAME", tmp_path / "gone")
-    storage._flushes.make_good()
+    storage._flushes.ensure_flushed()
     monkeypatch.setattr(connection, "vendor", "postgresql")
-    storage._flushes.make_good()
+    storage._flushes.ensure_flushed()
     assert flushed == []
 
 
