@@ -12,6 +12,7 @@ import logging
 import time
 import uuid
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 
 from django.utils.translation import gettext as _
@@ -22,7 +23,7 @@ from ..conf.translation import localized_message
 from ..core.configuration import REMEMBERED_REMOVALS, Configuration, Member
 from ..core.log import Entry
 from ..core.state import NodeState, node_with_snapshot
-from ..exceptions import MembershipError, noop
+from ..exceptions import MembershipError, NotLeaderError, noop
 from ..models import MAX_COMMENT_CHARACTERS, MAX_NAME_CHARACTERS
 from ..node.node import Node
 from ..state_machine import Command, Note, encode_command
@@ -234,7 +235,14 @@ def join_again(node: Node, url: str) -> int:
         is_new = not state.last_log_index and forget_all(node, found.generation, unused=state)
         if not is_new or node.state.configuration.generation != found.generation:
             forget_all(node, found.generation)
-    return ask_to_be_added(node, found.node_id, url, 2 * node.config.write_timeout_seconds)
+    seconds = 2 * node.config.write_timeout_seconds
+    deadline = node.monotonic() + seconds
+    # If this node led until it was removed, the others are still electing a leader.
+    while node.monotonic() < deadline:
+        with suppress(NotLeaderError):
+            return ask_to_be_added(node, found.node_id, url, seconds)
+        time.sleep(node.config.timing.heartbeat_interval_seconds)
+    return ask_to_be_added(node, found.node_id, url, seconds)
 
 
 # -- common steps

@@ -79,7 +79,7 @@ class DatabaseStorage:
         self._flushes = FlushWatch(alias)
         self.recent = RecentApplies()
         self._rollback_detector = rollback_detector or RollbackDetector()
-        self._heartbeats = Heartbeats(self._row, self._look)
+        self._heartbeats = Heartbeats(self._row, self._rollback_in)
         self._compact_at = 0.0
         """Until then the log is kept, because no snapshot could be made."""
         self._write_fault: tuple[float | None, tuple[WriteFault, str] | None] = (None, None)

@@ -29,16 +29,16 @@ from .sql import connection_of
 Performed = tuple[NodeState, NodeState, list[Effect]]
 """The state before the events, the state after them, and what may now be sent."""
 
-Look = Callable[[tuple[str, ...]], tuple[Columns | None, RolledBackError | None]]
-
 
 class Heartbeats:
     """The heartbeats of one node, as one process steps them."""
 
-    def __init__(self, row: NodeRow, look: Look) -> None:
-        """`look` reads columns of the row without the lock, and says if it is an older copy."""
+    def __init__(
+        self, row: NodeRow, rollback_in: Callable[[Columns], RolledBackError | None]
+    ) -> None:
+        """`rollback_in` says whether a row may be an older copy, which a transaction deals with."""
         self._row = row
-        self._look = look
+        self._rollback_in = rollback_in
         self._announce_at = 0.0
 
     def announce_memory(self) -> None:
@@ -63,8 +63,8 @@ class Heartbeats:
             return None
         if not all(is_heartbeat(event, known) for event in events):
             return None
-        row, error = self._look(LOCKED_COLUMNS)
-        if row is None or error is not None or not timers.may_replace_row(row):
+        row = self._row.look(LOCKED_COLUMNS)
+        if row is None or self._rollback_in(row) or not timers.may_replace_row(row):
             return None
         before = state = self._row.state_in(row)
         effects: list[Effect] = []

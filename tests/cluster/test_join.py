@@ -2,6 +2,7 @@
 
 import logging
 from contextlib import closing
+from unittest.mock import Mock
 
 import pytest
 from django.test import override_settings
@@ -127,6 +128,11 @@ def test_doctor_says_why_peers_refuse_a_new_node(one_of_three, monkeypatch):
     summary = examine_cluster(one_of_three)[0]
     assert summary.code == "join-fails"
     assert "Compare SECRETS" in summary.text
+
+
+def test_joining_again_waits_for_an_election(node):
+    node.transport.answers["join"] = Mock(side_effect=[NotLeaderError(None, 3), {"index": 5}])
+    assert join_again(node, URLS["b"]) == 5
 
 
 def test_member_does_not_ask_again(node):

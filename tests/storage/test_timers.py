@@ -12,6 +12,7 @@ from raft_config.core.events import AllowLeadership, Receive, Tick
 from raft_config.core.messages import AppendEntries, AppendEntriesResponse, Envelope
 from raft_config.core.state import PROTOCOL_VERSION
 from raft_config.core.timers import timers_of
+from raft_config.models import Node
 from raft_config.storage import DatabaseStorage, memories, timers, version_file
 from raft_config.storage.memories import FORGOTTEN_SECONDS
 from raft_config.storage.timers import ROW, WRITING, SharedTimers
@@ -214,3 +215,12 @@ def test_heartbeats_are_written_while_there_are_several_memories(
     another_process()  # is seen again, and the other one is not
     passed[0] = FORGOTTEN_SECONDS + 1
     assert step(follower, received(HEARTBEAT), now=300)[2] == [LOOK]
+
+
+def test_idle_single_node_notices_an_older_copy_with_its_next_tick(words, caplog):
+    storage = helpers.storage_of(state_of(voters="a"), timers=SharedTimers(get_config()))
+    assert step(storage, Tick())[0].is_leader
+    assert step(storage, Tick())[2] == [LOOK]
+    Node.objects.update(durable_saves=0)
+    step(storage, Tick())
+    assert "replaced by an older copy" in caplog.text
