@@ -97,7 +97,7 @@ class Peers:
         self.answering = threading.Event()
         self.answering.set()
         self.late = {}
-        """For some peers, an event before which they answer no append."""
+        """For some peers, an event before which they do not answer."""
         self.later_terms = 0
         """By how much their term is ahead of the reader's."""
         self.answers = {"ping": lambda **_: {"term": 0}}
@@ -110,8 +110,7 @@ class Peers:
         self.sent.append((envelope, base_url))
         self._require_up(envelope.recipient)
         assert self.answering.wait(PATIENCE_SECONDS)
-        late = self.late.get(envelope.recipient)
-        if late and isinstance(envelope.message, messages.AppendEntries):
+        if late := self.late.get(envelope.recipient):
             assert late.wait(PATIENCE_SECONDS)
         answer = consent(envelope.message)
         if isinstance(answer, messages.RequestTermResponse):
@@ -225,11 +224,12 @@ def elect(node):
         return levels == {state.last_log_index} and known >= up
 
     # Node b answers first. Together, they would be recorded in one entry or in two, by chance.
-    node.transport.late["c"] = may_answer = threading.Event()
-    eventually(leads)
     if "b" not in node.transport.down:
+        node.transport.late["c"] = threading.Event()
+    eventually(leads)
+    if may_answer := node.transport.late.get("c"):
         eventually(lambda: node.state.configuration.by_id["b"].incarnation)
-    may_answer.set()
+        may_answer.set()
     eventually(has_settled)
 
 

@@ -128,7 +128,7 @@ MUTANTS: dict[str, Mutant] = {
         "duplicates",
     ),
     "processes are not told of what was applied": Mutant(
-        edit(version_file.VersionFile.publish, "self.words[TOKEN] = new_token()", ""),
+        edit(version_file.VersionFile.publish, "token = new_token()", "token = self.words[TOKEN]"),
         "delays and reordering",
     ),
     "applied again after a restart": Mutant(forget_what_was_applied, "leader killed"),

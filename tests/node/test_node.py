@@ -413,7 +413,7 @@ def test_waiter_reads_what_a_process_applied_but_died_before_publishing(node, ma
     file = version_file_of(node.config)
     before = file.token()
     with monkeypatch.context() as patch:
-        patch.setattr(VersionFile, "publish", lambda *_: None)
+        patch.setattr(VersionFile, "publish", lambda *_: (0, 0))
         make().receive(from_peer(node, append(1, Entry(1, 1), commit=1)))
     assert file.token() == before
     assert node.wait_until_applied(1, timeout_seconds=20)
