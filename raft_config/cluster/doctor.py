@@ -7,7 +7,7 @@ from every peer back to this node. `diagnosis` turns that into findings.
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 from django.core.checks import WARNING, run_checks
@@ -26,7 +26,7 @@ from .facts import Facts
 from .finding import Finding, Level, as_sentence
 from .observation import Observation
 from .overview import combine
-from .survey import PeerAnswer, ask, ask_all, begin_survey, collect, ping
+from .survey import ask, ask_all, begin_survey, collect, ping
 
 STUCK_SECONDS = 3.0
 
@@ -45,7 +45,7 @@ def _examine(node: Node) -> list[Finding]:
     observed = combine(node, answers)
     if observed.own.is_rolled_back:
         return diagnose(observed)
-    found = [*diagnose(observed, _probe(node, answers, observed)), *_check_project(node)]
+    found = [*diagnose(observed, _probe(node, observed)), *_check_project(node)]
     return [*found, *_check_etcd(node)] if isinstance(node, EtcdNode) else found
 
 
@@ -63,14 +63,14 @@ def _check_project(node: Node) -> Iterator[Finding]:
         yield findings.SETTINGS_VALID("settings")
 
 
-def _probe(node: Node, answers: Mapping[str, PeerAnswer], observed: Observation) -> Probes:
+def _probe(node: Node, observed: Observation) -> Probes:
     configuration = node.state.configuration
     is_alone = configuration.voters == {node.node_id}
     queue = None if is_alone else inspect_queue(node.config.queue)
     if isinstance(node, EtcdNode):  # nobody calls a node that follows etcd
         return Probes(queue=queue, join=None if configuration.members else _ask_etcd(node))
     addresses = {  # read here, because a thread of the pool would leave its connection open
-        each: node.address_of(each) for each, answer in answers.items() if answer.facts
+        each.node_id: node.address_of(each.node_id) for each in observed.others if each.facts
     }
     with ThreadPoolExecutor(max(1, len(addresses)), "raft-doctor") as pool:
         found = pool.map(lambda each: (each[0], _reverse_probe(node, *each)), addresses.items())

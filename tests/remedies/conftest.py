@@ -7,6 +7,7 @@ import pytest
 from benchmarks.nodes import wait_for
 from tests.e2e.growing import Cluster, growing
 
+from .network import Servers, three_servers
 from .operator import SETTINGS
 
 
@@ -33,3 +34,9 @@ def alone() -> Iterator[Cluster]:
 def shared() -> Iterator[Cluster]:
     """Nodes a, b and c for a whole module. A test leaves them healthy, and assumes no value."""
     yield from _running(3)
+
+
+@pytest.fixture(scope="module")
+def servers() -> Iterator[Servers]:
+    with three_servers() as found:
+        yield found

@@ -5,7 +5,6 @@ from __future__ import annotations
 import shutil
 import signal
 import socket
-from collections.abc import Iterator
 
 import pytest
 
@@ -23,18 +22,11 @@ from .network import (
     led_by,
     logging,
     see,
-    three_servers,
     type_until_done,
 )
 from .operator import refusal
 
 pytestmark = BEHIND_NGINX
-
-
-@pytest.fixture(scope="module")
-def servers() -> Iterator[Servers]:
-    with three_servers() as found:
-        yield found
 
 
 @pytest.mark.follows("node-unreachable", "With `Connection refused`")

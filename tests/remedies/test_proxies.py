@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 import pytest
 
 from benchmarks.nodes import wait_for
@@ -18,16 +16,9 @@ from .network import (
     led_by,
     logging,
     see,
-    three_servers,
 )
 
 pytestmark = BEHIND_NGINX
-
-
-@pytest.fixture(scope="module")
-def servers() -> Iterator[Servers]:
-    with three_servers() as found:
-        yield found
 
 
 def correct_the_proxy(servers: Servers) -> None:
