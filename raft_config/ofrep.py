@@ -24,6 +24,7 @@ from . import permissions
 from .api import etags
 from .api.base import SettingsView
 from .api.parsing import StrictJSONParser
+from .compat import django_request
 from .live.explanation import find_user
 from .live.flags import FOR_EVERYBODY, FlagVisitor, evaluate
 from .live.pins import pinned
@@ -77,7 +78,7 @@ class EvaluationView(SettingsView):
 
     def perform_authentication(self, request: Request) -> None:
         """Without a CSRF token, a session says who the visitor is, but gives no permission."""
-        original = request._request  # noqa: SLF001 - Django REST framework replaces its user
+        original = django_request(request)  # Django REST framework replaces its user
         of_session: Any = getattr(original, "user", None)
         with suppress(drf.PermissionDenied):
             super().perform_authentication(request)
@@ -146,7 +147,7 @@ class EvaluationView(SettingsView):
 
     @cached_property
     def _of_request(self) -> Visitor:
-        return current_visitor.get() or Visitor(self.request._request)  # noqa: SLF001
+        return current_visitor.get() or Visitor(django_request(self.request))
 
     @cached_property
     def _caller(self) -> Visitor:
