@@ -46,6 +46,8 @@ class Drive:
         self.lock = threading.Lock()
         self.until = 0.0
         self.is_running = False
+        self.is_stopping = False
+        """The worker is shutting down, and waits for the tick to end."""
 
     def extend(self, until: float) -> bool:
         """Drive until then. Return True if no other thread does, so that the caller has to."""
@@ -59,7 +61,7 @@ class Drive:
     def ends(self, now: float) -> bool:
         """Return whether the time is over. Then another thread may drive."""
         with self.lock:
-            self.is_running = now < self.until
+            self.is_running = now < self.until and not self.is_stopping
             return not self.is_running
 
 
@@ -88,11 +90,14 @@ def seconds_between_beats() -> float:
 
 
 @shared_task(name="raft_config.tick", ignore_result=True, base=TickTask)
-def tick() -> None:
-    """Drive this node until the next beat, or let a tick that is still running do so."""
+def tick(intervals: int = 1) -> None:
+    """Drive this node until the next beat, or let a tick that is still running do so.
+
+    That beat comes after so many `intervals`.
+    """
     node = get_node()
     interval = seconds_between_beats()
-    if not _drive.extend(node.monotonic() + (1 + SLACK) * interval):
+    if not _drive.extend(node.monotonic() + (1 + SLACK) * intervals * interval):
         return
     try:
         while not _drive.ends(node.monotonic()):
@@ -109,6 +114,7 @@ def _begin(instance: Any, **_: Any) -> None:
     Other workers of the project drive nothing: only one that consumes the node's queue counts.
     """
     if queue_name() in instance.app.amqp.queues.consume_from:
+        _drive.is_stopping = False
         resume(get_node())
         _close_connections()  # before the pool forks, so that no child shares one
         worker_shutting_down.connect(_end)
@@ -123,6 +129,7 @@ def _transfer_leadership() -> None:
     try:
         prepare_to_stop(get_node())
     finally:
+        _drive.is_stopping = True
         _close_connections()
 
 

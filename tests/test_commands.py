@@ -125,7 +125,14 @@ def test_raft_node_needs_no_broker_and_listens_to_its_own_queue(monkeypatch):
     assert app.conf.broker_transport_options["polling_interval"] <= 0.1
 
 
+def test_first_tick_of_raft_node_is_due_at_once_and_drives_until_the_next():
+    entry = raft_node.PatientScheduler(raft_node.make_app()).schedule[tick.name]
+    assert entry.is_due().is_due
+    assert entry.schedule.seconds == pytest.approx(0.1 * entry.args[0])
+
+
 def test_beat_sleeps_until_the_next_one_is_due(monkeypatch):
+    monkeypatch.setattr(raft_node, "INTERVALS", 1)
     scheduler = raft_node.PatientScheduler(raft_node.make_app())
     beats, looks = [], 0
     monkeypatch.setattr(scheduler, "apply_entry", lambda *_, **__: beats.append(looks))

@@ -132,6 +132,25 @@ def test_tick_drives_the_node_a_little_beyond_the_next_beat(node, driven):
     assert max(driven) <= TICK
 
 
+def test_tick_drives_for_as_many_intervals_as_its_beat_is_away(node, driven):
+    tasks.tick(10)
+    assert sum(driven) == pytest.approx((1 + tasks.SLACK) * 10 * TICK)
+    assert max(driven) <= TICK
+
+
+def test_long_tick_ends_once_its_worker_has_handed_over(node, driven, monkeypatch):
+    run_for = Node.run_for
+
+    def run_and_get_sigterm(*arguments, **options):
+        run_for(*arguments, **options)
+        tasks._transfer_leadership()
+
+    monkeypatch.setattr(Node, "run_for", run_and_get_sigterm)
+    tasks.tick(10)
+    assert driven == [TICK]
+    assert node.state.drained
+
+
 def test_heap_of_beats_drives_no_longer_than_the_last_of_them(node, driven):
     """A worker that was stopped for ten seconds gets them all at once."""
     for _ in range(100):

@@ -213,8 +213,9 @@ def test_raft_tick_ends_a_drain_and_transfers_leadership_when_it_stops(leader, p
 
 
 @pytest.fixture
-def worker():
+def worker(monkeypatch):
     """Start a Celery worker that consumes these queues, as far as its signals go; and stop it."""
+    monkeypatch.setattr(tasks, "_drive", tasks.Drive())
 
     def start(*queues):
         app = Celery("of the tests", set_as_current=False)

@@ -15,7 +15,7 @@ from celery.beat import Scheduler, Service
 
 from ...checks import NODE_TAG
 from ...exceptions import noop
-from ...tasks import beat_schedule, queue_name
+from ...tasks import KEPT_BEATS, SteadySchedule, queue_name, seconds_between_beats, tick
 from ..cli.command import TranslatedCommand, require_own_tables
 
 BROKER = "memory://localhost"
@@ -23,6 +23,24 @@ BROKER = "memory://localhost"
 
 POLLING_SECONDS = 0.05
 """How often the memory broker looks for messages. Its default of 1 s would delay ticks."""
+
+INTERVALS = 10
+"""How many tick intervals one task drives. This worker has no other tasks that would wait for it,
+and sending a task takes more of the processor than a resting node needs in a second."""
+
+
+def private_schedule() -> dict[str, dict[str, Any]]:
+    """The first tick is due at once."""
+    seconds = INTERVALS * seconds_between_beats()
+    schedule = SteadySchedule(seconds)
+    entry = {
+        "task": tick.name,
+        "args": (INTERVALS,),
+        "schedule": schedule,
+        "last_run_at": schedule.now() - schedule.run_every,
+        "options": {"queue": queue_name(), "expires": KEPT_BEATS * seconds},
+    }
+    return {tick.name: entry}
 
 
 def make_app() -> Celery:
@@ -32,7 +50,7 @@ def make_app() -> Celery:
         # Celery prefers the project's CELERY_BROKER_URL in the environment to all but these two.
         broker_read_url=BROKER,
         broker_write_url=BROKER,
-        beat_schedule=beat_schedule(),
+        beat_schedule=private_schedule(),
         broker_connection_retry_on_startup=True,
         broker_transport_options={"polling_interval": POLLING_SECONDS},
         task_default_queue=queue_name(),
@@ -45,7 +63,8 @@ def make_app() -> Celery:
 class PatientScheduler(Scheduler):
     """Sleeps until the next beat is due.
 
-    Celery's own scheduler wakes up 10 ms early and polls until then, which takes 1 % of a core.
+    Celery's own scheduler wakes up 10 ms early and polls until then, which would add a fifth
+    to what a resting node needs.
     """
 
     def adjust(self, n: float, drift: float = 0.0) -> float:  # noqa: ARG002 - Celery's signature
