@@ -54,11 +54,12 @@ WRITES: Final = _histogram(
 REPLICATIONS: Final = _histogram(
     "raft_config_replication_seconds", "As leader, from the entry stored to the entry applied."
 )
-COMMITS: Final = _histogram(
+_COMMITS: Final = _histogram(
     "raft_config_commit_seconds",
     "A transaction over the node's row; those with flush=yes wait for the disk.",
     "flush",
 )
+COMMITS: Final = {True: _COMMITS.labels("yes"), False: _COMMITS.labels("no")}
 LATENESS: Final = _histogram(
     "raft_config_tick_lateness_seconds", "How much later than planned the driver ticked."
 )

@@ -296,10 +296,14 @@ class RaftNode(Node):
 
     def _step_proposal(self, event: Propose | MembershipChange) -> Answered:
         """After a rest, a leader first has to hear a majority again: one round trip."""
-        state, effects = self._process_with_replies(event)
-        if Refused(Refusal.WAKING, self.node_id) in effects:
+        state, answer = self._try_proposal(event)
+        if isinstance(answer, Refused) and answer.refusal is Refusal.WAKING:
             self._wait_until_awake(self.config.timing.election_timeout_seconds)
-            state, effects = self._process_with_replies(event)
+            return self._try_proposal(event)
+        return state, answer
+
+    def _try_proposal(self, event: Propose | MembershipChange) -> Answered:
+        state, effects = self._process_with_replies(event)
         for effect in effects:
             if isinstance(effect, (Accepted, Refused)):
                 return state, effect

@@ -202,8 +202,7 @@ class BaseNode(ABC):
                     raise
                 # The caller iterates over a query, whose connection cannot write until that ends.
                 performed = query_in_thread(self.config.database, perform, seconds=None)
-            flush = instruments.COMMITS.labels("yes" if likely_durable else "no")
-            flush.observe(time.perf_counter() - begun)
+            instruments.COMMITS[likely_durable].observe(time.perf_counter() - begun)
             before, after, _ = performed
             # Before it is published: the threads that this wakes need not ask the database then.
             self.latest.note(after)

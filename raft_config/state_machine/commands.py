@@ -67,15 +67,6 @@ class Command:
         """Whether a part of the change happens later."""
         return self.apply_at is not None or self.expires_at is not None
 
-    @property
-    def has_conditions(self) -> bool:
-        return any(map(has_conditions, self.values.values()))
-
-    @property
-    def has_salt(self) -> bool:
-        """Whether one of the values names the salt of its shares."""
-        return any(str(text).startswith(_SALTED) for text in self.values.values())
-
 
 @dataclass(frozen=True, slots=True)
 class FireSchedule:
@@ -200,17 +191,17 @@ AnyCommand = (
     | Bookmark
 )
 
+_VERSIONS: Final = {FireSchedule: 1, CancelSchedule: 1, CombineParts: 2, MachineCommand: 2}
+
 
 def version_needed(command: AnyCommand) -> int:
     """The protocol version that every member must speak before this command may be in the log."""
-    if isinstance(command, Bookmark | Rewrite | SkipCommand | FileRequest | AnswerRequest) or (
-        isinstance(command, Command) and (command.has_salt or command.switch)
-    ):
+    if not isinstance(command, Command):
+        return _VERSIONS.get(type(command), REWRITE_VERSION)
+    texts = [*filter(has_conditions, command.values.values())]
+    if command.switch or any(text.startswith(_SALTED) for text in texts):
         return REWRITE_VERSION
-    is_newer = isinstance(command, CombineParts | MachineCommand) or (
-        isinstance(command, Command) and command.has_conditions
-    )
-    return 2 if is_newer else 1
+    return 2 if texts else 1
 
 
 def has_conditions(text: object) -> bool:

@@ -10,7 +10,7 @@ import json
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from itertools import compress
-from operator import attrgetter, ne
+from operator import attrgetter, is_not
 from typing import Any, Final, get_args
 
 from ..core.configuration import Configuration
@@ -70,8 +70,8 @@ def encode_changes(before: NodeState, after: NodeState) -> Columns:
     """The columns in which two states differ; none when nothing has changed."""
     if after is before:
         return {}
-    differs = map(ne, _values_of(before), _values_of(after))
-    return _encode(after, compress(_STORED_FIELDS, differs))
+    replaced = compress(_STORED_FIELDS, map(is_not, _values_of(before), _values_of(after)))
+    return _encode(after, (n for n in replaced if getattr(before, n) != getattr(after, n)))
 
 
 def _encode(state: NodeState, names: Iterable[str]) -> Columns:
@@ -127,7 +127,7 @@ def _select_of(columns: tuple[str, ...], lock: str) -> str:
 
 @lru_cache(maxsize=32)
 def _update_of(*columns: str) -> str:
-    changes = ", ".join(f'"{name}" = %({name})s' for name in columns)
+    changes = ", ".join(f'"{name}" = %s' for name in columns)
     return f"UPDATE {_TABLE} SET {changes} {_WHERE}"  # noqa: S608 - our own names
 
 
@@ -147,7 +147,7 @@ class NodeRow:
         return self._read(columns)
 
     def update(self, columns: Columns) -> None:
-        execute(self.alias, _update_of(*columns), columns)
+        execute(self.alias, _update_of(*columns), [*columns.values()])
 
     def remember(self, row: Columns, state: NodeState, tail: tuple[Entry, ...]) -> None:
         """Remember the state in a committed row: the next event most often finds the same row.

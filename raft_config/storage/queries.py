@@ -10,9 +10,8 @@ from __future__ import annotations
 
 import math
 import threading
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence, Sized
 from contextlib import contextmanager, suppress
-from functools import lru_cache
 from itertools import chain
 from operator import length_hint
 from typing import NamedTuple, TypeVar
@@ -94,6 +93,7 @@ class Table:
         self._key, *self._others = (f'"{column}"' for column in columns)
         names = ", ".join((self._key, *self._others))
         self._insert = f"INSERT INTO {self.name} ({names}) VALUES"
+        self._row = placeholders(columns)
         self.select = f"SELECT {names} FROM {self.name}"  # noqa: S608 - our own names
         self._find = f"{self.select} WHERE {self._key} IN "
         self._forget = f'DELETE FROM {self.name} WHERE "index" <= %(index)s'  # noqa: S608 - likewise
@@ -102,8 +102,8 @@ class Table:
         # Not `executemany`. It releases Python's global lock for each row, and a busy process takes
         # long to get that back, while this transaction keeps the node locked.
         for some in _batches(rows):
-            places, values = placeholders(chain(*some), per_row=len(some[0]))
-            execute(alias, f"{self._insert} ({places}) {on_conflict}", values)
+            places = ", ".join([self._row] * len(some))
+            execute(alias, f"{self._insert} {places} {on_conflict}", [*chain(*some)])
 
     def upsert(self, alias: str, rows: Sequence[Row]) -> None:
         """Store rows with distinct keys; replace stored ones with the same keys."""
@@ -114,8 +114,8 @@ class Table:
         wanted = sorted(keys)
         found: list[Row] = []
         for start in range(0, len(wanted), MAX_KEYS):
-            places, some = placeholders(wanted[start : start + MAX_KEYS])
-            found += select(alias, f"{self._find} ({places})", some)
+            some = wanted[start : start + MAX_KEYS]
+            found += select(alias, f"{self._find} {placeholders(some)}", some)
         return found
 
     def forget(self, alias: str, index: int) -> None:
@@ -145,21 +145,9 @@ def insert_if_missing(alias: str, row: Model) -> None:
     Table(type(row), *columns).insert(alias, [values], vendor_of(alias).on_conflict(f'"{key}"', ()))
 
 
-def placeholders(values: Iterable[object], per_row: int = 0) -> tuple[str, dict[str, object]]:
-    """The text between the outer brackets of `IN ()` or `VALUES (), ()`, and its parameters.
-
-    They have names. For SQLite, Django's search for a plain `%s` makes a write 5 % slower.
-    """
-    given = tuple(values)
-    text, names = _places(len(given), per_row or len(given) or 1)
-    return text, dict(zip(names, given, strict=True))
-
-
-@lru_cache(maxsize=32)
-def _places(count: int, per_row: int) -> tuple[str, list[str]]:
-    names = [f"p{place}" for place in range(count)]
-    rows = (names[start : start + per_row] for start in range(0, count, per_row))
-    return "), (".join(", ".join(f"%({name})s" for name in row) for row in rows), names
+def placeholders(values: Sized) -> str:
+    """One for each value, in brackets: for `IN`, or a row of `VALUES`."""
+    return f"({', '.join(['%s'] * len(values))})"
 
 
 def name_of(model: type[Model]) -> str:
@@ -216,8 +204,8 @@ def stored_settings(
 
     It is one query, so they belong together.
     """
-    places, wanted = placeholders(names or ())
-    which = "" if names is None else f'WHERE "name" IN ({places})'
+    wanted = [*(names or ())]
+    which = "" if names is None else f'WHERE "name" IN {placeholders(wanted)}'
     rows = _read(alias, f"{_VALUES} {which} {_WITH_NODE}", wanted or None)
     identity, values = Identity(), {}
     for name, text, index, values_hash in rows:

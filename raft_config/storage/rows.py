@@ -56,10 +56,10 @@ def records_of(rows: QuerySet[Change]) -> Iterator[Record]:
 
 def last_records(alias: str, names: Iterable[str], limit: int) -> list[Record]:
     """The newest changes under a few names, newest first; without maintenance."""
-    places, wanted = placeholders(names)
-    which = f'WHERE "name" IN ({places}) AND "origin" <> %(origin)s'
-    statement = f'{CHANGES.select} {which} ORDER BY "index" DESC, "name" LIMIT %(limit)s'
-    rows = select(alias, statement, {**wanted, "origin": MAINTENANCE, "limit": limit})
+    wanted = [*names]
+    which = f'WHERE "name" IN {placeholders(wanted)} AND "origin" <> %s'
+    statement = f'{CHANGES.select} {which} ORDER BY "index" DESC, "name" LIMIT %s'
+    rows = select(alias, statement, [*wanted, MAINTENANCE, limit])
     return [_record_of(row) for row in rows]
 
 

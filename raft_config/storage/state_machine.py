@@ -105,13 +105,12 @@ def hash_of(values: Mapping[str, Value | None]) -> int:
 
     It detects accidents, not values that were made to have the same hash.
     """
-    return sum(
-        int.from_bytes(
-            hashlib.sha256(dump_json([name, value.text, value.index]).encode()).digest()[:8], "big"
-        )
-        for name, value in values.items()
-        if value is not None
-    )
+    total = 0
+    for name, value in values.items():
+        if value is not None:
+            text = f"[{dump_json(name)},{dump_json(value.text)},{value.index}]"
+            total += int.from_bytes(hashlib.sha256(text.encode()).digest()[:8], "big")
+    return total
 
 
 class DatabaseMachine:

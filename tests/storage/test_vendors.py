@@ -6,6 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 from django.db import IntegrityError, InterfaceError, OperationalError, connection
+from django.test.utils import CaptureQueriesContext
 
 from raft_config.core.log import Entry, SnapshotMeta
 from raft_config.state_machine import Command, Note, encode_command
@@ -34,6 +35,20 @@ def test_names_and_request_ids_differ_by_case_accent_and_a_space_at_the_end():
     machine = applied(*(Command(each, {each: f'"{each}"'}, note=Note(user=each)) for each in ALIKE))
     assert [machine.answer(each).index for each in ALIKE] == [1, 2, 3, 4, 5, 6]
     assert [machine.values([each])[each].text for each in ALIKE] == [f'"{each}"' for each in ALIKE]
+
+
+@pytest.mark.parametrize("watching", [nullcontext, lambda: CaptureQueriesContext(connection)])
+def test_what_looks_like_a_placeholder_stays_text_whether_queries_are_logged_or_not(watching):
+    values = {each: f'"{each}"' for each in ("%s", "%(index)s", "?", ":index", "100 %%")}
+    with watching():
+        machine = applied(Command("%s", values))
+        assert {name: each.text for name, each in machine.values(values).items()} == values
+
+
+def test_project_that_logs_its_queries_sees_those_of_the_node():
+    with CaptureQueriesContext(connection) as queries:
+        DatabaseMachine("default").values(["LIMIT"])
+    assert ["IN ('LIMIT')" in each["sql"] for each in queries] == [True]
 
 
 @contextmanager

@@ -57,11 +57,15 @@ class Vendor:
         self, statement: str, parameters: Parameters | None = None, *, has_rows: bool = False
     ) -> list[Row]:
         """Run standard SQL, in which names have double quotes."""
-        if (cursor := self._cursor) is None:
-            with self.connection.cursor() as cursor:
-                cursor.execute(statement, parameters)
-                return list(cursor.fetchall()) if has_rows else []
-        cursor.execute(statement, parameters)
+        if self._cursor is not None:
+            return self._run(self._cursor, statement, parameters, has_rows=has_rows)
+        with self.connection.cursor() as cursor:
+            return self._run(cursor, statement, parameters, has_rows=has_rows)
+
+    def _run(
+        self, cursor: CursorWrapper, statement: str, given: Parameters | None, *, has_rows: bool
+    ) -> list[Row]:
+        cursor.execute(statement, given)
         return list(cursor.fetchall()) if has_rows else []
 
     def select(self, statement: str, parameters: Parameters | None = None) -> list[Row]:
@@ -69,7 +73,7 @@ class Vendor:
 
     def on_conflict(self, key: str, replaced: Sequence[str]) -> str:
         """The end of an INSERT that replaces these columns, if any, of a row with the same key."""
-        changes = ", ".join(f"{each} = EXCLUDED.{each}" for each in replaced)
+        changes = ", ".join([f"{each} = EXCLUDED.{each}" for each in replaced])
         return f"ON CONFLICT ({key}) DO {f'UPDATE SET {changes}' if replaced else 'NOTHING'}"
 
     # -- transactions

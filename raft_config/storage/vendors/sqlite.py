@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
-from functools import cache
+from functools import cache, lru_cache
 from typing import Any, ClassVar, Final
 
 from django.db import (
@@ -18,10 +18,11 @@ from django.db import (
     ProgrammingError,
 )
 from django.db import Error as DatabaseFailure
+from django.db.backends.utils import CursorWrapper
 from django.db.transaction import TransactionManagementError
 
 from ...compat import locking_at_begin
-from .base import Vendor, WriteFault
+from .base import Parameters, Row, Vendor, WriteFault
 
 LEVELS: Final = ("OFF", "NORMAL", "FULL", "EXTRA")
 """Of `PRAGMA synchronous`, by their numbers."""
@@ -58,6 +59,20 @@ class SQLite(Vendor):
         "malformed database": WriteFault.DAMAGED,
         "file is not a database": WriteFault.DAMAGED,
     }
+
+    def _run(
+        self, cursor: CursorWrapper, statement: str, given: Parameters | None, *, has_rows: bool
+    ) -> list[Row]:
+        """Past Django's cursor, unless the project logs or wraps its queries.
+
+        That cursor rewrites the placeholders each time, which takes as long as the query.
+        """
+        connection = self.connection
+        if connection.execute_wrappers or connection.queries_logged:
+            return super()._run(cursor, statement, given, has_rows=has_rows)
+        connection.validate_no_broken_transaction()
+        with connection.wrap_database_errors:
+            return list(cursor.cursor.connection.execute(_for_driver(statement), given or ()))
 
     @contextmanager
     def transaction(self, *, durable: bool, flush: bool) -> Iterator[None]:
@@ -123,6 +138,12 @@ class SQLite(Vendor):
         is_of_django = error.__cause__ is None and not isinstance(error, _OF_DATABASES)
         is_known = re.search(_CAUSED_BY_COMMAND, str(error)) is not None
         return is_of_django or is_known or isinstance(error, _OF_COMMANDS)
+
+
+@lru_cache(maxsize=256)
+def _for_driver(statement: str) -> str:
+    """With the placeholders of sqlite3. Our statements have no other percent signs."""
+    return re.sub(r"%\((\w+)\)s", r":\1", statement).replace("%s", "?")
 
 
 @cache
