@@ -1,7 +1,7 @@
 """Requests for the approval of a change, for a project's own code."""
 
-from .live.gate import without_approval
 from .live.requests import approve, decline, find_request, open_requests, why_outdated, withdraw
+from .live.writing.gate import without_approval
 from .state_machine import ChangeRequest
 
 __all__ = [

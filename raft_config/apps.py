@@ -114,7 +114,7 @@ def _begin_request(sender: Any, **_: Any) -> None:
 @cache
 def _note_served_from_now_on() -> None:
     """If its own URL is slow to answer, a node looks whether pages are still being served."""
-    request_finished.connect(_module("storage.version_file").note_served)
+    request_finished.connect(_module("storage.local.version_file").note_served)
 
 
 @cache

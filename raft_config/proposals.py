@@ -1,6 +1,6 @@
 """Changing settings from code, where `config.set` is not enough."""
 
-from .live.proposals import (
+from .live.writing.proposals import (
     cancel_schedule,
     catch_up,
     earlier_answer,

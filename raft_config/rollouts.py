@@ -8,11 +8,11 @@ the index of its entry, and raises as `config.set`.
 
 from typing import Any
 
-from .live.command_builder import known_setting
 from .live.rollouts import changes
 from .live.rollouts import status as statuses
 from .live.rollouts.changes import start
 from .live.rollouts.status import RolloutStatus, under_way
+from .live.writing.command_builder import known_setting
 
 __all__ = [
     "RolloutStatus",

@@ -9,7 +9,7 @@ from django.db import connection
 from raft_config.conf import get_config
 from raft_config.models import NODE_ROW, Node, StoredValue
 from raft_config.schema import declared
-from raft_config.storage.version_file import version_file_of
+from raft_config.storage.local.version_file import version_file_of
 
 
 def store(**values):

@@ -49,7 +49,7 @@ HEAVY = (
     *("celery", "kombu", "rest_framework", "urllib3", "requests"),
     *("raft_config.core.raft", "raft_config.core.messages", "raft_config.live.history"),
     *("raft_config.storage.node_row", "raft_config.storage.database"),
-    *("raft_config.node.node", "raft_config.live.proposals", "raft_config.transport.client"),
+    *("raft_config.node.node", "raft_config.live.writing", "raft_config.transport.client"),
 )
 
 

@@ -29,8 +29,9 @@ from .. import permissions
 from ..cluster.report.finding_types import Finding
 from ..conf import get_config
 from ..health import log_quietly
-from ..live import gate, requests
+from ..live import requests
 from ..live.tracebacks import hides_secrets
+from ..live.writing import gate
 from ..models import Change, Node, ScheduledChange, StoredValue
 from ..storage import exempt_from_atomic_requests
 from . import problems

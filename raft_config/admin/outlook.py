@@ -18,9 +18,9 @@ from ..cluster.report import status
 from ..conf import get_config
 from ..core.state import Leader
 from ..live import history
-from ..live.command_builder import with_conditions
 from ..live.forecast import Forecast, forecast
-from ..live.plan import ChangePlan
+from ..live.writing.command_builder import with_conditions
+from ..live.writing.plan import ChangePlan
 from ..node.node import get_node
 from ..schema import Conditional, declared, display, display_text
 from ..state_machine import Note, Scheduled, Value, has_conditions, held_text, is_off

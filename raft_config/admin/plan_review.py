@@ -18,7 +18,7 @@ from django.utils.translation import gettext as _
 from .. import permissions
 from ..conf.translation import localized_message
 from ..exceptions import ConflictError, RaftConfigError
-from ..live.plan import ChangePlan
+from ..live.writing.plan import ChangePlan
 from .base import PageAdmin
 from .carrying import sealed
 from .changes import stored_values

@@ -18,8 +18,8 @@ from django.utils.translation import gettext as _
 
 from .. import permissions
 from ..exceptions import AwaitingApprovalError, RaftConfigError
-from ..live import gate
-from ..live.command_builder import username_of
+from ..live.writing import gate
+from ..live.writing.command_builder import username_of
 from ..models import Change, ScheduledChange, StoredValue
 from ..schema import setting_of
 from .base import PageAdmin, View

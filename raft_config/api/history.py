@@ -11,9 +11,10 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from .. import permissions
-from ..live import history, proposals
+from ..live import history
 from ..live.cache import latest
-from ..live.plan import ChangePlan, Difference, plan_restore, plan_revert
+from ..live.writing import proposals
+from ..live.writing.plan import ChangePlan, Difference, plan_restore, plan_revert
 from . import answers, inputs
 from .base import SettingsView
 from .openapi import conditional_read, operation

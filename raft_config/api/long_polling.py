@@ -29,10 +29,11 @@ from rest_framework.request import Request
 from ..compat import is_uvicorn_stopping
 from ..conf import get_config
 from ..exceptions import PeerError, ProposalError
-from ..live import history, proposals
+from ..live import history
 from ..live.cache import latest
+from ..live.writing import proposals
 from ..state_machine import Record
-from ..storage.version_file import TOKEN, version_file_of
+from ..storage.local.version_file import TOKEN, version_file_of
 from .base import SettingsView
 from .problems import RETRY_AFTER_SECONDS, Problem
 

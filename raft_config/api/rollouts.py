@@ -6,9 +6,9 @@ from django.http import Http404
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from ..live.advice import warnings_about_steps
 from ..live.rollouts import changes
 from ..live.rollouts.status import status
+from ..live.writing.advice import warnings_about_steps
 from . import answers, inputs
 from .openapi import operation
 from .writes import WritingView, cleaned

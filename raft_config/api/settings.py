@@ -17,8 +17,8 @@ from ..live import config, history
 from ..live.explanation import described_visitor, explain
 from ..live.loaded import Loaded
 from ..live.pins import pinned
-from ..live.plan import ChangePlan, plan_switch
 from ..live.visitors import current_visitor
+from ..live.writing.plan import ChangePlan, plan_switch
 from ..schema import declared
 from ..schema.fields import choice_keys
 from ..schema.formatting import json_value

@@ -21,9 +21,10 @@ from rest_framework.response import Response
 from .. import permissions
 from ..conf.translation import localized_message
 from ..exceptions import AwaitingApprovalError, ConflictError
-from ..live import gate, history, proposals, wait_until_applied
+from ..live import history, wait_until_applied
 from ..live.cache import latest
-from ..live.plan import ChangePlan
+from ..live.writing import gate, proposals
+from ..live.writing.plan import ChangePlan
 from ..schema import MASK, Conditional, declared, stored_name_of
 from ..schema.text import is_doubtful_duration
 from . import answers, etags, inputs, problems

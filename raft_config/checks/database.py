@@ -16,7 +16,7 @@ from django.db.models import Model
 from ..conf import RaftConfig
 from ..exceptions import ConfigurationError
 from ..models import Node
-from ..storage.local_files import is_in_memory
+from ..storage.local.files import is_in_memory
 from ..storage.router import is_replicated
 from ..storage.vendors import PostgreSQL, SQLite, Vendor, vendor_class
 from .base import Checks, connection_of, entry_name, error_or_warning, may_have_peers, options_of

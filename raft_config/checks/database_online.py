@@ -10,7 +10,7 @@ from django.db import Error as DatabaseFailure
 
 from ..conf import ETCD, RaftConfig, name_of
 from ..models import Node
-from ..storage.local_files import is_in_memory
+from ..storage.local.files import is_in_memory
 from ..storage.queries import select
 from ..storage.vendors import MySQL, PostgreSQL, SQLite
 from .base import Checks, connection_of, entry_name, error_or_warning

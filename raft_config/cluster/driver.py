@@ -28,8 +28,8 @@ from ..conf.ongoing import OngoingProblems
 from ..exceptions import CopiedDatabaseError, RolledBackError
 from ..live.alarm import SENDER, supervise_rollouts
 from ..node.node import Node, get_node
+from ..storage.local.version_file import version_file_of
 from ..storage.side_connections import has_pool
-from ..storage.version_file import version_file_of
 from ..storage.write_faults import is_fault_of_database
 from .operate.join import join_cluster
 from .operate.leadership import resume, resume_if_missed

@@ -5,17 +5,8 @@ kept (`cache`), and one word of shared memory, the version file, says when there
 `reader` turns them into `config.NAME`. Without a database, a read gives the last values known, or
 the declared defaults. A setting can have other values for some `visitors`.
 
-**A write** is one command in the log of the cluster, so it takes effect everywhere or nowhere:
-
-    plan     what a door shows before it proposes the change          (plan)
-    build    validate the values, encode them, say who and why        (command_builder)
-    admit    a change that needs an approval becomes a request        (gate)
-    send     to the leader, here or by one signed POST                (leader_client)
-    wait     until this node has applied it: you read your own write  (proposals)
-    answer   the index of the entry, or an error that says whether anything was stored
-
-A write carries a request id. Repeating it is safe, because an id takes effect once. That is why a
-write whose answer got lost raises `OutcomeUnknownError` instead of guessing.
+**A write** is one command in the log of the cluster (`writing`). Its code is imported with the
+first one, so a process that only reads loads nothing that speaks to peers.
 
 **The history** is part of the replicated state, so any node can say what a past entry changed.
 Going back is a new write, and notifications are read from there.

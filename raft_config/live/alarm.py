@@ -22,7 +22,7 @@ from django.utils.module_loading import import_string
 from ..compat import is_under_test
 from ..conf import RaftConfig
 from ..schema import present_names
-from ..storage.version_file import CHECK_SECONDS, version_file_of
+from ..storage.local.version_file import CHECK_SECONDS, version_file_of
 
 DRIVER: Final = "raft_config.cluster.driver.drive_briefly"
 """A dotted path, because it imports all that a node needs, and most processes only read."""

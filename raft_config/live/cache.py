@@ -36,8 +36,8 @@ from ..exceptions import ConfigurationError, NoTestDatabaseError
 from ..schema import Conditional, SchemaError, Setting, declared, environment_values, resolve
 from ..schema.resolution import clean_each
 from ..state_machine import has_conditions, is_off
+from ..storage.local.version_file import VERSION, VersionFile, version_file_of
 from ..storage.queries import MAX_KEYS, Identity, query_apart, query_current
-from ..storage.version_file import VERSION, VersionFile, version_file_of
 from .loaded import Loaded
 from .tracebacks import hides_secrets
 

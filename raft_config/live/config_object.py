@@ -21,7 +21,7 @@ from ..compat import is_called_by_mock, is_under_test
 from ..core.state import Follower
 from ..exceptions import ConflictError, StaleReadError
 from ..schema import bind
-from ..storage.version_file import version_file_of
+from ..storage.local.version_file import version_file_of
 from .cache import on_load, shows
 from .reader import Reader, unknown_attribute
 from .tracebacks import hides_secrets
@@ -83,7 +83,7 @@ class DeclaredConfig(Reader):
         timeout_seconds: float | None = None,
     ) -> int:
         """Change several settings, and reset others: one entry, all or nothing."""
-        answer = _module("proposals").propose(
+        answer = _writing("proposals").propose(
             dict(values),  # also accepts pairs, like dict.update()
             reset=reset,
             expected=expected,
@@ -105,18 +105,18 @@ class DeclaredConfig(Reader):
 
         A flag is false meanwhile; another setting has its value for everybody else.
         """
-        return int(_module("plan").plan_switch(name, off=True).propose(**options).index)
+        return int(_writing("plan").plan_switch(name, off=True).propose(**options).index)
 
     def _resume(self, name: str, **options: Any) -> int:
         """End a `switch_off`: the same visitors get the same values again."""
-        return int(_module("plan").plan_switch(name, off=False).propose(**options).index)
+        return int(_writing("plan").plan_switch(name, off=False).propose(**options).index)
 
     @hides_secrets
     def compare_and_set(self, name: str, old_value: Any, new_value: Any, **options: Any) -> bool:
         """Change a setting if its latest value is `old_value`; return whether it was."""
-        found, index = _module("proposals").read_latest(name, options.get("timeout_seconds"))
+        found, index = _writing("proposals").read_latest(name, options.get("timeout_seconds"))
         if found != old_value:  # perhaps because an earlier attempt has changed it
-            return _module("proposals").earlier_answer(options.get("request_id")) is not None
+            return _writing("proposals").earlier_answer(options.get("request_id")) is not None
         try:
             self.set(name, new_value, expected_index=index, **options)
         except ConflictError:
@@ -144,7 +144,7 @@ class DeclaredConfig(Reader):
         if self.is_overlaid(name) or name not in self:  # which raises KeyError
             return self[name]
         if consistency == "linearizable":
-            index = max(index or 0, _module("proposals").read_index(timeout_seconds))
+            index = max(index or 0, _writing("proposals").read_index(timeout_seconds))
         if index is None:
             return self[name]
         wait_until_applied(index, timeout_seconds, begun_at=begun_at)
@@ -246,6 +246,10 @@ def wait_until_applied(
 def _module(name: str) -> ModuleType:
     """A neighbour that is imported when it is first needed: pages that only read need no peers."""
     return import_module(f".{name}", __package__)
+
+
+def _writing(name: str) -> ModuleType:
+    return _module(f"writing.{name}")
 
 
 for _write in (Config.set, Config.update, Config.reset, Config.compare_and_set, Config.areset):

@@ -13,7 +13,7 @@ from ..schema import Conditional, SchemaError, Setting, stored_name_of
 from ..schema.resolution import declared_salt
 from ..schema.strict_json import ROLLOUT
 from ..state_machine import Value
-from ..storage.version_file import VersionFile
+from ..storage.local.version_file import VersionFile
 from .visitors import current_visitor, value_for_visitor
 
 

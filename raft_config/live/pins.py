@@ -14,7 +14,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any, Final
 
-from ..storage.version_file import TOKEN
+from ..storage.local.version_file import TOKEN
 from .cache import latest, state
 from .loaded import Loaded
 

@@ -19,7 +19,7 @@ from django.http import HttpRequest
 
 from ..conf import did_you_mean
 from ..schema import MASK, Conditional, Setting, declared, own
-from ..storage.version_file import TOKEN
+from ..storage.local.version_file import TOKEN
 from .cache import ProcessValues, latest, state
 from .loaded import Loaded
 from .pins import Pin, current, pin, pinned

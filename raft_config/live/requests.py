@@ -31,13 +31,14 @@ from ..schema import declared
 from ..state_machine import REQUEST, AnswerRequest, CancelSchedule, ChangeRequest
 from ..state_machine.requests import APPROVED, DECLINED, EXPIRED, OPEN, WITHDRAWN
 from ..storage.rows import whole_schedule
-from . import history, proposals
+from . import history
 from .cache import latest
-from .command_builder import encoded, expectations, move_needed, note_of, username_of
-from .gate import account_of, guarded
 from .keys import require_known_keys
 from .tracebacks import hides_secrets
 from .visitors import check_attributes
+from .writing import proposals
+from .writing.command_builder import encoded, expectations, move_needed, note_of, username_of
+from .writing.gate import account_of, guarded
 
 _CLOSED = {
     APPROVED: noop("Request %(number)d was approved by %(user)s already."),

@@ -26,9 +26,9 @@ from ..exceptions import ConfigurationError
 from ..schema import declared, for_everybody, listeners, own, present_names
 from ..schema.declarations import has_on_change
 from ..signals import config_changed
+from ..storage.local.version_file import CHECK_SECONDS, version_file_of
 from ..storage.queries import query_apart
 from ..storage.side_connections import side_connections
-from ..storage.version_file import CHECK_SECONDS, version_file_of
 from .alarm import Alarm
 from .cache import latest
 from .loaded import Loaded

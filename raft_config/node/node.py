@@ -36,7 +36,7 @@ from ..exceptions import (
 from ..state_machine import AnyCommand, version_needed
 from ..state_machine.scheduler import ScheduledChanges
 from ..storage import check_command
-from ..storage.version_file import version_file_of
+from ..storage.local.version_file import version_file_of
 from .dispatcher import Transport
 from .latest_state import POLL_SECONDS
 from .runtime import BaseNode

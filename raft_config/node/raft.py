@@ -44,8 +44,8 @@ from ..exceptions import (
     noop,
 )
 from ..state_machine import AnyCommand, encode_command, version_needed
+from ..storage.local.version_file import version_file_of
 from ..storage.queries import query_in_thread
-from ..storage.version_file import version_file_of
 from ..transport.calls import Appended, Keys, Position, read_reply
 from ..transport.client import transport_for
 from . import instruments

@@ -14,7 +14,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from ..core.events import AllowLeadership
 from ..core.state import NodeState
 from ..exceptions import PeerSilentError, RaftConfigError
-from ..storage.version_file import version_file_of
+from ..storage.local.version_file import version_file_of
 from .runtime import BaseNode
 
 logger = logging.getLogger("raft_config")

@@ -33,10 +33,10 @@ from ..exceptions import CopiedDatabaseError, RolledBackError
 from ..storage import DatabaseStorage
 from ..storage.database import Performed
 from ..storage.durability import is_likely_durable, shows_old_rows
+from ..storage.local.rollback_detection import rollback_detector_of
+from ..storage.local.version_file import version_file_of
 from ..storage.queries import query_current, query_in_thread
-from ..storage.rollback_detection import rollback_detector_of
 from ..storage.vendors import WriteFault
-from ..storage.version_file import version_file_of
 from ..storage.write_faults import fault_of
 from . import instruments
 from .copies import CopyCheck

@@ -43,6 +43,7 @@ from .durability import (
     require_autocommit,
 )
 from .home import place_of
+from .local.rollback_detection import RollbackDetector
 from .log import DatabaseLog
 from .machines.registry import require_machine
 from .node_row import (
@@ -55,7 +56,6 @@ from .node_row import (
 )
 from .queries import insert_if_missing, one_cursor
 from .recent_applies import RecentApplies
-from .rollback_detection import RollbackDetector
 from .state_machine import DatabaseMachine
 from .transaction import NoSnapshotError, Transaction, mirror_members
 from .vendors import WriteFault

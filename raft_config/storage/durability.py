@@ -33,7 +33,7 @@ from django.db import OperationalError, connections, transaction
 from ..compat import locking_at_begin
 from ..core import messages
 from ..core.events import AllowLeadership, ApplyCommit, Event, Fetch, Receive, Tick, Wake
-from .local_files import wal_path
+from .local.files import wal_path
 from .queries import connection_of, vendor_of
 
 REWRITTEN_AT_ONCE_BYTES = 1024 * 1024

@@ -21,7 +21,7 @@ from django.db.models import F, TextField, Value
 from django.db.models.functions import Concat, Left
 
 from ..models import Node
-from .local_files import database_file, is_in_memory
+from .local.files import database_file, is_in_memory
 from .queries import vendor_of
 
 ELSEWHERE: Final = "elsewhere"

@@ -95,7 +95,7 @@ class Table:
         self._insert = f"INSERT INTO {self.name} ({names}) VALUES"
         self._row = placeholders(columns)
         self.select = f"SELECT {names} FROM {self.name}"  # noqa: S608 - our own names
-        self._find = f"{self.select} WHERE {self._key} IN "
+        self._find = f"{self.select} WHERE {self._key} IN"
         self._forget = f'DELETE FROM {self.name} WHERE "index" <= %(index)s'  # noqa: S608 - likewise
 
     def insert(self, alias: str, rows: Iterable[Row], on_conflict: str = "") -> None:

@@ -26,7 +26,7 @@ from django.db.models import QuerySet
 
 from ..models import MAX_COMMENT_CHARACTERS, Event, Node
 from .durability import node_transaction
-from .local_files import database_file, is_in_memory
+from .local.files import database_file, is_in_memory
 from .queries import vendor_of
 from .vendors import WriteFault, vendor_raising
 

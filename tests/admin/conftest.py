@@ -11,7 +11,7 @@ from django.contrib.auth.models import Permission
 from django.test import Client
 from django.utils import timezone
 
-from raft_config.live import proposals
+from raft_config.live.writing import proposals
 from raft_config.permissions import create_group_permissions
 from raft_config.schema import Setting
 

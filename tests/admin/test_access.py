@@ -11,7 +11,8 @@ from django.utils import timezone
 from django.utils.functional import Promise
 
 from raft_config import config
-from raft_config.live import history, proposals
+from raft_config.live import history
+from raft_config.live.writing import proposals
 from raft_config.models import AnsweredRequest, LogEntry, Member, Snapshot
 from raft_config.state_machine import Command, Rewrite, encode_command
 

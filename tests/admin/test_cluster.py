@@ -12,7 +12,7 @@ from raft_config.admin.cluster.operations import ACTIONS
 from raft_config.cluster import OperationPlan
 from raft_config.cluster.report.overview import ClusterOverview
 from raft_config.exceptions import MembershipError, UnavailableError
-from raft_config.live import proposals
+from raft_config.live.writing import proposals
 from raft_config.models import Event, Sample
 from raft_config.node.node import get_node
 from raft_config.schema import MASK, Setting

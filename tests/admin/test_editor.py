@@ -13,7 +13,8 @@ from django.db import connections
 
 from raft_config import config
 from raft_config.exceptions import OutcomeUnknownError
-from raft_config.live import history, proposals
+from raft_config.live import history
+from raft_config.live.writing import proposals
 from raft_config.models import StoredValue
 from raft_config.schema import Setting
 

@@ -17,7 +17,8 @@ from raft_config.exceptions import (
     PeerUnavailableError,
     UnavailableError,
 )
-from raft_config.live import history, proposals
+from raft_config.live import history
+from raft_config.live.writing import proposals
 
 from ..html_forms import read_form
 from .conftest import (

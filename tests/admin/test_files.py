@@ -7,7 +7,8 @@ from django.core.files.uploadedfile import SimpleUploadedFile
 
 from raft_config import config
 from raft_config.exceptions import UnavailableError
-from raft_config.live import history, proposals
+from raft_config.live import history
+from raft_config.live.writing import proposals
 from raft_config.schema import Setting
 
 from ..live.test_files import GIF, PNG

@@ -15,7 +15,8 @@ from raft_config import config
 from raft_config.admin.history import page as pages
 from raft_config.conf import get_config
 from raft_config.exceptions import ConflictError, NotLeaderError, OutcomeUnknownError
-from raft_config.live import history, proposals
+from raft_config.live import history
+from raft_config.live.writing import proposals
 from raft_config.models import Change
 from raft_config.schema import Setting
 from raft_config.state_machine import FireSchedule

@@ -11,7 +11,8 @@ from django.utils import timezone
 
 from raft_config import config
 from raft_config.exceptions import NotLeaderError, OutcomeUnknownError
-from raft_config.live import history, proposals
+from raft_config.live import history
+from raft_config.live.writing import proposals
 from raft_config.models import ScheduledChange
 from raft_config.node.node import get_node
 from raft_config.storage.journal_tables import Measured

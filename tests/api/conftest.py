@@ -13,7 +13,7 @@ from django.core.asgi import get_asgi_application
 from django.test import Client
 
 from raft_config import permissions
-from raft_config.live import proposals
+from raft_config.live.writing import proposals
 from raft_config.models import StoredValue
 from raft_config.schema import Setting
 from tests.peers import PATIENCE_SECONDS, eventually

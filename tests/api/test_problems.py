@@ -30,7 +30,8 @@ from raft_config.exceptions import (
     UnavailableError,
     UnsupportedCommandError,
 )
-from raft_config.live import config, proposals
+from raft_config.live import config
+from raft_config.live.writing import proposals
 
 from .conftest import SECRET, problem
 

@@ -137,8 +137,8 @@ OTHERS = {
 }
 
 BEHIND_THE_GATE = {
-    "live/proposals.py": "the gate itself, and the parts of a change that has passed it",
-    "live/leader_client.py": "what `send` calls",
+    "live/writing/proposals.py": "the gate itself, and the parts of a change that has passed it",
+    "live/writing/leader_client.py": "what `send` calls",
     "live/requests.py": "the answer to a request",
     "live/notify/positions.py": "how far the notifications were sent",
     "live/rollouts/changes.py": "pausing a roll-out, and taking it back",

@@ -21,8 +21,9 @@ from raft_config.exceptions import (
     StaleRequestError,
     UnsupportedCommandError,
 )
-from raft_config.live import assignments, files, gate
-from raft_config.live import proposals as live_proposals
+from raft_config.live import assignments
+from raft_config.live.writing import files, gate
+from raft_config.live.writing import proposals as live_proposals
 from raft_config.models import Change, LogEntry, ScheduledChange
 from raft_config.node.node import get_node
 from raft_config.schema import Setting

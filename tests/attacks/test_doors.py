@@ -13,7 +13,7 @@ import pytest
 from django.test import Client
 
 from raft_config import config
-from raft_config.live import proposals
+from raft_config.live.writing import proposals
 from raft_config.models import ScheduledChange
 
 from .conftest import WORD, addresses, tables

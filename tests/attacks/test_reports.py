@@ -10,7 +10,7 @@ import pytest
 from django.core import mail
 from django.utils.log import AdminEmailHandler
 
-from raft_config.live import command_builder, proposals
+from raft_config.live.writing import command_builder, proposals
 
 from ..html_forms import read_form
 from .conftest import WORD

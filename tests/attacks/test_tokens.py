@@ -14,8 +14,8 @@ from django.test import Client
 
 from raft_config import config
 from raft_config.exceptions import InvalidImportError
-from raft_config.live import proposals
 from raft_config.live.exchange import import_export
+from raft_config.live.writing import proposals
 from raft_config.models import StoredValue
 from raft_config.schema import Setting
 

@@ -9,7 +9,8 @@ import pytest
 from django.utils import timezone
 
 from raft_config import config
-from raft_config.live import history, proposals
+from raft_config.live import history
+from raft_config.live.writing import proposals
 from raft_config.schema import Setting
 
 from .conftest import SETTINGS, run

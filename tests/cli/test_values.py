@@ -19,7 +19,8 @@ from raft_config.exceptions import (
     OutcomeUnknownError,
     UnavailableError,
 )
-from raft_config.live import history, proposals
+from raft_config.live import history
+from raft_config.live.writing import proposals
 from raft_config.schema import Setting
 
 from .conftest import SETTINGS, run

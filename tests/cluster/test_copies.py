@@ -12,7 +12,7 @@ from raft_config.cluster.driver import drive_or_raise
 from raft_config.cluster.operate.leadership import prepare_to_stop
 from raft_config.core import messages
 from raft_config.exceptions import CopiedDatabaseError, PeerRejectedError, PeerUnreachableError
-from raft_config.live.proposals import read_index, submit
+from raft_config.live.writing.proposals import read_index, submit
 from raft_config.models import Change
 from raft_config.models import Node as NodeRow
 from raft_config.node import copies

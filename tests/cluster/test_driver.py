@@ -15,7 +15,7 @@ from raft_config.cluster.report import status
 from raft_config.core.events import Drain
 from raft_config.exceptions import RolledBackError
 from raft_config.storage.journal_tables import Measured
-from raft_config.storage.version_file import version_file_of
+from raft_config.storage.local.version_file import version_file_of
 
 from ..peers import append, elect, eventually, from_peer
 from ..storage.write_faults import read_only

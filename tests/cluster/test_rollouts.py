@@ -15,8 +15,8 @@ from raft_config.cluster.report import overview
 from raft_config.cluster.report.facts import describe
 from raft_config.core.encoding import dump_json
 from raft_config.exceptions import UnavailableError, UnsupportedCommandError
-from raft_config.live import proposals
 from raft_config.live.rollouts import status
+from raft_config.live.writing import proposals
 from raft_config.schema import Setting
 from raft_config.storage.tallies import Group, Tally
 

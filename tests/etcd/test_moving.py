@@ -18,7 +18,7 @@ from raft_config.cluster.report.doctor import examine_cluster
 from raft_config.conf import ETCD, get_config
 from raft_config.exceptions import PeerRejectedError, UnavailableError
 from raft_config.live import history
-from raft_config.live.proposals import submit
+from raft_config.live.writing.proposals import submit
 from raft_config.models import FileContent
 from raft_config.node.node import get_node
 from raft_config.schema import Setting

@@ -17,7 +17,8 @@ from raft_config.exceptions import (
     PeerRejectedError,
     UnavailableError,
 )
-from raft_config.live import history, proposals
+from raft_config.live import history
+from raft_config.live.writing import proposals
 from raft_config.node.etcd import log as etcd_log
 from raft_config.node.etcd.client import EtcdClient
 from raft_config.node.etcd.log import EtcdLog

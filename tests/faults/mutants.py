@@ -17,11 +17,12 @@ from raft_config.api import base, problems
 from raft_config.core import effects, election, read_index, replication
 from raft_config.core.configuration import Configuration
 from raft_config.exceptions import OutcomeUnknownError
-from raft_config.live import proposals
+from raft_config.live.writing import proposals
 from raft_config.node import reachability, runtime
 from raft_config.state_machine import transition
-from raft_config.storage import node_row, vendors, version_file
+from raft_config.storage import node_row, vendors
 from raft_config.storage.database import DatabaseStorage
+from raft_config.storage.local import version_file
 from raft_config.transport.auth import Signer
 from tests.simulation.planted import Bug, planted
 

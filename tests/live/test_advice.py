@@ -5,9 +5,9 @@ from django.contrib.auth.models import Group, Permission, User
 from django.utils import translation
 
 from raft_config import Conditional, Setting, config
-from raft_config.live.advice import COMPARISONS, attributes, warnings_about
 from raft_config.live.explanation import described_visitor, explain, verdicts
 from raft_config.live.visitors import VISITOR_COOKIE
+from raft_config.live.writing.advice import COMPARISONS, attributes, warnings_about
 from raft_config.models import StoredValue
 from raft_config.schema.conditions import Clause, parse_condition
 from raft_config.state_machine import Command, version_needed

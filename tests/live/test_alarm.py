@@ -15,7 +15,7 @@ from raft_config.live.watcher import Watcher
 from raft_config.models import ScheduledChange, StoredValue
 from raft_config.schema import Setting
 from raft_config.schema.strict_json import salt_in
-from raft_config.storage.version_file import version_file_of
+from raft_config.storage.local.version_file import version_file_of
 
 from ..peers import SECRETS, URLS, eventually
 

@@ -24,7 +24,7 @@ from raft_config.middleware import pinned_settings
 from raft_config.models import Node
 from raft_config.schema import Setting
 from raft_config.storage import queries, stored_settings
-from raft_config.storage.version_file import version_file_of
+from raft_config.storage.local.version_file import version_file_of
 from raft_config.testing import override_config
 
 from ..lone import store, store_elsewhere

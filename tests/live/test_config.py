@@ -27,9 +27,10 @@ from raft_config.exceptions import (
     StaleReadError,
     UnavailableError,
 )
-from raft_config.live import cache, history, proposals
+from raft_config.live import cache, history
 from raft_config.live.cache import latest
 from raft_config.live.pins import written
+from raft_config.live.writing import proposals
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
 from raft_config.testing import override_config

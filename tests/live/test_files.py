@@ -19,8 +19,9 @@ from PIL import ExifTags, Image, features
 
 from raft_config import Conditional, config
 from raft_config.exceptions import InvalidCommandError, OutcomeUnknownError
-from raft_config.live import history, proposals
+from raft_config.live import history
 from raft_config.live.exchange import import_export
+from raft_config.live.writing import proposals
 from raft_config.models import FileContent
 from raft_config.node.node import get_node
 from raft_config.schema import Setting

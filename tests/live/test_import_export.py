@@ -10,7 +10,7 @@ from django.core.validators import MaxValueValidator
 
 from raft_config.exceptions import ConflictError, InvalidCommandError, InvalidImportError
 from raft_config.live.exchange import import_export
-from raft_config.live.proposals import propose
+from raft_config.live.writing.proposals import propose
 from raft_config.models import StoredValue
 from raft_config.schema import Setting
 from raft_config.storage import stored_settings, stored_version

@@ -9,7 +9,8 @@ from django.utils import timezone
 
 from raft_config import config
 from raft_config.exceptions import ConflictError, InvalidCommandError, OutcomeUnknownError
-from raft_config.live import history, large_changes, proposals
+from raft_config.live import history
+from raft_config.live.writing import large_changes, proposals
 from raft_config.schema import Setting
 from raft_config.state_machine import CombineParts
 

@@ -29,7 +29,7 @@ from raft_config.exceptions import (
     UnavailableError,
     UnusableAnswerError,
 )
-from raft_config.live import leader_client, proposals
+from raft_config.live.writing import leader_client, proposals
 from raft_config.schema import Setting, declared
 from raft_config.state_machine import decode_command
 

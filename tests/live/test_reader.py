@@ -13,7 +13,7 @@ from raft_config import config
 from raft_config.conf import get_config
 from raft_config.models import Node, StoredValue
 from raft_config.schema import RESERVED_NAMES, Setting
-from raft_config.storage.version_file import version_file_of
+from raft_config.storage.local.version_file import version_file_of
 
 from ..lone import stop_periodic_check, store
 

@@ -18,10 +18,11 @@ from django.utils import timezone
 from raft_config import Conditional, approvals, config, report_failure, rollouts
 from raft_config.conf import get_config
 from raft_config.exceptions import AwaitingApprovalError, ConflictError, InvalidCommandError
-from raft_config.live import history, proposals
+from raft_config.live import history
 from raft_config.live.cache import latest
 from raft_config.live.exchange import import_export
 from raft_config.live.rollouts import changes
+from raft_config.live.writing import proposals
 from raft_config.models import Change, LogEntry, RolloutCounts
 from raft_config.node.node import get_node
 from raft_config.schema import Setting

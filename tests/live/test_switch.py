@@ -13,11 +13,12 @@ from django.utils import timezone, translation
 
 from raft_config import Conditional, config
 from raft_config.exceptions import InvalidCommandError, InvalidImportError
-from raft_config.live import history, proposals
+from raft_config.live import history
 from raft_config.live.exchange.import_export import export, plan_import
 from raft_config.live.explanation import explain
-from raft_config.live.plan import plan_restore, plan_revert
 from raft_config.live.visitors import Visitor
+from raft_config.live.writing import proposals
+from raft_config.live.writing.plan import plan_restore, plan_revert
 from raft_config.node.node import get_node
 from raft_config.schema import Setting, display_text
 from raft_config.signals import config_changed

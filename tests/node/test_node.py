@@ -41,14 +41,14 @@ from raft_config.exceptions import (
     UnknownCommandError,
     UnsupportedCommandError,
 )
-from raft_config.live import leader_client
+from raft_config.live.writing import leader_client
 from raft_config.models import Event, Sample
 from raft_config.node.node import Node, get_node
 from raft_config.node.notifications import announce
 from raft_config.node.raft import FRESH_SECONDS
 from raft_config.state_machine import Command, digest_of, encode_command
 from raft_config.storage.journal_tables import Rings
-from raft_config.storage.version_file import VersionFile, version_file_of
+from raft_config.storage.local.version_file import VersionFile, version_file_of
 
 from .. import peers as other_nodes
 from ..lone import stop_periodic_check

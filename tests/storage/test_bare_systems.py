@@ -7,8 +7,9 @@ import pytest
 from django.db import connections
 
 from raft_config.conf import get_config
-from raft_config.storage import durability, local_files
-from raft_config.storage.version_file import VersionFile
+from raft_config.storage import durability
+from raft_config.storage.local import files
+from raft_config.storage.local.version_file import VersionFile
 
 from ..peers import SECRETS, URLS
 from ..project import Project
@@ -16,7 +17,7 @@ from ..project import Project
 WRITERS = """
 import multiprocessing
 from raft_config import config, history
-from raft_config.live import proposals
+from raft_config.live.writing import proposals
 forks = multiprocessing.get_context("fork")
 barrier = forks.Barrier(3)
 def write(first):
@@ -52,21 +53,21 @@ def test_single_node_needs_no_temporary_folder(settings, caplog):
     file = VersionFile(get_config())
     file.publish(7)
     assert file.version() == 7
-    assert local_files.saves_path(get_config(), "life") == ""
+    assert files.saves_path(get_config(), "life") == ""
     assert not caplog.records
 
 
 @pytest.mark.usefixtures("_read_only")
 def test_member_without_a_temporary_folder_says_what_it_cannot_notice(settings, caplog):
     settings.RAFT_CONFIG = {"NODE_ID": "a", "PEERS": URLS, "SECRETS": SECRETS}
-    assert local_files.saves_path(get_config(), "life") == ""
+    assert files.saves_path(get_config(), "life") == ""
     assert "Set VERSION_FILE" in caplog.text
 
 
 def test_words_are_shared_on_a_system_without_owners(monkeypatch, tmp_path):
     for name in ("geteuid", "O_NOFOLLOW"):
         monkeypatch.delattr(os, name)
-    one, other = (local_files.map_words(str(tmp_path / "words"), 1)[0] for _ in range(2))
+    one, other = (files.map_words(str(tmp_path / "words"), 1)[0] for _ in range(2))
     one[0] = 7
     assert other[0] == 7
 

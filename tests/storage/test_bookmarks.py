@@ -3,7 +3,7 @@
 import pytest
 
 from raft_config.exceptions import ConflictError, InvalidCommandError
-from raft_config.live.proposals import send
+from raft_config.live.writing.proposals import send
 from raft_config.models import Change
 from raft_config.state_machine import (
     BOOKMARKS,

@@ -15,8 +15,8 @@ from raft_config.core.events import Propose, Tick
 from raft_config.models import Node
 from raft_config.storage import durability
 from raft_config.storage.durability import FlushWatch
-from raft_config.storage.local_files import wal_path
-from raft_config.storage.rollback_detection import rollback_detector_of
+from raft_config.storage.local.files import wal_path
+from raft_config.storage.local.rollback_detection import rollback_detector_of
 
 from .helpers import AT, IS_SQLITE, open_result, state_of, storage_of
 

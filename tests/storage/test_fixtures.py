@@ -9,7 +9,7 @@ from raft_config.cluster.report.verify import verify
 from raft_config.conf import get_config
 from raft_config.models import Change, Node, StoredValue
 from raft_config.schema import Setting, declared
-from raft_config.storage.version_file import VersionFile, version_file_of
+from raft_config.storage.local.version_file import VersionFile, version_file_of
 
 from ..peers import elect, put
 

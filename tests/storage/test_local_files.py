@@ -11,14 +11,14 @@ from django.db import connection
 from django.test import override_settings
 
 from raft_config.conf import get_config
-from raft_config.storage.local_files import (
+from raft_config.storage.local.files import (
     SAVES_BITS,
     map_words,
     saves_path,
     tag_of,
     version_path,
 )
-from raft_config.storage.rollback_detection import rollback_detector_of
+from raft_config.storage.local.rollback_detection import rollback_detector_of
 
 
 @pytest.fixture

@@ -20,9 +20,9 @@ from raft_config.core.events import AddLearner
 from raft_config.exceptions import RolledBackError
 from raft_config.models import AnsweredRequest, Change, LogEntry, StoredValue
 from raft_config.models import Node as NodeRow
-from raft_config.storage import rollback_detection
-from raft_config.storage.local_files import saves_path
-from raft_config.storage.rollback_detection import RollbackDetector, rollback_detector_of
+from raft_config.storage.local import rollback_detection
+from raft_config.storage.local.files import saves_path
+from raft_config.storage.local.rollback_detection import RollbackDetector, rollback_detector_of
 from raft_config.transport.auth import Signer
 from raft_config.transport.wire import encode_envelope
 

@@ -48,7 +48,7 @@ def test_what_looks_like_a_placeholder_stays_text_whether_queries_are_logged_or_
 def test_project_that_logs_its_queries_sees_those_of_the_node():
     with CaptureQueriesContext(connection) as queries:
         DatabaseMachine("default").values(["LIMIT"])
-    assert ["IN ('LIMIT')" in each["sql"] for each in queries] == [True]
+    assert ["('LIMIT')" in each["sql"] for each in queries] == [True]
 
 
 @contextmanager

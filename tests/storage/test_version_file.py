@@ -17,10 +17,9 @@ from django.db import DatabaseError, connection, transaction
 
 from raft_config.conf import get_config
 from raft_config.node.node import get_node
-from raft_config.storage import version_file
-from raft_config.storage.local_files import version_path
-from raft_config.storage.queries import Identity, query_apart, query_current, query_in_thread
-from raft_config.storage.version_file import (
+from raft_config.storage.local import version_file
+from raft_config.storage.local.files import version_path
+from raft_config.storage.local.version_file import (
     MOVED,
     VERSION,
     WORDS,
@@ -28,6 +27,7 @@ from raft_config.storage.version_file import (
     note_served,
     version_file_of,
 )
+from raft_config.storage.queries import Identity, query_apart, query_current, query_in_thread
 
 from ..peers import SECRETS, URLS, put
 
@@ -137,7 +137,7 @@ def test_other_process_sees_it_through_the_file():
     code = (
         "import django; django.setup()\n"
         "from raft_config.conf import RaftConfig\n"
-        "from raft_config.storage.version_file import VersionFile\n"
+        "from raft_config.storage.local.version_file import VersionFile\n"
         f"VersionFile(RaftConfig(version_file={get_config().version_file!r})).publish(3)"
     )
     environment = {**os.environ, "DJANGO_SETTINGS_MODULE": "tests.settings"}

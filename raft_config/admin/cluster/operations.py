@@ -26,7 +26,7 @@ from ... import cluster, permissions
 from ...cluster import Operation
 from ...conf.translation import localized_message
 from ...exceptions import InvalidCommandError, MembershipError, RaftConfigError
-from ...live.command_builder import username_of
+from ...live.writing.command_builder import username_of
 from ...node.node import get_node
 from ..base import PageAdmin
 from ..problems import PageProblem

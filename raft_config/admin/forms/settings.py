@@ -19,7 +19,7 @@ from django import forms
 from django.http import QueryDict
 from django.utils.translation import gettext_lazy as _
 
-from ...live.plan import ChangePlan
+from ...live.writing.plan import ChangePlan
 from ...schema import Setting
 from ...state_machine import Value
 from .inputs import field_of, is_untouched

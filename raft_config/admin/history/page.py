@@ -18,8 +18,9 @@ from django.utils.translation import gettext as _
 
 from ... import permissions
 from ...conf import get_config
-from ...live import gate, history, requests
-from ...live.plan import ChangePlan, plan_restore, plan_revert
+from ...live import history, requests
+from ...live.writing import gate
+from ...live.writing.plan import ChangePlan, plan_restore, plan_revert
 from ...permissions import visible_names
 from ...schema.strict_json import MAX_INTEGER
 from ...storage import stored_version

@@ -13,7 +13,7 @@ from django.urls import URLPattern
 from django.utils.translation import gettext as _
 
 from ...exceptions import NotPendingError, RaftConfigError
-from ...live import proposals
+from ...live.writing import proposals
 from ..base import PageAdmin, SettingsPageAdmin
 from ..changes import ChangeRow, scheduled_rows, stored_values
 from ..forms.why_and_when import CommentForm

@@ -13,11 +13,12 @@ from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
 from ... import permissions
-from ...live import gate, history, requests
-from ...live.advice import COMPARISONS, LABELS
+from ...live import history, requests
 from ...live.cache import latest
 from ...live.rollouts.rollout import rollout_in
 from ...live.rollouts.status import RolloutStatus, status
+from ...live.writing import gate
+from ...live.writing.advice import COMPARISONS, LABELS
 from ...schema import Conditional, Setting, display, display_text
 from ...schema.conditions import Clause, parse_condition
 from ...schema.conditions.conditional import SHARE

@@ -22,11 +22,12 @@ from django.utils.translation import gettext as _
 
 from ... import permissions
 from ...exceptions import CommandError, ConflictError, RaftConfigError
-from ...live import history, proposals
+from ...live import history
 from ...live.cache import latest
-from ...live.command_builder import encoded, with_conditions
-from ...live.files import store_contents
-from ...live.plan import ChangePlan, text_to_show
+from ...live.writing import proposals
+from ...live.writing.command_builder import encoded, with_conditions
+from ...live.writing.files import store_contents
+from ...live.writing.plan import ChangePlan, text_to_show
 from ...schema import Conditional, SchemaError, Setting
 from ...schema.files import StoredFile
 from ...state_machine import held_text

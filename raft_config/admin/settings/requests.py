@@ -10,7 +10,7 @@ from django.http import HttpRequest, HttpResponseBase
 from django.utils.translation import gettext as _
 
 from ...live import requests
-from ...live.plan import differences
+from ...live.writing.plan import differences
 from ...state_machine import CancelSchedule, ChangeRequest
 from ...state_machine.requests import ANSWERS, OPEN
 from ..base import PageAdmin

@@ -18,11 +18,11 @@ from django.utils.translation import gettext_lazy
 
 from ... import permissions
 from ...exceptions import RaftConfigError
-from ...live.advice import warnings_about_steps
 from ...live.cache import latest
 from ...live.rollouts import changes
 from ...live.rollouts.rollout import MIN_REQUESTS
 from ...live.rollouts.status import status
+from ...live.writing.advice import warnings_about_steps
 from ...schema import Setting, display
 from ...state_machine import Record, is_off
 from ...storage.tallies import Point

@@ -13,7 +13,7 @@ from ... import permissions
 from ...conf.translation import localized_message
 from ...exceptions import InvalidCommandError
 from ...live.cache import latest
-from ...live.plan import ChangePlan, plan_switch
+from ...live.writing.plan import ChangePlan, plan_switch
 from ..base import PageAdmin
 from ..plan_review import PlanReview
 from ..problems import PageError, bad_request

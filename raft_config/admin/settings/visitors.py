@@ -14,10 +14,10 @@ from django.utils.translation import gettext_lazy
 
 from ...conf.translation import localized_message
 from ...exceptions import InvalidCommandError
-from ...live.advice import COMPARISONS, attributes, warnings_about
-from ...live.command_builder import with_conditions
 from ...live.explanation import Verdict, described_visitor, explain, verdicts
 from ...live.visitors import Visitor, attribute_names
+from ...live.writing.advice import COMPARISONS, attributes, warnings_about
+from ...live.writing.command_builder import with_conditions
 from ...schema import Conditional, display
 from ..base import PageAdmin
 from ..forms.conditions import ConditionsForm

@@ -23,15 +23,15 @@ from ...conf import ETCD, RaftConfig, name_of
 from ...core.configuration import Configuration, Member, initial_configuration
 from ...core.state import NodeState, node_with_snapshot
 from ...exceptions import InvariantViolatedError, MembershipError, UnavailableError, noop
-from ...live.proposals import catch_up, submit
+from ...live.writing.proposals import catch_up, submit
 from ...models import MAX_NAME_CHARACTERS
 from ...node.etcd.log import LogIdentity, LogPage, MovedLog, etcd_log_of
 from ...node.etcd.node import EtcdNode, configuration_of
 from ...node.node import Node
 from ...state_machine import SEAL, Command, Note, digest_of, dump_snapshot, load_snapshot
 from ...storage import stored_settings
+from ...storage.local.version_file import version_file_of
 from ...storage.rebuild import begin_from_backup
-from ...storage.version_file import version_file_of
 
 MoveStep = Literal["move", "follow", "bring back", "done"]
 

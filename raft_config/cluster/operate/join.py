@@ -23,8 +23,8 @@ from ...core.state import NodeState, new_node
 from ...exceptions import MembershipError, NotLeaderError, RaftConfigError, UnavailableError, noop
 from ...node.node import Node, get_node
 from ...node.raft import RaftNode
+from ...storage.local.version_file import version_file_of
 from ...storage.rebuild import begin_as_newcomer
-from ...storage.version_file import version_file_of
 from ...transport.calls import Position, read_reply
 from ..report.facts import Facts
 from ..report.survey import ask, ask_others

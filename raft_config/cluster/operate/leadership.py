@@ -12,7 +12,7 @@ from ...core.state import Leader
 from ...exceptions import UnavailableError, noop
 from ...node.node import Node
 from ...node.runtime import CANNOT_TAKE_PART
-from ...storage.version_file import version_file_of
+from ...storage.local.version_file import version_file_of
 
 logger = logging.getLogger("raft_config")
 

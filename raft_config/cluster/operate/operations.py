@@ -12,7 +12,7 @@ from ...exceptions import (
     UnavailableError,
     noop,
 )
-from ...live.leader_client import Attempts
+from ...live.writing.leader_client import Attempts
 from ...node.node import Node, get_node
 from ...transport.calls import read_reply
 from .executor import answer_here, note_event, view_of

@@ -28,13 +28,13 @@ from ...models import MAX_COMMENT_CHARACTERS, MAX_NAME_CHARACTERS
 from ...node.copies import Standing
 from ...node.node import Node
 from ...state_machine import AUDIT_NAME, BOOKMARKS, MUTED, Command, Note, encode_command
+from ...storage.local.version_file import version_file_of
 from ...storage.rebuild import (
     ProgressListener,
     begin_as_survivor,
     begin_from_backup,
     ignore_progress,
 )
-from ...storage.version_file import version_file_of
 from ..report.facts import Facts, survivors
 from ..report.survey import ask, ask_all
 from .backup import Backup

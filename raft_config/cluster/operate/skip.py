@@ -12,8 +12,8 @@ from dataclasses import replace
 from typing import Any
 
 from ...exceptions import InvalidCommandError, noop
-from ...live.command_builder import note_of
-from ...live.proposals import submit
+from ...live.writing.command_builder import note_of
+from ...live.writing.proposals import submit
 from ...node.etcd.node import EtcdNode
 from ...node.node import Node
 from ...node.reachability import SKIP_SECONDS

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 
 from ... import __version__
 from ...core.configuration import Configuration
-from ...live.gate import guarded_hash
 from ...live.keys import lacks_key
+from ...live.writing.gate import guarded_hash
 from ...node.node import Node
 from ...schema.encryption import key_ids
 from ...storage.machines.digests import StateDigest, stored_digests

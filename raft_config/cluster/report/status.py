@@ -12,7 +12,7 @@ from ...node.journal import IDLE_SECONDS, contact_of
 from ...node.node import Node, get_node
 from ...state_machine import SEAL
 from ...storage.journal_tables import SAMPLE_SECONDS
-from ...storage.version_file import version_file_of
+from ...storage.local.version_file import version_file_of
 
 LATEST_SAMPLES = 3
 LATE_SHARE = 0.5

@@ -37,11 +37,11 @@ from ...state_machine import held_text, is_off
 from ...storage import stored_settings
 from ...storage.rebuild import ProgressListener, ignore_progress
 from ..cache import latest
-from ..command_builder import check_together
-from ..files import with_contents
-from ..plan import ChangePlan
 from ..tracebacks import hides_secrets
 from ..visitors import check_attributes
+from ..writing.command_builder import check_together
+from ..writing.files import with_contents
+from ..writing.plan import ChangePlan
 from .file_formats import decode_text, from_text, read_settings
 from .settings_file import EXPORT_FORMAT, SWITCHED_OFF, SettingsFile, settings_in
 

@@ -12,7 +12,7 @@ from ...exceptions import ConflictError, RaftConfigError
 from ...node.node import Node
 from ...state_machine import BOOKMARKS, MUTED, REWRITE_VERSION, Bookmark
 from ...storage.home import home_of, place_of, set_home
-from ..proposals import send
+from ..writing.proposals import send
 
 
 @dataclass(frozen=True, slots=True)

@@ -20,8 +20,8 @@ from ...conf.options import Target
 from ...exceptions import ConflictError
 from ...node.node import Node, get_node
 from ...state_machine import REWRITE_VERSION
+from ...storage.local.version_file import version_file_of
 from ...storage.side_connections import side_connections
-from ...storage.version_file import version_file_of
 from .channels import ANSWER_SECONDS, deliver
 from .messages import messages, next_entries
 from .positions import Position, begin, positions, store

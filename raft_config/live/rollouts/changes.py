@@ -20,9 +20,11 @@ from ...schema.conditions.conditional import parse_condition
 from ...schema.strict_json import with_salt
 from ...schema.text import parse_duration
 from ...state_machine import ROLLOUTS, Command, has_conditions
-from .. import gate, proposals
 from ..cache import latest
-from ..command_builder import (
+from ..tracebacks import hides_secrets
+from ..visitors import check_attributes
+from ..writing import gate, proposals
+from ..writing.command_builder import (
     encoded,
     expectations,
     known_setting,
@@ -31,9 +33,7 @@ from ..command_builder import (
     with_conditions,
     with_former_names,
 )
-from ..files import store_contents
-from ..tracebacks import hides_secrets
-from ..visitors import check_attributes
+from ..writing.files import store_contents
 from .rollout import MIN_REQUESTS, Rollout, Step, finished, rollout_in, widened
 from .status import OFF, RolloutStatus, status
 

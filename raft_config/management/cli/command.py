@@ -34,10 +34,10 @@ from ...exceptions import (
     UnavailableError,
 )
 from ...live import config
-from ...live.gate import without_approval
 from ...live.loaded import Loaded
 from ...live.tracebacks import hides_secrets
 from ...live.visitors import for_everybody
+from ...live.writing.gate import without_approval
 from ...models import Node
 from ...schema import Setting, declared
 from ...storage import stored_version

@@ -14,7 +14,7 @@ from ...conf import given_keys
 from ...conf.translation import localized_message
 from ...live import config
 from ...live.loaded import Loaded
-from ...live.plan import ChangePlan, Difference
+from ...live.writing.plan import ChangePlan, Difference
 from ...schema import SchemaError, declared
 from .diffs import difference_data, difference_lines, skipped_lines
 from .terminal import Exit, Terminal

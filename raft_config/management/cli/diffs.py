@@ -10,7 +10,7 @@ from typing import Any
 from django.utils.translation import gettext as _
 
 from ...live.loaded import Loaded
-from ...live.plan import ChangePlan, Difference
+from ...live.writing.plan import ChangePlan, Difference
 from ...schema import MASK, Conditional, SchemaError, Setting, setting_of
 from ...schema.files import StoredFile
 from ...schema.formatting import described_text, json_value, written_text

@@ -12,8 +12,8 @@ from django.utils.translation import gettext as _
 from ...exceptions import noop
 from ...live import history
 from ...live.history import Change
-from ...live.plan import ChangePlan, Difference, plan_restore, plan_revert
-from ...live.proposals import cancel_schedule
+from ...live.writing.plan import ChangePlan, Difference, plan_restore, plan_revert
+from ...live.writing.proposals import cancel_schedule
 from ...state_machine import Scheduled
 from .command import Action, require_setting
 from .diffs import difference_lines, pair_data, text_data, text_line

@@ -12,10 +12,15 @@ from django.utils.translation import ngettext
 from ...conf import get_config
 from ...conf.translation import localized_message
 from ...exceptions import noop
-from ...live.command_builder import note_of
-from ...live.large_changes import rewrites_of
-from ...live.maintenance import Stale, find_reencryption, find_stale, history_with_older_keys
-from ...live.proposals import submit
+from ...live.writing.command_builder import note_of
+from ...live.writing.large_changes import rewrites_of
+from ...live.writing.maintenance import (
+    Stale,
+    find_reencryption,
+    find_stale,
+    history_with_older_keys,
+)
+from ...live.writing.proposals import submit
 from ...schema import declared, stubs
 from ...state_machine import MAINTENANCE, Rewrite
 from .command import Action

@@ -13,7 +13,7 @@ from ...cluster.report.notify_check import check_notifications
 from ...conf import did_you_mean
 from ...conf.options import Target
 from ...exceptions import noop
-from ...live.proposals import catch_up
+from ...live.writing.proposals import catch_up
 from ...node.node import Node, get_node
 from ...state_machine import HISTORY_ENTRIES, Note
 from .command import Action

@@ -10,7 +10,7 @@ from django.utils.translation import gettext as _
 
 from ...exceptions import noop
 from ...live import requests
-from ...live.plan import differences
+from ...live.writing.plan import differences
 from ...state_machine import ChangeRequest
 from ...state_machine.requests import APPROVED, DECLINED, WITHDRAWN
 from .command import Action

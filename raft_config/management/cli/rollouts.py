@@ -9,10 +9,10 @@ from django.core.management.base import CommandError
 from django.utils.translation import gettext as _
 
 from ...exceptions import noop
-from ...live.advice import warnings_about_steps
 from ...live.rollouts import changes
 from ...live.rollouts.rollout import MIN_REQUESTS
 from ...live.rollouts.status import RolloutStatus, status, under_way
+from ...live.writing.advice import warnings_about_steps
 from .command import Action, one_version, require_setting
 from .terminal import Exit, Terminal, local_time, one_line
 from .values import given_text

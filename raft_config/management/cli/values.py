@@ -22,7 +22,7 @@ from ...live.cache import latest
 from ...live.exchange.file_formats import decode_text
 from ...live.explanation import described_visitor, explain
 from ...live.loaded import Loaded
-from ...live.plan import ChangePlan, plan_switch
+from ...live.writing.plan import ChangePlan, plan_switch
 from ...schema import Conditional, Setting, declared, groups
 from ...schema.files import as_data_url
 from ...schema.formatting import json_value

@@ -9,7 +9,8 @@
 
 People type this text, programs send it, and the log stores it. An operand with a comma or one of
 the words "and" and "or" in it is written in quotes, as in JSON. A text that a release could read
-must keep its meaning, so `orders is more than 10` compares with a text: `live.advice` warns of it.
+must keep its meaning, so `orders is more than 10` compares with a text. The doors warn of it
+(`live.writing.advice`).
 
 A share is stable. A salt that is stored with the value (at first the name of the setting) and the
 id of the visitor give each visitor a fixed place between 0 and 100.

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import TypeVar
 
-from ..exceptions import (
+from ...exceptions import (
     EntryLostError,
     NotLeaderError,
     OutcomeUnknownError,
@@ -21,9 +21,9 @@ from ..exceptions import (
     UnsupportedCommandError,
     UnusableAnswerError,
 )
-from ..node.node import Node
-from ..state_machine import AnyCommand
-from ..storage.journal_tables import KEPT_EVENTS
+from ...node.node import Node
+from ...state_machine import AnyCommand
+from ...storage.journal_tables import KEPT_EVENTS
 
 RETRY_SECONDS = 0.05
 """How long to wait before asking again who leads."""

@@ -13,18 +13,18 @@ from typing import Any
 
 from django.utils import timezone
 
-from ..conf import did_you_mean, get_config
-from ..exceptions import InvalidCommandError, noop
-from ..node.node import get_node
-from ..node.upkeep import scheduled_under_former_names
-from ..schema import Conditional, SchemaError, Setting, clean_together, declared, stored_name_of
-from ..schema.resolution import clean_each, declared_salt
-from ..state_machine import MAINTENANCE, REWRITE_VERSION, Note, Rewrite, is_off
-from ..storage.rows import whole_schedule
-from .cache import latest, may_have_conditions
-from .loaded import Loaded
-from .rollouts.rollout import rollout_in
-from .visitors import check_attributes, has_new_forms
+from ...conf import did_you_mean, get_config
+from ...exceptions import InvalidCommandError, noop
+from ...node.node import get_node
+from ...node.upkeep import scheduled_under_former_names
+from ...schema import Conditional, SchemaError, Setting, clean_together, declared, stored_name_of
+from ...schema.resolution import clean_each, declared_salt
+from ...state_machine import MAINTENANCE, REWRITE_VERSION, Note, Rewrite, is_off
+from ...storage.rows import whole_schedule
+from ..cache import latest, may_have_conditions
+from ..loaded import Loaded
+from ..rollouts.rollout import rollout_in
+from ..visitors import check_attributes, has_new_forms
 
 MAX_TIMESTAMP = datetime.fromisoformat("9999-01-01T00:00:00+00:00").timestamp()
 """A later time could overflow `datetime` in some time zones."""

@@ -15,20 +15,29 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple, TypeVar
 
-from .. import permissions
-from ..conf import get_config
-from ..conf.translation import localized_message
-from ..exceptions import InvalidCommandError, noop
-from ..schema import MASK, Conditional, SchemaError, declared, for_everybody, present_names, resolve
-from ..schema.encryption import STORED as ENCRYPTED
-from ..schema.strict_json import typed_text
-from ..state_machine import Answer, changed_text, held_text, is_off, switched_text
-from ..storage import stored_settings
-from . import history, proposals
+from ... import permissions
+from ...conf import get_config
+from ...conf.translation import localized_message
+from ...exceptions import InvalidCommandError, noop
+from ...schema import (
+    MASK,
+    Conditional,
+    SchemaError,
+    declared,
+    for_everybody,
+    present_names,
+    resolve,
+)
+from ...schema.encryption import STORED as ENCRYPTED
+from ...schema.strict_json import typed_text
+from ...state_machine import Answer, changed_text, held_text, is_off, switched_text
+from ...storage import stored_settings
+from .. import history
+from ..cache import latest
+from ..tracebacks import hides_secrets
+from . import proposals
 from .advice import notices
-from .cache import latest
 from .command_builder import changeable_setting, involves_conditions
-from .tracebacks import hides_secrets
 
 T = TypeVar("T")
 

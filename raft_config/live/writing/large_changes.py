@@ -16,8 +16,8 @@ from typing import Final
 
 from django.db.models import Q
 
-from ..conf import get_config
-from ..exceptions import (
+from ...conf import get_config
+from ...exceptions import (
     ConflictError,
     InvalidCommandError,
     OutcomeUnknownError,
@@ -25,8 +25,8 @@ from ..exceptions import (
     UnavailableError,
     noop,
 )
-from ..models import ScheduledChange
-from ..state_machine import (
+from ...models import ScheduledChange
+from ...state_machine import (
     NOT_PENDING,
     PART_ORIGIN,
     Answer,

@@ -11,16 +11,16 @@ from dataclasses import dataclass
 
 from django.db.models import Q
 
-from ..conf import get_config
-from ..models import Change
-from ..node.upkeep import salted_texts
-from ..schema import SchemaError, declared, present_names
-from ..schema.encryption import STORED as ENCRYPTED
-from ..schema.encryption import decrypt, needs_reencryption, sealed, token_of
-from ..schema.resolution import setting_of
-from ..schema.strict_json import parse_typed, typed_text
-from ..state_machine import State, is_internal, text_key
-from ..storage.state_machine import DatabaseMachine
+from ...conf import get_config
+from ...models import Change
+from ...node.upkeep import salted_texts
+from ...schema import SchemaError, declared, present_names
+from ...schema.encryption import STORED as ENCRYPTED
+from ...schema.encryption import decrypt, needs_reencryption, sealed, token_of
+from ...schema.resolution import setting_of
+from ...schema.strict_json import parse_typed, typed_text
+from ...state_machine import State, is_internal, text_key
+from ...storage.state_machine import DatabaseMachine
 
 
 @dataclass(frozen=True, slots=True)

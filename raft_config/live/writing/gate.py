@@ -19,8 +19,8 @@ from django.apps import apps
 from django.contrib.auth import get_user_model
 from django.core.exceptions import ObjectDoesNotExist
 
-from ..conf import get_config
-from ..exceptions import (
+from ...conf import get_config
+from ...exceptions import (
     ApprovalRefusedError,
     ConfigurationError,
     ConflictError,
@@ -28,11 +28,11 @@ from ..exceptions import (
     StaleRequestError,
     noop,
 )
-from ..models import MAX_COMMENT_CHARACTERS, ScheduledChange
-from ..node.node import get_node
-from ..schema import declared
-from ..schema.declarations import guarded_names
-from ..state_machine import (
+from ...models import MAX_COMMENT_CHARACTERS, ScheduledChange
+from ...node.node import get_node
+from ...schema import declared
+from ...schema.declarations import guarded_names
+from ...state_machine import (
     NOT_PENDING,
     AnyCommand,
     CancelSchedule,
@@ -45,8 +45,8 @@ from ..state_machine import (
     encode_command,
     is_internal,
 )
-from . import history
-from .cache import latest
+from .. import history
+from ..cache import latest
 
 logger = logging.getLogger("raft_config")
 

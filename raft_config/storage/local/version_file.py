@@ -1,7 +1,7 @@
 """How a process learns that another process of its node has applied a change.
 
 Each read of a setting compares one word of memory, which all processes of the node on this machine
-map (see `local_files`). The values are loaded again only when it has changed.
+map (see `files`). The values are loaded again only when it has changed.
 
     token    random, and new with each change; readers compare it with the one they loaded at
     version  last_applied at that change, for processes that wait for it
@@ -31,10 +31,10 @@ from pathlib import Path
 
 from django.db import connections
 
-from ..conf import RaftConfig, get_config
-from ..exceptions import ConfigurationError
-from .local_files import is_in_memory, last_write, map_words, version_path
-from .queries import Identity, query_current, stored_outlook, vendor_of
+from ...conf import RaftConfig, get_config
+from ...exceptions import ConfigurationError
+from ..queries import Identity, query_current, stored_outlook, vendor_of
+from .files import is_in_memory, last_write, map_words, version_path
 
 logger = logging.getLogger("raft_config")
 

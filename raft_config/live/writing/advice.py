@@ -21,21 +21,21 @@ from django.db import DatabaseError
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
-from .. import permissions
-from ..conf.loader import site_languages
-from ..core.state import PROTOCOL_VERSION
-from ..exceptions import RaftConfigError
-from ..node.node import get_node
-from ..schema import Conditional, SchemaError
-from ..schema.conditions import Clause, parse_condition
-from ..schema.conditions.checks import OPPOSITES
-from ..schema.conditions.comparisons import ORDERS, TEXTS, is_limit
-from ..schema.conditions.conditional import EXACT, FLAGS, NODE
-from ..schema.text import parse_decimal
+from ... import permissions
+from ...conf.loader import site_languages
+from ...core.state import PROTOCOL_VERSION
+from ...exceptions import RaftConfigError
+from ...node.node import get_node
+from ...schema import Conditional, SchemaError
+from ...schema.conditions import Clause, parse_condition
+from ...schema.conditions.checks import OPPOSITES
+from ...schema.conditions.comparisons import ORDERS, TEXTS, is_limit
+from ...schema.conditions.conditional import EXACT, FLAGS, NODE
+from ...schema.text import parse_decimal
+from ..loaded import Loaded
+from ..rollouts.rollout import rollout_in
+from ..visitors import ATTRIBUTES, attribute_names, is_node_built_in
 from .command_builder import kept_conditions
-from .loaded import Loaded
-from .rollouts.rollout import rollout_in
-from .visitors import ATTRIBUTES, attribute_names, is_node_built_in
 
 COMPARISONS: Final[Mapping[str, Any]] = {
     "": gettext_lazy("yes"),

@@ -25,7 +25,7 @@ from django.db import connections
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.utils import translation
 
-from ..exceptions import (
+from ...exceptions import (
     AwaitingApprovalError,
     ConflictError,
     InvalidCommandError,
@@ -34,8 +34,8 @@ from ..exceptions import (
     UnavailableError,
     noop,
 )
-from ..node.node import Node, get_node
-from ..state_machine import (
+from ...node.node import Node, get_node
+from ...state_machine import (
     SEAL,
     Answer,
     AnyCommand,
@@ -46,12 +46,16 @@ from ..state_machine import (
     MachineCommand,
     Rewrite,
 )
-from ..storage.queries import query_in_thread
-from ..storage.vendors import WriteFault
-from ..storage.write_faults import advising_migrate, fault_of
-from ..transport import tracing
+from ...storage.queries import query_in_thread
+from ...storage.vendors import WriteFault
+from ...storage.write_faults import advising_migrate, fault_of
+from ...transport import tracing
+from ..cache import latest, shows
+from ..keys import require_known_keys
+from ..pins import move_pin, written
+from ..tracebacks import hides_secrets
+from ..watcher import watcher
 from .advice import notices
-from .cache import latest, shows
 from .command_builder import (
     encoded,
     expectations,
@@ -65,12 +69,8 @@ from .command_builder import (
 )
 from .files import store_contents
 from .gate import admitted
-from .keys import require_known_keys
 from .large_changes import parts_of, submit_in_parts
 from .leader_client import MIN_ATTEMPT_SECONDS, read_index_at_leader, store_at_leader
-from .pins import move_pin, written
-from .tracebacks import hides_secrets
-from .watcher import watcher
 
 logger = logging.getLogger("raft_config")
 

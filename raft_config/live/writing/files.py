@@ -13,13 +13,13 @@ from typing import Any, Final
 
 from django.db.models import Q, QuerySet
 
-from ..conf import get_config
-from ..exceptions import InvalidCommandError, RaftConfigError, noop
-from ..models import Change, FileContent, ScheduledChange, StoredValue
-from ..schema.files import forget_content, given_content, load_file
-from ..schema.strict_json import parse_typed
-from ..state_machine import MachineCommand
-from ..storage.machines.file_contents import MACHINE
+from ...conf import get_config
+from ...exceptions import InvalidCommandError, RaftConfigError, noop
+from ...models import Change, FileContent, ScheduledChange, StoredValue
+from ...schema.files import forget_content, given_content, load_file
+from ...schema.strict_json import parse_typed
+from ...state_machine import MachineCommand
+from ...storage.machines.file_contents import MACHINE
 
 _FILE: Final = re.compile(r'"digest":"([0-9a-f]{64})","name":"((?:[^"\\]|\\.)*)","size":(\d+)')
 """A file in a stored text, also where it is one of several values."""

@@ -7,7 +7,7 @@ elect a leader that lacks an acknowledged change. So such a node takes part in n
 joined again.
 
 The node's row counts its durable saves, those that other nodes rely on. After each commit, and
-before anything is sent, the count is also written to the saves file (see `local_files`). A row
+before anything is sent, the count is also written to the saves file (see `files`). A row
 that counts fewer than the file is an older copy.
 
     word 0   24 bits: whose count it is | 40 bits: durable saves
@@ -31,8 +31,8 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from ..conf import RaftConfig
-from .local_files import SAVES_BITS, map_words, saves_in, saves_path, tag_of
+from ...conf import RaftConfig
+from .files import SAVES_BITS, map_words, saves_in, saves_path, tag_of
 
 logger = logging.getLogger("raft_config.storage")
 
