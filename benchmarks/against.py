@@ -1,4 +1,4 @@
-"""This checkout beside an earlier commit: three nodes of each, which are asked in turn.
+"""This checkout beside an earlier commit: one node and three nodes of each, asked in turn.
 
 Two clusters of the same code can differ by 5 % for as long as they run, so several are started.
 """
@@ -31,6 +31,19 @@ with running(settings_module="benchmarks.beside.site_settings") as nodes:
         print(*(nodes.cluster.node(each).site_url for each in (leader, follower)), flush=True)
 """
 """Runs with the code of either checkout. It answers each line with a leader and a follower."""
+
+WRITE_ALONE = """
+import pathlib, statistics, sys, tempfile
+from benchmarks.beside.load import times
+from benchmarks.both import set_up
+with tempfile.TemporaryDirectory(prefix="raft-config-bench-") as folder:
+    set_up(pathlib.Path(folder), {"NAME": ("value", "")})
+    from raft_config import config
+    for _line in sys.stdin:
+        taken = times(lambda number: setattr(config, "NAME", f"value {number}"), 100)
+        print(statistics.median(taken), flush=True)
+"""
+"""Likewise. It answers each line with the seconds of a write on a node without peers."""
 
 LEADER, FOLLOWER = 0, 1
 CLIENTS = 64
@@ -69,10 +82,10 @@ def in_turn(
 
 
 @contextmanager
-def measures_of(checkout: Path) -> Iterator[dict[str, Callable[[], float]]]:
-    """Start a cluster; yield functions that measure the seconds per request, by their names."""
+def answering(checkout: Path, program: str) -> Iterator[Callable[[], str]]:
+    """Run the program in that checkout; yield a function that asks it for its next line."""
     with subprocess.Popen(  # noqa: S603 - our own program
-        [sys.executable, "-c", SERVE],
+        [sys.executable, "-c", program],
         cwd=checkout,
         env={**os.environ, "PYTHONPATH": str(checkout)},
         stdin=subprocess.PIPE,
@@ -80,14 +93,26 @@ def measures_of(checkout: Path) -> Iterator[dict[str, Callable[[], float]]]:
         text=True,
     ) as process:
 
-        def url_of(role: int) -> str:
-            """Asked before each measurement, because load can change who leads."""
+        def ask() -> str:
             assert process.stdout is not None
             print(file=process.stdin, flush=True)
-            return str(process.stdout.readline().split()[role])
+            return str(process.stdout.readline())
 
-        url_of(LEADER)  # waits until it runs
+        ask()  # waits until it runs
+        yield ask
+
+
+@contextmanager
+def measures_of(checkout: Path) -> Iterator[dict[str, Callable[[], float]]]:
+    """Start the nodes; yield functions that measure the seconds per request, by their names."""
+    with answering(checkout, WRITE_ALONE) as write_alone, answering(checkout, SERVE) as urls:
+
+        def url_of(role: int) -> str:
+            """Asked before each measurement, because load can change who leads."""
+            return urls().split()[role]
+
         yield {
+            "write on one node": lambda: float(write_alone()),
             "write through the leader": lambda: median_time(writer(url_of(LEADER))),
             "write through a follower": lambda: median_time(writer(url_of(FOLLOWER))),
             "linearizable read": lambda: median_time(reader(url_of(LEADER))),
