@@ -67,6 +67,10 @@ class Command:
         """Whether a part of the change happens later."""
         return self.apply_at is not None or self.expires_at is not None
 
+    @property
+    def has_conditions(self) -> bool:
+        return any(map(has_conditions, self.values.values()))
+
 
 @dataclass(frozen=True, slots=True)
 class FireSchedule:
@@ -198,10 +202,10 @@ def version_needed(command: AnyCommand) -> int:
     """The protocol version that every member must speak before this command may be in the log."""
     if not isinstance(command, Command):
         return _VERSIONS.get(type(command), REWRITE_VERSION)
-    texts = [*filter(has_conditions, command.values.values())]
-    if command.switch or any(text.startswith(_SALTED) for text in texts):
-        return REWRITE_VERSION
-    return 2 if texts else 1
+    if not (command.switch or command.has_conditions):
+        return 1
+    has_salt = any(str(text).startswith(_SALTED) for text in command.values.values())
+    return REWRITE_VERSION if command.switch or has_salt else 2
 
 
 def has_conditions(text: object) -> bool:
