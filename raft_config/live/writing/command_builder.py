@@ -19,7 +19,7 @@ from ...node.node import get_node
 from ...node.upkeep import scheduled_under_former_names
 from ...schema import Conditional, SchemaError, Setting, clean_together, declared, stored_name_of
 from ...schema.resolution import clean_each, declared_salt
-from ...state_machine import MAINTENANCE, REWRITE_VERSION, Note, Rewrite, is_off
+from ...state_machine import MAINTENANCE, REWRITE_VERSION, Note, Rewrite, State, is_off
 from ...storage.rows import whole_schedule
 from ..cache import latest, may_have_conditions
 from ..loaded import Loaded
@@ -66,13 +66,20 @@ def kept_conditions(loaded: Loaded, name: str, *, is_scheduled: bool) -> Conditi
 
     A scheduled one has none of a roll-out, or it could bring back what was taken back meanwhile.
     """
-    present, stored = loaded.conditions_of(name), loaded.stored_value(name)
-    if present and stored and is_scheduled and (rollout := rollout_in(stored.text)):
+    present = loaded.conditions_of(name)
+    if present and is_scheduled and (rollout := rollout_in(_lasting_text(name, loaded))):
         with suppress(SchemaError):  # it has another type, and was not in force
             before = rollout.before and declared()[name].decode_given(rollout.before)
             return before if isinstance(before, Conditional) else None
         return None
     return present
+
+
+def _lasting_text(name: str, loaded: Loaded) -> str | None:
+    """The stored text; for a temporary value, the one that returns at its end."""
+    schedule = {each.schedule_id: each for each in whole_schedule(get_config().database)}
+    state = State(dict(loaded.stored), scheduled=schedule)
+    return state.lasting_text(stored_name_of(name, loaded.stored) or name)
 
 
 def with_conditions(
