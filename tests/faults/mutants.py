@@ -164,8 +164,8 @@ MUTANTS: dict[str, Mutant] = {
     "vote not stored": Mutant(
         edit(
             node_row.encode_changes,
-            "compress(_STORED_FIELDS, differs))",
-            '(each for each in compress(_STORED_FIELDS, differs) if each != "voted_for"))',
+            "for n in replaced if",
+            'for n in replaced if n != "voted_for" and',
         ),
         test="tests/storage/test_durability.py"
         "::test_vote_that_was_expected_to_be_nothing_is_durable_all_the_same",
