@@ -70,6 +70,9 @@ class LatestState:
         poll_seconds: float = POLL_SECONDS,
     ) -> NodeState | None:
         """Return a state in which the condition holds; None if there is none within `seconds`."""
+        seen = self.seen_within(poll_seconds)
+        if seen is not None and condition(seen):
+            return seen
         deadline = self.monotonic() + seconds
         while True:
             is_last_look = self.monotonic() >= deadline

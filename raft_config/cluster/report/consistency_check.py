@@ -25,9 +25,8 @@ from django.utils import translation
 
 from ...conf import ETCD
 from ...node.node import Node, get_node
-from ...storage.machines.digests import take_digests
+from ...storage.machines.digests import stored_digests, take_digests
 from ...storage.machines.registry import names_of_machines
-from .facts import describe
 from .machine_comparison import compare_machines
 from .survey import PAGE_SECONDS, PeerAnswer, begin_survey, collect
 
@@ -118,7 +117,8 @@ def compare_hashes(
     wrong = [node.node_id] if is_wrong else differing
     agrees[node.node_id] = any(agrees.values())
     others = [each.facts for each in answers.values()]
-    machines = compare_machines(describe(node), others) if names_of_machines() else []
+    own = stored_digests(node.config.database, node.node_id)
+    machines = compare_machines(generation, own, others) if names_of_machines() else []
     # With etcd, the other nodes are known by their digests alone.
     equal = {name for each in machines for name in each.groups[0]} - answers.keys()
     agrees = dict.fromkeys(equal, True) | agrees

@@ -88,7 +88,8 @@ def diagnose(observed: Observation, probes: Probes | None = None) -> list[Findin
 
 
 def _differences(observed: Observation) -> Iterator[Finding]:
-    machines = compare_machines(observed.own, (each.facts for each in observed.others))
+    own, others = observed.own, (each.facts for each in observed.others)
+    machines = compare_machines(own.generation, own.machine_digests, others)
     yield from (each.finding() for each in machines if each.differing)
     named = {node_id for each in machines for node_id in each.differing}
     differing = [each.node_id for each in observed.nodes if each.disagrees]

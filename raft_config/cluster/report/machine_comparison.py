@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from itertools import chain
 
+from ...storage.machines.digests import StateDigest
 from . import findings
 from .facts import Facts
 from .finding_types import Finding
@@ -42,14 +44,15 @@ class Comparison:
         )
 
 
-def compare_machines(own: Facts, others: Iterable[Facts | None]) -> list[Comparison]:
+def compare_machines(
+    generation: str, own: Iterable[StateDigest], others: Iterable[Facts | None]
+) -> list[Comparison]:
     """One for each state machine that can be compared; a difference, if there is one."""
     digests: dict[tuple[str, int], dict[str, str]] = {}
+    theirs = (each.machine_digests for each in others if each and each.generation == generation)
     # Its own come last: an etcd also names those that this node has announced earlier.
-    for facts in (*others, own):
-        if facts is not None and facts.generation == own.generation:
-            for each in facts.machine_digests:
-                digests.setdefault((each.machine, each.index), {})[each.node_id] = each.digest
+    for each in chain(*theirs, own):
+        digests.setdefault((each.machine, each.index), {})[each.node_id] = each.digest
     found = [
         Comparison(machine, index, groups_of(by_node))
         for (machine, index), by_node in digests.items()

@@ -265,7 +265,9 @@ def check_machines(node: Node) -> Iterator[Finding]:
         return
     take_digests(node.config.database)
     others = (each.facts for each in ask_all(node).values())
-    compared = {each.machine: each for each in compare_machines(describe(node), others)}
+    own = describe(node)
+    comparisons = compare_machines(own.generation, own.machine_digests, others)
+    compared = {each.machine: each for each in comparisons}
     for name in names:
         subject = _("state machine %(machine)s") % {"machine": name}
         if (found := compared.get(name)) is None:
