@@ -11,7 +11,6 @@ import secrets
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
-from functools import cache
 from pathlib import Path
 from typing import Final
 
@@ -23,12 +22,11 @@ from django.db import (
     transaction,
 )
 from django.db import Error as DatabaseFailure
-from django.db.models import Model
 
 from ..models import MAX_COMMENT_CHARACTERS, Event, Node
 from .durability import node_transaction
 from .local.files import database_file, is_in_memory
-from .queries import name_of, select, vendor_of
+from .queries import Table, select, vendor_of
 from .vendors import WriteFault, vendor_raising
 
 LOCK_SECONDS: Final = 1
@@ -123,16 +121,6 @@ def require_readable(alias: str) -> None:
 
 def _read_each_table(alias: str) -> None:
     for model in apps.get_app_config("raft_config").get_models():
-        select(alias, _without_rows(model))
-
-
-@cache
-def _without_rows(model: type[Model]) -> str:
-    """No row has this key, but each column is named: a missing migration is found.
-
-    Each has the name of the table in front, or SQLite would take a missing one for a text.
-    """
-    table, fields = name_of(model), model._meta.fields  # noqa: SLF001 - Django's own API
-    columns = ", ".join(f'{table}."{each.column}"' for each in fields)
-    key = next(each.column for each in fields if each.primary_key)
-    return f'SELECT {columns} FROM {table} WHERE "{key}" IS NULL'  # noqa: S608 - our own names
+        # Each column is named, so a missing migration is found.
+        columns = (str(each.column) for each in model._meta.fields)  # noqa: SLF001 - Django's own API
+        select(alias, f"{Table(model, *columns).select} WHERE 1 = 0")

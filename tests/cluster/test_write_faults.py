@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
+
 import pytest
-from django.db import OperationalError, ProgrammingError
+from django.db import DatabaseError, OperationalError, ProgrammingError, connection
 from django.test import Client
+from django.test.utils import CaptureQueriesContext
 from django.urls import reverse
 
 from raft_config.cluster import describe
@@ -34,6 +37,17 @@ def test_every_door_says_why_the_database_cannot_be_written(
     assert wanted.text in doctor.out
     assert wanted.text in status.out
     assert page.context["cluster"].summary == wanted
+
+
+@pytest.mark.parametrize("watching", [nullcontext, lambda: CaptureQueriesContext(connection)])
+def test_node_says_to_migrate_if_the_row_lacks_a_column(leader, watching):
+    """SQLite would read the column's name as its value."""
+    execute("ALTER TABLE raft_config_node RENAME COLUMN rest_seconds TO later")
+    try:
+        with watching(), pytest.raises(DatabaseError, match="A migration is missing"):
+            read_index()
+    finally:
+        execute("ALTER TABLE raft_config_node RENAME COLUMN later TO rest_seconds")
 
 
 def test_other_nodes_learn_of_the_fault(leader, peers):

@@ -200,7 +200,7 @@ def test_leader_without_room_for_its_log_lets_another_node_lead(leader, text, le
     """It could write heartbeats for ever: they take the place of the ones before."""
 
     def fail(execute, sql, *more):
-        if sql.startswith('INSERT INTO "raft_config_logentry"'):
+        if sql.startswith("INSERT") and "raft_config_logentry" in sql:
             raise OperationalError(text)
         return execute(sql, *more)
 

@@ -69,7 +69,7 @@ class SQLite(Vendor):
         """
         connection = self.connection
         if connection.execute_wrappers or connection.queries_logged:
-            return super()._run(cursor, statement, given, has_rows=has_rows)
+            return super()._run(cursor, _strict(statement), given, has_rows=has_rows)
         connection.validate_no_broken_transaction()
         with connection.wrap_database_errors:
             return list(cursor.cursor.connection.execute(_for_driver(statement), given or ()))
@@ -140,10 +140,15 @@ class SQLite(Vendor):
         return is_of_django or is_known or isinstance(error, _OF_COMMANDS)
 
 
+def _strict(statement: str) -> str:
+    """In double quotes, SQLite takes the name of a missing column for a text, without an error."""
+    return statement.replace('"', "`")
+
+
 @lru_cache(maxsize=256)
 def _for_driver(statement: str) -> str:
     """With the placeholders of sqlite3. Our statements have no other percent signs."""
-    return re.sub(r"%\((\w+)\)s", r":\1", statement).replace("%s", "?")
+    return re.sub(r"%\((\w+)\)s", r":\1", _strict(statement)).replace("%s", "?")
 
 
 @cache
