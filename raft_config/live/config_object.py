@@ -173,7 +173,7 @@ class DeclaredConfig(Reader):
             if is_called_by_mock():
                 _module("assignments").patch(name, value)
             elif not (is_under_test() and _module("assignments").assign(name, value)):
-                self.set(name, value)
+                self.update({name: value})
 
         def __delattr__(self, name: str) -> None:
             if name not in self:

@@ -12,7 +12,7 @@ from contextlib import suppress
 from ..exceptions import ConfigurationError, InvalidCommandError, noop
 from ..node.node import Node
 from ..schema import DecryptionError, SchemaError, setting_of
-from ..schema.encryption import key_id_of
+from ..schema.encryption import key_id_of, token_of
 from ..state_machine import Scheduled, State, Value
 from . import history
 from .cache import latest
@@ -24,10 +24,9 @@ def require_known_keys(node: Node, texts: Iterable[str]) -> None:
     A node that does not answer stops no change. Its doctor reports the secret once it arrives.
     """
     needed = set()
-    for text in texts:
+    for text in filter(token_of, texts):
         with suppress(SchemaError):  # not encrypted here, so its key is unknown
             needed.add(key_id_of(text))
-    needed.discard(None)
     others = node.keys_of_others() if needed else {}
     if lacking := sorted(node_id for node_id, keys in others.items() if not needed <= {*keys}):
         raise InvalidCommandError(

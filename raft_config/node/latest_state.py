@@ -48,7 +48,8 @@ class LatestState:
 
     def notify(self) -> None:
         with self._changed:
-            self._changed.notify_all()
+            if self._waiting:
+                self._changed.notify_all()
 
     def look_up(self, load: Callable[[], Loaded]) -> Loaded:
         """Load the stored state, and remember it for all threads."""

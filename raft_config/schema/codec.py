@@ -131,7 +131,7 @@ class Codec(Generic[T]):
         raw_cases = [(condition, self.to_json(each)) for condition, each in cases]
         require_json([raw, raw_cases])
         text = typed_text(self.kind.stored, raw, raw_cases, salt)
-        return cast("T", self.decode_given(text) if cases else self.decode(text)), text
+        return cast("T", self.decode_given(text) if cases else self._decode_held(text)), text
 
     def decode(self, text: str) -> T:
         """The value in a stored text, ignoring conditions. Raises only SchemaError."""
@@ -142,6 +142,10 @@ class Codec(Generic[T]):
             if self.kind.stored == "bool":
                 return cast("T", False)  # noqa: FBT003 - the value
             return self.default if meanwhile is None else self.decode(meanwhile)
+        return self._decode_held(text)
+
+    def _decode_held(self, text: str) -> T:
+        """The value in a text that is not switched off."""
         token = schema.encryption.token_of(text)
         if token is None and not self.secret:
             return self._load(*parse_typed(text))

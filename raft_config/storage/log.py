@@ -140,10 +140,8 @@ class DatabaseLog(LogView):
                 raise InvariantViolatedError(f"Entry {keep_from - 1} is not stored.")
             base_index, base_term = keep_from - 1, term
         self._chunks(incoming=False).delete()
-        offsets = range(0, len(data), STORED_CHUNK_BYTES)
-        CHUNKS.insert(
-            self.alias, ((False, at, data[at : at + STORED_CHUNK_BYTES]) for at in offsets)
-        )
+        for at in range(0, len(data), STORED_CHUNK_BYTES):
+            CHUNKS.insert(self.alias, [(False, at, data[at : at + STORED_CHUNK_BYTES])])
         self._entries().filter(index__lt=keep_from).delete()
         return self._replace_snapshot(meta, (base_index, base_term))
 

@@ -98,12 +98,15 @@ class Table:
         self._find = f"{self.select} WHERE {self._key} IN"
         self._forget = f'DELETE FROM {self.name} WHERE "index" <= %(index)s'  # noqa: S608 - likewise
 
-    def insert(self, alias: str, rows: Iterable[Row], on_conflict: str = "") -> None:
+    def insert(self, alias: str, rows: Sequence[Row], on_conflict: str = "") -> None:
         # Not `executemany`. It releases Python's global lock for each row, and a busy process takes
         # long to get that back, while this transaction keeps the node locked.
-        for some in _batches(rows):
-            places = ", ".join([self._row] * len(some))
-            execute(alias, f"{self._insert} {places} {on_conflict}", [*chain(*some)])
+        if len(rows) == 1:
+            vendor_of(alias).execute(f"{self._insert} {self._row} {on_conflict}", rows[0])
+        elif rows:
+            for some in _batches(rows):
+                places = ", ".join([self._row] * len(some))
+                execute(alias, f"{self._insert} {places} {on_conflict}", [*chain(*some)])
 
     def upsert(self, alias: str, rows: Sequence[Row]) -> None:
         """Store rows with distinct keys; replace stored ones with the same keys."""
