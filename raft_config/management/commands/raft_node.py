@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import threading
+from datetime import timedelta
 from typing import Any
 
 from celery import Celery, current_app
@@ -37,7 +38,7 @@ def private_schedule() -> dict[str, dict[str, Any]]:
         "task": tick.name,
         "args": (INTERVALS,),
         "schedule": schedule,
-        "last_run_at": schedule.now() - schedule.run_every,
+        "last_run_at": schedule.now() - timedelta(seconds=seconds),
         "options": {"queue": queue_name(), "expires": KEPT_BEATS * seconds},
     }
     return {tick.name: entry}
