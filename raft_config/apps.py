@@ -107,7 +107,7 @@ def _begin_request(sender: Any, **_: Any) -> None:
     watcher.keep_time(has_request=True)
     if config.url:
         _note_served_from_now_on()
-    if (config.peers or config.join or config.driver == "web") and _is_web_server(sender):
+    if (config.has_peers or config.driver == "web") and _is_web_server(sender):
         _module("cluster.driver").standby_driver.start()
 
 

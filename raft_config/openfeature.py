@@ -150,7 +150,7 @@ class RaftConfigProvider(AbstractProvider):
 
 def _has_cluster() -> bool:
     config = get_config()
-    return bool(config.peers or config.join) or config.engine == ETCD
+    return config.has_peers or config.engine == ETCD
 
 
 def _is_current() -> bool:

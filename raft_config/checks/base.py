@@ -53,7 +53,7 @@ def valid_config() -> RaftConfig | None:
 
 def may_have_peers(config: RaftConfig) -> bool:
     """Whether it is one of several nodes, or can become one: others can join a node with a URL."""
-    return bool(config.peers or config.join or config.url)
+    return bool(config.has_peers or config.url)
 
 
 def error_or_warning(config: RaftConfig, number: int, problem: str, hint: str) -> CheckMessage:

@@ -136,7 +136,7 @@ def check_tables_are_our_own(config: RaftConfig) -> Iterator[CheckMessage]:
         f"The tables in {entry_name(config)} belong to node {owner!r}, but this is node "
         f"{config.node_id!r}."
     )
-    if [*members.by_id] == [owner] and not (config.peers or config.join):
+    if members.is_only_member(owner) and not config.has_peers:
         if not config.url:
             return  # nobody can join it, so its name is of no consequence
         hint = (
@@ -158,7 +158,7 @@ def check_tables_are_of_the_engine(config: RaftConfig) -> Iterator[CheckMessage]
     owner, members = _owner(config)
     if owner is None or not members.voters:
         return
-    followed = ETCD if members.voters == {ETCD} else "raft"
+    followed = ETCD if members.is_only_voter(ETCD) else "raft"
     if followed != config.engine:
         yield Error(
             f"The tables in {entry_name(config)} follow the engine {followed!r}, and "

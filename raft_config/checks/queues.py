@@ -22,7 +22,7 @@ def check_queue(config: RaftConfig) -> Iterator[CheckMessage]:
     """W023: on a shared broker, another node's worker would take the ticks of this one."""
     # A project with a Celery app has imported it by now.
     celery = sys.modules.get("celery")
-    if celery is None or not (config.peers or config.join):
+    if celery is None or not config.has_peers:
         return
     conf = celery.current_app.conf
     found = sorted(set(_tick_queues(conf)))

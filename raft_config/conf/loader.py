@@ -197,7 +197,7 @@ def _contradictions(config: RaftConfig) -> Iterator[tuple[str, str]]:
         ids = ", ".join(sorted(config.peers))
         why = f"must be one of the ids in {name_of('PEERS')} ({ids}), not {config.node_id!r}. "
         yield "NODE_ID", why + "Give each node its own id there, or let this one JOIN."
-    if (config.peers or config.join) and not config.secrets:
+    if config.has_peers and not config.secrets:
         yield "SECRETS", f"is needed as soon as there are PEERS or JOIN. {parsers.MAKE_KEY}"
     if config.join and not config.url:
         yield "URL", "is needed with JOIN: set it to the address of this node."

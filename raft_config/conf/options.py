@@ -168,9 +168,14 @@ class RaftConfig:
     to move to it."""
 
     @property
+    def has_peers(self) -> bool:
+        """Whether these settings name other nodes. The log may know others: see `NodeState`."""
+        return bool(self.peers or self.join)
+
+    @property
     def is_single_and_web_driven(self) -> bool:
         """Whether this is a node without peers, whose web processes do the driver's work."""
-        return self.standby_driver and not (self.peers or self.join) and self.engine != ETCD
+        return self.standby_driver and not self.has_peers and self.engine != ETCD
 
     @property
     def queue(self) -> str:

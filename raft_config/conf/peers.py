@@ -30,7 +30,7 @@ def new_peers(config: RaftConfig, configuration: Configuration) -> list[str]:
 
 def differences(config: RaftConfig, configuration: Configuration) -> Iterator[PeersMismatch]:
     """Compare PEERS with the members; yield nothing if either is empty, or after a move to etcd."""
-    if not (config.peers and configuration.members) or configuration.voters == {ETCD}:
+    if not (config.peers and configuration.members) or configuration.is_only_voter(ETCD):
         return
     if new := ", ".join(new_peers(config, configuration)):
         yield PeersMismatch(

@@ -58,6 +58,12 @@ class Configuration:
         """Whether this is the empty configuration of a node that has not joined a cluster yet."""
         return not self.members and not self.generation
 
+    def is_only_member(self, node_id: str) -> bool:
+        return self.by_id.keys() == {node_id}
+
+    def is_only_voter(self, node_id: str) -> bool:
+        return self.voters == {node_id}
+
     def is_majority(self, node_ids: Collection[str]) -> bool:
         """Whether a majority of the voters is among these nodes; other nodes do not count."""
         return len(self.voters.intersection(node_ids)) >= self.majority

@@ -130,7 +130,7 @@ def _promote(configuration: Configuration, event: Promote) -> Configuration | Re
 def _remove(configuration: Configuration, event: Remove) -> Configuration | Refusal:
     if event.node_id not in configuration.by_id:
         return Refusal.UNKNOWN_MEMBER
-    if configuration.voters == {event.node_id}:
+    if configuration.is_only_voter(event.node_id):
         return Refusal.LAST_VOTER
     return configuration.without_member(event.node_id)
 

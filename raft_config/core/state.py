@@ -189,12 +189,12 @@ class NodeState:
     @property
     def is_alone(self) -> bool:
         """Whether this node is the only member, so that no other node relies on it."""
-        return self.configuration.by_id.keys() == {self.node_id}
+        return self.configuration.is_only_member(self.node_id)
 
     @property
     def is_only_voter(self) -> bool:
         """Whether this node is a quorum by itself. It may have learners."""
-        return self.configuration.voters == {self.node_id}
+        return self.configuration.is_only_voter(self.node_id)
 
 
 def new_node(

@@ -49,7 +49,7 @@ class ReachabilityCheck:
 
     def is_checked(self, state: NodeState) -> bool:
         config = self._node.config
-        return bool((config.peers or config.join) and config.url) and not state.is_alone
+        return bool(config.has_peers and config.url) and not state.is_alone
 
     def check(self, seen: NodeState) -> None:
         """Allow or forbid the node to lead, if there is news; `seen` is its recent state."""

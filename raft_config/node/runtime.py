@@ -72,7 +72,7 @@ class BaseNode(ABC):
         jitter: Callable[[], float] = random.random,
     ) -> None:
         self.config = config
-        self._node_id = config.node_id if config.peers or config.join else ""
+        self._node_id = config.node_id if config.has_peers else ""
         self.clock = clock
         self.monotonic = monotonic
         self.jitter = jitter
@@ -106,7 +106,7 @@ class BaseNode(ABC):
             # Nodes with other PEERS are another cluster, and must not accept this log as theirs.
             generation = generation_of(peers) if len(peers) > 1 else uuid.uuid4().hex
             configuration = replace(first, generation=generation)
-        alone = configuration.voters == {self.node_id}
+        alone = configuration.is_only_voter(self.node_id)
         wait = 0.0 if alone else timing.election_timeout_seconds * (1 + self.jitter())
         return new_node(
             self.node_id,

@@ -217,8 +217,8 @@ class DatabaseStorage:
 
     def _may_begin_again(self, row: Columns) -> bool:
         """Whether no other node can rely on this one: it was the only member all the time."""
-        members = decode_configuration(row["configuration"]).by_id.keys()
-        return members == {row["node_id"]} and self._rollback_detector.was_alone(row["incarnation"])
+        is_alone = decode_configuration(row["configuration"]).is_only_member(row["node_id"])
+        return is_alone and self._rollback_detector.was_alone(row["incarnation"])
 
     def _continue_from_copy(self, row: Columns) -> Columns:
         """Continue from the older copy as another incarnation, which counts its saves from here."""

@@ -123,7 +123,7 @@ def make_room_for_dump(instance: Node, using: str) -> None:
 
 
 def _is_alone(node_id: str, configuration: Any) -> bool:
-    return decode_configuration(configuration).by_id.keys() == {node_id}
+    return decode_configuration(configuration).is_only_member(node_id)
 
 
 def snapshot_through_end(alias: str) -> tuple[NodeState, bytes]:

@@ -204,7 +204,7 @@ def _why_not_ready(view: QuorumView, node_id: str) -> str:
 
 def _remove(view: QuorumView, operation: Operation) -> OperationPlan:
     node_id = operation.node_id
-    if view.configuration.voters == {node_id}:
+    if view.configuration.is_only_voter(node_id):
         refusal = _("Node %(node)s is the last voter. Without it there is no cluster.")
         return OperationPlan("", refusal % {"node": node_id})
     after = view.after(view.configuration.without_member(node_id))

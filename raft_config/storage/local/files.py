@@ -96,7 +96,7 @@ def saves_path(config: RaftConfig, incarnation: str) -> str:
     if config.version_file:
         return f"{config.version_file}.saves"
     path = _temporary_path(config, incarnation, "saves")
-    if not path and (config.peers or config.join or config.url):
+    if not path and (config.has_peers or config.url):
         logger.warning(
             "There is no temporary folder, so an older copy of the database may not be "
             "recognised. Set VERSION_FILE to a path on a disk that this node can write."
