@@ -22,6 +22,7 @@ real = time_machine.escape_hatch.time
 def follow(path: Path) -> None:
     """Do so from now on, in this process."""
     traveller = time_machine.travel(time.time() + read(path), tick=True).start()
+    time.time()  # it begins to tick only when it is first read
 
     def poll() -> None:
         last = read(path)
@@ -30,6 +31,7 @@ def follow(path: Path) -> None:
             found = read(path)
             if found != last:
                 traveller.move_to(real.time() + found, tick=True)
+                time.time()
                 last = found
 
     threading.Thread(target=poll, name="clock", daemon=True).start()

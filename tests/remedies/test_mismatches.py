@@ -28,9 +28,9 @@ sys.modules[ROOT_URLCONF] = types.ModuleType(ROOT_URLCONF)
 sys.modules[ROOT_URLCONF].urlpatterns = []
 """
 OTHER_RELEASE = """
-from raft_config.transport import wire
-dump_json = wire.dump_json
-wire.dump_json = lambda found: dump_json(found).replace('"term"', '"epoch"')
+from raft_config.core import encoding
+dump_json = encoding.dump_json
+encoding.dump_json = lambda found: dump_json(found).replace('"term"', '"epoch"')
 """
 
 
