@@ -139,7 +139,7 @@ class RaftConfig:
     The same list on every node."""
     timing: RaftSettings = field(default_factory=lambda: DEFAULT_TIMING)
     tick_interval_seconds: float = 1.0
-    """How often beat starts the task that drives the node."""
+    """How often beat starts the task that drives the node; in `raft_node`, a tenth as often."""
     rpc_timeout_seconds: float = RaftSettings().election_timeout_seconds
     """How long a node waits for the answer of a peer; by default the election timeout."""
     write_timeout_seconds: float = 5.0
