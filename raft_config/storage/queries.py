@@ -126,8 +126,8 @@ class Table:
         execute(alias, self._forget, {"index": index})
 
 
-def _batches(rows: Iterable[Row]) -> Iterator[list[Row]]:
-    """As many rows at a time as fit into a statement; at least one."""
+def _batches(rows: Sequence[Row]) -> Iterator[list[Row]]:
+    """As many rows at a time as fit into a statement; at least one, so there must be some."""
     batch: list[Row] = []
     total = 0
     for row in rows:
@@ -137,8 +137,7 @@ def _batches(rows: Iterable[Row]) -> Iterator[list[Row]]:
             batch, total = [], 0
         batch.append(row)
         total += size
-    if batch:
-        yield batch
+    yield batch
 
 
 def insert_if_missing(alias: str, row: Model) -> None:
