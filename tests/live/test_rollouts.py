@@ -323,16 +323,19 @@ def test_value_scheduled_meanwhile_does_not_bring_back_what_was_taken_back(befor
         assert ({*visit("LIMIT", range(50))}, conditions("LIMIT")) == ({30}, before)
 
 
-def test_value_scheduled_while_a_temporary_change_hides_it_keeps_none_of_its_steps():
+@pytest.mark.parametrize("name", ["LIMIT", "SIZE"])
+def test_value_scheduled_while_a_temporary_change_hides_it_keeps_none_of_its_steps(site, name):
     rollouts.start("LIMIT", 50, HALF)
     config.set("LIMIT", 1, expires_at=timezone.now() + timedelta(minutes=5))
-    config.set("LIMIT", 30, apply_at=timezone.now() + timedelta(days=1))
+    if name != "LIMIT":
+        site({name: Setting(10, renamed_from="LIMIT")})
+    config.set(name, 30, apply_at=timezone.now() + timedelta(days=1))
     with time_machine.travel(timezone.now() + timedelta(hours=1)):
         get_node().tick()
-        rollouts.take_back("LIMIT")
+        rollouts.take_back(name)
     with time_machine.travel(timezone.now() + timedelta(days=2)):
         get_node().tick()
-        assert {*visit("LIMIT", range(50))} == {30}
+        assert {*visit(name, range(50))} == {30}
 
 
 def test_it_comes_back_after_a_temporary_change(supervisor):

@@ -19,7 +19,7 @@ from ...node.node import get_node
 from ...node.upkeep import scheduled_under_former_names
 from ...schema import Conditional, SchemaError, Setting, clean_together, declared, stored_name_of
 from ...schema.resolution import clean_each, declared_salt
-from ...state_machine import MAINTENANCE, REWRITE_VERSION, Note, Rewrite, State, is_off
+from ...state_machine import MAINTENANCE, REWRITE_VERSION, Note, Rewrite, is_off
 from ...storage.rows import whole_schedule
 from ..cache import latest, may_have_conditions
 from ..loaded import Loaded
@@ -77,9 +77,14 @@ def kept_conditions(loaded: Loaded, name: str, *, is_scheduled: bool) -> Conditi
 
 def _lasting_text(name: str, loaded: Loaded) -> str | None:
     """The stored text; for a temporary value, the one that returns at its end."""
-    schedule = {each.schedule_id: each for each in whole_schedule(get_config().database)}
-    state = State(dict(loaded.stored), scheduled=schedule)
-    return state.lasting_text(stored_name_of(name, loaded.stored) or name)
+    stored = loaded.stored_value(name)
+    if stored is None:
+        return None
+    # The schedule is newer than `loaded`, and may have moved to the present name since.
+    names = (name, *loaded.declared[name].renamed_from)
+    schedule = whole_schedule(get_config().database)
+    ends = (each.values for each in schedule if each.guard == stored.index)
+    return next((end[each] for end in ends for each in names if each in end), stored.text)
 
 
 def with_conditions(
