@@ -31,9 +31,10 @@ def find_account(user: object) -> Any:
 
 
 def account_note(user: object) -> Note:
-    """Names the account, for the command within a request; empty if there is no such account.
+    """A note that identifies the author's account on this node; empty if there is no account.
 
-    An approval replaces that command's note, so earlier releases ignore this.
+    It is stored in the command within a request. An approval replaces that note, so earlier
+    releases ignore it.
     """
     key = getattr(find_account(user), "pk", None)
     if key is None:
@@ -42,7 +43,7 @@ def account_note(user: object) -> Note:
 
 
 def is_author(user: object, request: ChangeRequest) -> bool:
-    """Case does not count: "Ada" on one node may well be "ada" on another."""
+    """Whether this user filed the request. Case is ignored: "Ada" may be "ada" on another node."""
     names = username_of(user), request.note.user
     if len({unicodedata.normalize("NFKC", name).strip().casefold() for name in names}) == 1:
         return True

@@ -69,7 +69,7 @@ class ProcessValues:
         return layer
 
     def remove_layer(self, layer: Layer) -> None:
-        # By identity: of two that overlap in threads or tasks, either may end first.
+        # Remove by identity: layers from different threads or tasks may end in any order.
         with _overlay_lock:
             self.layers = [each for each in self.layers if each is not layer]
             self._merge_layers()
@@ -169,7 +169,7 @@ def shows(index: int) -> bool:
     """Whether reads show `index`, which this node has applied, or a later version."""
     if latest().version >= index:
         return True
-    refresher_of(get_config()).try_again()  # an earlier look or failure does not answer this
+    refresher_of(get_config()).try_again()  # a cached look or failure may predate `index`
     return latest().version >= index
 
 
@@ -218,7 +218,7 @@ def _decoded(settings: Mapping[str, Setting], texts: Mapping[str, str]) -> dict[
 
 
 def _same_as_before(name: str, text: str, settings: Mapping[str, Setting]) -> Conditional | None:
-    """The value if its text is the same as before. It may be long, and each change loads all."""
+    """Reuse the decoded value if its text is unchanged. Every change reloads all the settings."""
     before = state.loaded
     if before is None or before.declared is not settings or name not in before.conditional:
         return None
@@ -233,7 +233,7 @@ def _forget(*, setting: str, **_: object) -> None:
 
 
 def note_migrated(*, using: str, **_: object) -> None:
-    """For Django's signal `post_migrate`, which `flush` sends too, after a test that wrote."""
+    """Reload the values after `post_migrate`. `flush` sends that signal too, as between tests."""
     with suppress(ConfigurationError, DatabaseFailure, TimeoutError):  # there may be no tables yet
         config = get_config()
         if using != config.database:

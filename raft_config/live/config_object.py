@@ -145,7 +145,7 @@ class DeclaredConfig(Reader):
         if consistency not in CONSISTENCIES:
             raise ValueError(f"consistency is one of {CONSISTENCIES}, not {consistency!r}")
         index = None if at_least is None else int(at_least)  # a header has it as text
-        if self.is_overlaid(name) or name not in self:  # which raises KeyError
+        if self.is_overlaid(name) or name not in self:  # `self[name]` raises KeyError
             return self[name]
         if consistency == "linearizable":
             index = max(index or 0, _writing("proposals").read_index(timeout_seconds))
@@ -252,7 +252,7 @@ def wait_until_applied(
 
 @cache
 def _module(name: str) -> ModuleType:
-    """A neighbour that is imported when it is first needed: pages that only read need no peers."""
+    """Import a sibling module on first use, so that a process that only reads never loads it."""
     return import_module(f".{name}", __package__)
 
 

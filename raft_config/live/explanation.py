@@ -39,7 +39,7 @@ class Explanation:
     """A value and its reason."""
 
     value: Any
-    """What code reads for a visitor of whom no more is known."""
+    """The value that code would read, given only what is known about the visitor."""
     source: str
     """As `config.source`: "environment", "cluster" or "default"."""
     reason: str
@@ -50,7 +50,7 @@ class Explanation:
     is_certain: bool = True
     """False if the real visitor may get another value. The reason then says on what it depends."""
     assumed: tuple[str, ...] = ()
-    """Translated phrases for what nobody has said about the visitor, such as "language is en"."""
+    """Translated phrases for what was assumed about the visitor, such as "language is en"."""
 
     def __str__(self) -> str:
         return self.reason
@@ -112,7 +112,7 @@ def explain_conditions(name: str, conditional: Conditional, visitor: Visitor) ->
 def _checks(conditional: Conditional, visitor: Visitor, salt: str) -> Iterator[_Check]:
     """One for each condition, up to the first that surely holds."""
     taken: defaultdict[str, float] = defaultdict(float)
-    perhaps: defaultdict[str, float] = defaultdict(float)  # by conditions that are open
+    perhaps: defaultdict[str, float] = defaultdict(float)  # shares of conditions that may hold
     for _text, condition, _value in conditional.rules:
         check, of = _check_comparisons(condition, visitor), condition.share_of
         if check.holds is not False and condition.share and (of or condition.share < ALL):
@@ -145,7 +145,7 @@ def _check_comparisons(condition: Condition, visitor: Visitor) -> _Check:
 def _check_share(
     condition: Condition, visitor: Visitor, salt: str, start: float, perhaps: float
 ) -> _Check:
-    """Earlier shares have the places up to `start`, and perhaps so many more."""
+    """Earlier shares cover the places up to `start`, and may cover `perhaps` more."""
     of, who, end = condition.share_of, _who(visitor), start + (condition.share or 0)
     place = condition.place_of(visitor, salt)
     if of and _is_unknown(of, visitor):
@@ -168,7 +168,7 @@ def _check_share(
 
 
 def _is_unknown(attribute: str, visitor: Visitor) -> bool:
-    """Only after the attribute was asked for."""
+    """Whether the attribute could not be found. Call this only after it was looked up."""
     return attribute in visitor.unasked or (attribute == "site" and not visitor.attribute("site"))
 
 

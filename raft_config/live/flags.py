@@ -17,7 +17,7 @@ FOR_EVERYBODY: Final = "everybody"
 
 
 class FlagVisitor(Visitor):
-    """The visitor of an evaluation context. What that leaves out is asked of the one `around`."""
+    """The visitor of an OpenFeature context. Missing attributes come from the visitor `around`."""
 
     def __init__(
         self, targeting_key: str, attributes: Mapping[str, Any], around: Visitor | None
@@ -40,7 +40,7 @@ class FlagVisitor(Visitor):
 
 
 class Evaluation(NamedTuple):
-    """A value with OpenFeature's word for its reason; or that for an error, and what went wrong."""
+    """A value with its OpenFeature reason, or an OpenFeature error code with a message."""
 
     value: Any = None
     reason: str = "ERROR"
@@ -50,7 +50,7 @@ class Evaluation(NamedTuple):
 
 
 def evaluate(name: str, visitor: Visitor) -> Evaluation:
-    """A declared setting for this visitor. Where `config` falls back, this names an error."""
+    """Evaluate a setting for this visitor. Where `config` would fall back, return an error."""
     loaded = current()
     if not (name in state.overlay or declared()[name].is_from_environment):
         # A test without the database has the defaults too, but nothing has failed.

@@ -38,7 +38,7 @@ class Forecast:
     is_pending: bool
     """False for the end of a temporary change that has not begun: it cannot be cancelled yet."""
     decided: frozenset[str]
-    """The names that it sets. An end leaves out those that are changed before it."""
+    """The names that it will set. An expiry skips the settings that are changed before it."""
 
     @property
     def change(self) -> Pending:

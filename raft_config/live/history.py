@@ -169,7 +169,7 @@ def temporary_changes() -> list[Plan]:
 
 
 def were_temporary(texts: Mapping[str, str], among: Iterable[Plan]) -> set[str]:
-    """The settings that had this text only as a temporary value, the last time that they had it."""
+    """The settings whose given text was temporary the last time that they had it."""
     made_lasting, candidates = set(), defaultdict(list)
     for plan in among:
         if plan.is_cancelled:
@@ -187,7 +187,7 @@ def were_temporary(texts: Mapping[str, str], among: Iterable[Plan]) -> set[str]:
 
 
 def _last_change_to(wanted: SettingState) -> Change | None:
-    """Switching off and resuming repeat the value, and do not set it."""
+    """The last change that set this value. Switching off and resuming do not count."""
     for change in recent(wanted.name, SEARCHED_CHANGES):
         old, new = before_and_after(change)
         if new.has_value_of(wanted) and old.is_off == new.is_off:
@@ -203,7 +203,7 @@ def _has_made(plan: Plan, change: Change) -> bool:
 
 
 def under_present_names(texts: Mapping[str, str | None]) -> dict[str, str | None]:
-    """The texts of one change, which also resets the former names of what it sets."""
+    """The texts of one change, by current name. A value wins over the reset of a former name."""
     present = present_names()
     found: dict[str, str | None] = {}
     for stored_name, text in texts.items():
@@ -284,11 +284,12 @@ def scheduled() -> list[Scheduled]:
 
 
 def _reversal(states: NameStates, index: int) -> Reversal:
-    """What brings each name back to the first text of its state, which it had at `index`."""
+    """The changes that give each name the text that it had at `index`."""
     found = sorted(_by_present_name(states).items())
     differing = [(name, text, at) for name, (text, present, at) in found if text != present]
     if older := [name for name, _, at in differing if 0 < at <= index]:
-        # Another text for the same value, unless a temporary one has hidden it meanwhile.
+        # These were last set before `index`, so only maintenance has changed their text. Leave them
+        # alone, unless the history shows a later change: a temporary value may have hidden them.
         changed = {name for name, change in latest(older).items() if change.index > index}
         differing = [each for each in differing if each[0] not in older or each[0] in changed]
     texts = {name: text for name, text, _ in differing if text is not None}

@@ -67,7 +67,7 @@ class Loaded:
         return self.refresher.age_seconds if self.is_complete else math.inf
 
     def as_read(self, name: str, conditional: Conditional) -> Conditional:
-        """The conditions for a request, which the guard of a roll-out may count."""
+        """The conditions as requests read them: wrapped for counting, if a roll-out is watched."""
         stored = self.stored_value(name)
         if stored is None or f'"{ROLLOUT}":' not in stored.text:
             return conditional
@@ -86,7 +86,7 @@ class Loaded:
         return found if isinstance(found, Conditional) else None
 
     def salt_for(self, name: str, value: Conditional) -> str:
-        """The salt that these conditions would have: shares keep their visitors."""
+        """The salt for these conditions. Reusing the current one keeps visitors in their shares."""
         present = self.conditions_of(name)
         return value.salt or (present and present.salt) or declared_salt(name)
 

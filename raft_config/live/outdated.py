@@ -29,7 +29,7 @@ def outdated_among(requests: Sequence[ChangeRequest]) -> dict[int, str]:
             if change and change.index > request.number:
                 facts = {"name": name, "user": change.note.user or change.note.origin}
                 return _("%(name)s was changed by %(user)s since.") % facts
-            # Only the history knows of a reset.
+            # A reset leaves no index behind, so only the history can rule one out.
             if set_at > request.number or (oldest > request.number and not set_at):
                 return _("The history no longer shows whether %s was changed since.") % name
         command = request.command

@@ -26,7 +26,7 @@ class Pin:
 
     def __init__(self, loaded: Loaded | None = None) -> None:
         self.loaded = loaded
-        # Not shared: a process forked while another request holds it would wait forever.
+        # One lock per pin: a shared lock that is held during a fork would block the child forever.
         self.lock = threading.Lock()
         self.for_visitor: Mapping[str, Any] = {} if loaded is None else loaded.for_visitor
 

@@ -30,7 +30,8 @@ _offering: Final = threading.Lock()
 _LATER_METHODS: Final = frozenset(
     {"context", "is_switched_off", "switch_off", "resume", "aswitch_off", "aresume"}
 )
-"""A project may have had a setting with one of these names first. The method is `_NAME`."""
+"""Methods that a setting of the same name overrides, because a project may have declared it before
+the method existed. Each is defined as `_NAME`, and found by `__getattr__`."""
 
 
 class Reader:
@@ -255,7 +256,7 @@ def _getter(name: str, *, copies: bool) -> Callable[[Reader], Any]:
 
 def unknown_attribute(name: str) -> AttributeError:
     """The error for `config.NAME` where no such setting is declared."""
-    # Without a name, or Python 3.12 adds a hint of its own.
+    # name=None keeps Python 3.12 from adding a hint of its own.
     return AttributeError(_unknown(name), name=None)
 
 

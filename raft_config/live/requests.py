@@ -78,7 +78,7 @@ def find_request(number: int) -> ChangeRequest | None:
 
 
 def events(limit: int = 1, **filters: Any) -> Iterator[tuple[int, ChangeRequest]]:
-    """Where the history has a request filed or closed, newest first; each with that index."""
+    """The filings and closings of requests in the history, newest first, with their indexes."""
     rows = Change.objects.using(history.database()).filter(name=REQUEST, **filters)
     for index, text in rows.values_list("index", "new_text")[:limit]:
         yield index, _renamed(ChangeRequest.from_text(str(text)))
@@ -120,7 +120,7 @@ def effects_of_request(
 
 
 def consequences_of(number: int, reader: Any = None, wording: Wording = PLAIN) -> list[Consequence]:
-    """Those of the request with this number; none if it can no longer be approved."""
+    """The consequences of approving this request; none if it can no longer be approved."""
     request = next((each for each in open_requests() if each.number == number), None)
     if request is None or why_outdated(request):
         return []
@@ -143,7 +143,7 @@ def status_in_words(request: ChangeRequest) -> str:
 def effect_in_words(
     request: ChangeRequest, names: Collection[str], write_time: Callable[[float], str]
 ) -> str:
-    """What the values of a request do not say: its times, switches, or that it cancels them."""
+    """Describe what a request does besides setting values: times, switches or a cancellation."""
     command = request.command
     if isinstance(command, CancelSchedule):
         return _("Cancels scheduled change %d: it will not set these values.") % command.schedule_id
@@ -160,9 +160,9 @@ def effect_in_words(
 
 
 def may_approve(user: Any, request: ChangeRequest) -> bool:
-    """Another person than the author, who sees all of it, and may approve what needs that."""
+    """Whether the user is not the author, sees all the settings, and may approve them."""
     settings = declared()
-    # If this node declares none of them with approval=True, any may be the reason.
+    # If none of them needs approval on this node, require the permission for all of them.
     names = needing_approval(request.names) or request.names
     return (
         not is_author(user, request)
@@ -274,7 +274,7 @@ def _require_current(request: ChangeRequest) -> None:
 
 
 def _validate(request: ChangeRequest, user: object, seconds: float | None) -> dict[str, int]:
-    """Raise unless the change could be made now. Return what the log has to find unchanged."""
+    """Raise unless the change could be made now. Return the indexes for its compare-and-set."""
     names = [name for name in request.names if name in declared()]
     if move := move_needed(names, user, request.switch.keys() & names):
         proposals.submit(move, seconds)

@@ -2,7 +2,7 @@
 
 A setting can be temporary, scheduled, switched off, in a roll-out, requested and renamed, all at
 once. Storage keeps that in a wrapped text and in rows of the schedule. `state_of` reads both, and
-the doors and the rest of `live` ask the result instead of taking a stored text apart.
+all other code uses the result instead of parsing stored texts.
 
 `states` gives the settings of this node, and `before_and_after` those of a row of the history.
 """
@@ -50,7 +50,7 @@ class End(NamedTuple):
     at: float
     returns: SettingState
     schedule_id: int
-    """Cancelling this makes the value last."""
+    """Cancelling this schedule makes the value permanent."""
     note: Note
 
 
@@ -72,9 +72,9 @@ class SettingState:
     name: str
     """The present name."""
     stored_name: str | None
-    """It may be a former name; None if nothing is stored."""
+    """The name that the value is stored under, perhaps a former one; None if nothing is stored."""
     index: int
-    """Of the entry that set the value; 0 if nothing is stored, or in the history."""
+    """The index that set the value; 0 if nothing is stored, and for a state from the history."""
     text: str | None
     """Exactly what is stored."""
     is_off: bool
@@ -86,7 +86,7 @@ class SettingState:
     end: End | None = None
     """None unless the value is temporary."""
     planned: tuple[Planned, ...] = ()
-    """The next one first."""
+    """The scheduled changes, the earliest first."""
     requests: tuple[ChangeRequest, ...] = ()
     """The open requests to change it, oldest first."""
 
@@ -118,7 +118,7 @@ class SettingState:
 
     @property
     def value(self) -> Any:
-        """For visitors to whom no condition applies, while the setting is on."""
+        """The value for visitors who match no condition, while the setting is on."""
         return for_everybody(self.given)
 
     @property
@@ -247,7 +247,7 @@ def is_take_back(change: Record) -> bool:
 
 
 def _end_of(name: str, found: Mapping[str, Value], ends: Mapping[int, TemporaryEnd]) -> End | None:
-    """`found` has what is stored under the setting's names; readers get the first."""
+    """The end of a temporary value, if any. `found` has the values by name; the first is in use."""
 
     def end_under(stored_name: str) -> TemporaryEnd | None:
         end = ends.get(found[stored_name].index)

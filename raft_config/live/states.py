@@ -1,4 +1,4 @@
-"""The state of this node's settings now. It takes one query, for any number of them."""
+"""The current `SettingState` of this node's settings, with one query for any number of them."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from .setting_state import SettingState, state_of
 def current_states(
     names: Iterable[str] | None = None, stored: Mapping[str, Value] | None = None
 ) -> dict[str, SettingState]:
-    """These settings, or all declared ones; with the values that readers get, or with `stored`."""
+    """The states of `names`, or of all settings. `stored` replaces the current values."""
     stored = latest().stored if stored is None else stored
     present, about = present_names(), defaultdict(list)
     for each in pending():
@@ -38,7 +38,7 @@ def current_state(name: str) -> SettingState:
 
 
 def may_be_scheduled(names: Collection[str]) -> bool:
-    """False if nothing is scheduled for these settings. A run of writes takes one query."""
+    """False if nothing is scheduled for these settings. Cached across a series of writes."""
     recent, refresher = get_node().storage.recent, refresher_of(get_config())
     token, version = refresher.token(), refresher.file.words[VERSION]
     known_token, known_version, scheduled = recent.scheduled_names

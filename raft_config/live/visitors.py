@@ -55,7 +55,7 @@ class Visitor:
     """
 
     within: RequestVisitor | None = None
-    """The visitor of the request during which settings are read for this one."""
+    """The visitor of the surrounding request, if there is one."""
     new_id = ""
     """The id that was made for an anonymous visitor in this request, for a cookie."""
     was_identified = False
@@ -80,7 +80,7 @@ class Visitor:
         self._given_user = user
         self._known = lower_names(known) if known else known
         self._attributes: dict[str, Any] = {}
-        """Those that were found for `_found_user`."""
+        """The attributes that were looked up for `_found_user`."""
         self._values: dict[str, tuple[Conditional, Any, str | None, Any]] = {}
 
     def value_of(self, name: str, conditional: Conditional) -> Any:
@@ -101,7 +101,7 @@ class Visitor:
         return value
 
     def served(self) -> RequestVisitor | None:
-        """The visitor whose request a read for this one counts for, in a roll-out."""
+        """The visitor of the request that a roll-out's guard counts this read for."""
         return self.within
 
     def _log_unasked(self, name: str, attributes: str) -> None:
@@ -142,7 +142,7 @@ class Visitor:
         return self._attributes[name]
 
     def is_given(self, name: str) -> bool:
-        """Whether the attribute was named, and not found out."""
+        """Whether the caller gave the attribute, so that it is not looked up."""
         return name in self._known
 
     def _find(self, name: str) -> Any:
@@ -218,18 +218,17 @@ class RequestVisitor(Visitor):
     """The visitor whose request is being answered."""
 
     visit: Visit | None = None
-    """Once the request has read a setting whose roll-out is watched."""
+    """Set once the request has read a setting whose roll-out is watched."""
     reports_failure = False
     is_answered = False
-    """A task that the request has started may go on reading settings; that is not counted."""
+    """Set once the response is ready. Later reads, as by a task of the request, are not counted."""
 
     def served(self) -> RequestVisitor:
-        """Itself."""
         return self
 
 
 class _Everybody(Visitor):
-    """No condition holds for it."""
+    """A visitor for whom no condition holds."""
 
     def value_of(self, name: str, conditional: Conditional) -> Any:  # noqa: ARG002
         return conditional.value
@@ -242,7 +241,7 @@ def _ask(function: object, key: str, about: object) -> dict[str, Any]:
 
 
 def lower_names(attributes: Mapping[str, Any]) -> dict[str, Any]:
-    """The attributes by the names that conditions have for them."""
+    """The attributes with lower-case names, as conditions spell them."""
     return {name.lower(): value for name, value in attributes.items()}
 
 
@@ -310,7 +309,7 @@ def _names_from(function: object, key: str, example: object) -> frozenset[str] |
 
 
 def is_node_built_in() -> bool:
-    """False if CONTEXT has an attribute of this name: earlier releases had none of their own."""
+    """False if the project's CONTEXT defines its own `node`, as it could in earlier releases."""
     context = get_config().context
     return context is None or not _has_own_node(context)
 
@@ -321,7 +320,7 @@ def _has_own_node(context: object) -> bool:
 
 
 def has_new_forms(value: Conditional) -> bool:
-    """Whether members of an earlier release would not decide as this one. Raises SchemaError."""
+    """Whether an earlier release would evaluate the conditions differently. Raises SchemaError."""
     clauses = [each for _text, condition, _value in value.rules for each in condition.clauses]
     is_ours = any(each.attribute == NODE for each in clauses) and is_node_built_in()
     return is_ours or any(each.is_new for each in clauses)
@@ -357,7 +356,7 @@ def visiting(visitor: Visitor | None) -> Iterator[None]:
 
 
 def for_everybody() -> AbstractContextManager[None]:
-    """Let every read in the block have the values for everybody, even on a node with its own."""
+    """Let every read in the block ignore all conditions, even those on the node."""
     return visiting(_Everybody())
 
 

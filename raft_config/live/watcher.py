@@ -1,8 +1,8 @@
 """Calls the listeners of changes in this process: `config_changed`, and each setting's `on_change`.
 
-In the process that makes a change, they are called before the write returns. In every other process
-that is a job of the refresher's worker. If there are listeners, it starts with the first request or
-read, and reports no earlier changes. A forked child goes on from what its parent has announced.
+In the process that makes a change, they are called before the write returns. In every other
+process, the refresher's worker calls them. Watching starts with the first request or read, and
+earlier changes are not reported. A forked child goes on from what its parent has announced.
 """
 
 from __future__ import annotations
@@ -39,9 +39,9 @@ class Watcher:
     def __init__(self) -> None:
         self._lock = threading.RLock()
         self._refresher: Refresher | None = None
-        """The one whose worker calls the listeners; None while this process does not listen."""
+        """The refresher whose worker calls the listeners; None while not listening."""
         self._announced: Loaded | None = None
-        """The values that listeners know."""
+        """The values that the listeners were last told about."""
         self._failures = 0
 
     def listen(self, **_: Any) -> None:
@@ -52,7 +52,8 @@ class Watcher:
             refresher = refresher_of(get_config())
         except ConfigurationError:  # the checks report it; no page should fail
             return
-        # First, because loading calls this again. Other threads must not compare with old values.
+        # Set `_refresher` before loading, which calls `listen` again. Clear `_announced`, so that
+        # other threads do not compare with old values.
         self._announced, self._refresher = None, refresher
         self._announced = latest()
         refresher.worker.add(self._announce_news, TURN_SECONDS)
@@ -109,8 +110,8 @@ class Watcher:
 def _changes(before: Loaded, now: Loaded) -> list[dict[str, Any]]:
     """The arguments for listeners, for each setting with another value or other conditions.
 
-    The values are compared, and the history only says who changed them. A restored backup or a
-    loaded dump replaces both at once.
+    Changes are found by comparing values, because a restored backup or a loaded dump replaces the
+    history too. The history is used only to say who made each change.
     """
     from .history import changes  # noqa: PLC0415 - only needed for listeners
 

@@ -16,7 +16,7 @@ Found = TypeVar("Found")
 
 
 class Ask(Protocol):
-    """Makes a query. `is_current` says whether its result is as new as it is known to be."""
+    """Runs a query. `is_current` returns False for a result that is known to be out of date."""
 
     def __call__(
         self, query: Callable[[], Found], is_current: Callable[[Found], bool]
@@ -31,8 +31,8 @@ def ask_here(alias: str, query: Callable[[], Found], is_current: Callable[[Found
     """Make the query on the caller's connection, or raise NeedsThreadError.
 
     Within `atomic`, a failing query would break the site's transaction, and the transaction may not
-    see new changes. Nor does SQLite while a result is only partly read. In an async view Django
-    allows no queries.
+    see new changes. SQLite also hides new changes while an earlier result is only partly read. In
+    an async view Django allows no queries.
     """
     connection = connections[alias]
     if connection.in_atomic_block:
@@ -49,9 +49,10 @@ def ask_here(alias: str, query: Callable[[], Found], is_current: Callable[[Found
 def ask_here_if_harmless(
     alias: str, query: Callable[[], Found], is_current: Callable[[Found], bool]
 ) -> Found:
-    """Like `ask_here`, for a read: it leaves a server's connection alone, and opens no other.
+    """Like `ask_here`, but only on an open SQLite connection, an in-memory database, or in a test.
 
-    A test's connection is used, because Django decides on it whether the test may have a database.
+    A read must not use the site's connection to a database server, or open one for the site. A test
+    uses its own connection, because that is where Django blocks tests without database access.
     """
     connection = connections[alias]
     is_open_file = vendor_class(connection).is_file and connection.connection is not None

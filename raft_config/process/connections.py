@@ -43,7 +43,7 @@ Found = TypeVar("Found")
 
 
 def _renewal_time() -> float:
-    """Not the same in all processes of a deployment."""
+    """When to replace a connection. Randomised, so that processes do not all reconnect at once."""
     return time.monotonic() + RENEW_SECONDS * SystemRandom().uniform(0.75, 1.0)
 
 
@@ -65,7 +65,7 @@ class OwnConnection:
 
     @contextmanager
     def in_place(self) -> Iterator[None]:
-        """Let it stand in for this thread's connection to the same database."""
+        """Use this connection as the current thread's `connections[alias]` within the block."""
         alias = self.django.alias
         before, connections[alias] = connections[alias], self.django
         try:
@@ -84,18 +84,18 @@ class OwnConnection:
         return run_blocking(run_and_listen, driver_of(self.django))
 
     def close(self) -> None:
-        with suppress(DatabaseFailure):  # it was cut
+        with suppress(DatabaseFailure):  # the connection may be lost already
             try:
                 self.django.close()
-            except SynchronousOnlyOperation:  # an async view forks
+            except SynchronousOnlyOperation:  # a fork from within an async view
                 self.django.connection.close()
 
 
 class Connections:
-    """Those of one process. It listens for changes on the one to the node's database `alias`."""
+    """The connections of one process. The one to the node's database also listens for changes."""
 
     def __init__(self, alias: str, on_kept: Callable[[], None]) -> None:
-        """`on_kept` has to see to it that `close_unused` is called from then on."""
+        """`on_kept` is called when a connection is kept; it must have `close_unused` run later."""
         self._alias = alias
         self._on_kept = on_kept
         self._lock = threading.RLock()
@@ -109,7 +109,7 @@ class Connections:
         """Make a short query of the node's database, and return what it finds.
 
         A kept connection may have been cut, or lead to a server that is behind by now. So if the
-        query fails there, or finds something that is not current, a new connection decides.
+        query fails there, or its result is not current, it is repeated on a new connection.
         """
         with self._borrowed(self._alias) as own:
             if not own.used_at:
@@ -150,7 +150,7 @@ class Connections:
             self._give_back(alias, own)
 
     def _give_back(self, alias: str, own: OwnConnection) -> None:
-        """Keep the newer of two."""
+        """Keep the connection for reuse. If that makes two, close the older one."""
         spare: OwnConnection | None = own
         if own.may_be_kept:
             with self._lock:
@@ -164,7 +164,7 @@ class Connections:
             spare.close()
 
     def close_unused(self, seconds: float = UNUSED_SECONDS) -> None:
-        """Close those that nobody has borrowed for so long."""
+        """Close the connections that nobody has borrowed for `seconds`."""
         with self._lock:
             limit = time.monotonic() - seconds
             unused = [alias for alias, own in self._kept.items() if own.used_at <= limit]

@@ -30,7 +30,7 @@ def on_fork(
 
 
 def notice_fork() -> None:
-    """Make the calls for a child, if this is one and they were not made yet."""
+    """Run the `in_child` callbacks once, if the process id has changed."""
     global _pid  # noqa: PLW0603 - it is what a child inherits
     if _pid != os.getpid():
         _pid = os.getpid()
@@ -57,7 +57,8 @@ def warn_without_threads() -> None:
 
 
 def _follow_uwsgi(uwsgi: Any) -> None:
-    # It has one hook. Importing uwsgidecorators replaces that, and raises without a master.
+    # uWSGI has a single post-fork hook, which importing uwsgidecorators overwrites. So register
+    # through that module if possible. Without a master process, importing it raises.
     if uwsgi.masterpid():
         with suppress(ImportError):
             import_module("uwsgidecorators").postfork(notice_fork)

@@ -1,4 +1,4 @@
-"""Hears PostgreSQL's notification of a change, with psycopg 2 or 3.
+"""Receives PostgreSQL's notifications of changes, with psycopg 2 or 3.
 
 It is only a wake-up. One that is lost does no harm, because the next look finds the change.
 """
@@ -35,7 +35,7 @@ class Listener:
         return self._connection.connection is self._driver
 
     def take_notifications(self) -> bool:
-        """Whether there was one since the last call. It never waits; raises if the line is cut."""
+        """Whether a notification came since the last call. Never waits; raises if disconnected."""
         with self._connection.wrap_database_errors:
             if self._is_psycopg3:
                 self._driver.pgconn.consume_input()
@@ -56,6 +56,6 @@ def listen(connection: BaseDatabaseWrapper) -> Listener | None:
         is_listening = vendor_class(connection)(connection).listen_for_changes()
     except DatabaseFailure as error:  # a standby, for example
         logger.debug("This process cannot listen for changes, and looks once a second: %s", error)
-        forget_failure(connection)  # or it would be replaced, and this tried again, each second
+        forget_failure(connection)  # or it would reconnect and fail again every second
         return None
     return Listener(connection) if is_listening else None

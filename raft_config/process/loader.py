@@ -21,7 +21,7 @@ from ..storage.vendors import vendor_class
 from .asking import Ask
 
 Keep = Callable[[], None]
-"""Keeps the result of a query. It is not called for one that was given up meanwhile."""
+"""Stores the result of a query. It is not called if the attempt was abandoned in the meantime."""
 
 
 class Stored(NamedTuple):
@@ -34,7 +34,7 @@ class Stored(NamedTuple):
 
 
 class Loader:
-    """A part of the `Refresher`, which says when to ask, and on which connection."""
+    """Runs the queries for the `Refresher`, which decides when, and on which connection."""
 
     def __init__(self, alias: str, file: VersionFile) -> None:
         self.outlook = Outlook()
@@ -43,7 +43,7 @@ class Loader:
         self._alias = alias
         self._file = file
         self._seen = Identity(), 0
-        """What the row said last, and the token from before that."""
+        """The identity last read from the row, and the token from before that query."""
         self._last_write: object = None
 
     @property
@@ -53,10 +53,10 @@ class Loader:
         return stored is not None and stored.words is words and stored.token == words[TOKEN]
 
     def look(self, ask: Ask) -> Keep:
-        """SQLite is asked only after something was written to its files."""
+        """Query the node's row. On SQLite, skip the query unless its files were written to."""
         words = self._file.words
         token, published = words[TOKEN], words[VERSION]
-        # The token too: the files are written a moment before their commit can be seen.
+        # Compare the token too: the files are written just before the commit becomes visible.
         written = (last_write(self._alias), token) if self.is_file else object()
         if written == self._last_write or is_in_memory(connections[self._alias]):
             return self._follow_file
@@ -66,7 +66,8 @@ class Loader:
         def keep() -> None:
             found, (seen, seen_token) = outlook.identity, self._seen
             self.outlook, self._seen, self._last_write = outlook, (found, token), written
-            # Not only the version: a restored dump may end at the same one, with other values.
+            # Compare the whole identity: a restored dump may have the same version but other
+            # values.
             is_unpublished = found != seen and words[TOKEN] == seen_token
             if is_unpublished or found.version != published == words[VERSION]:
                 words[TOKEN] = changed = new_token()

@@ -16,13 +16,13 @@ OUTAGE: Final = "the database cannot be asked"
 
 
 class OutageLog:
-    """For one process."""
+    """Remembers whether this process has logged the current outage."""
 
     def __init__(self) -> None:
         self._problems = OngoingProblems()
 
     def note(self, problem: Exception | None, *, has_values: bool) -> None:
-        """Note what has kept the values from being confirmed, or that nothing has."""
+        """Log the start or the end of an outage. `problem` is None after a success."""
         if problem is None:
             if self._problems.ends(OUTAGE):
                 logger.warning("This process has the current settings again.")
@@ -35,7 +35,7 @@ class OutageLog:
 
 
 def _is_before_migrate(problem: Exception) -> bool:
-    """Then nothing is stored, so the defaults are the right values."""
+    """Whether the tables are missing. Then nothing is stored, and the defaults are correct."""
     if not isinstance(problem, DatabaseFailure):
         return False
     return vendor_raising(problem).fault_of(problem) is WriteFault.NO_TABLES

@@ -1,22 +1,23 @@
 """Keeps the stored values of one process current, and knows how old they are.
 
-A look at the node's row (see `loader`) counts for a second from its beginning.
+A *look* is a query for the node's row (see `loader`). Its result is trusted for one second from the
+start of the query.
 
-    state     since                             a read
-    current   a look has found the row          takes the values, or waits for a load of new ones
-    due       that was a second ago, or         starts an attempt, or joins the one that runs,
+    state     when                              what a read does
+    current   a look has just succeeded         uses the values, or waits while new ones are loaded
+    due       the look is a second old, or      starts an attempt, or joins the running one,
               PostgreSQL has reported a change  and waits for it
-    failing   the database has refused          takes the last values; a second later it is due
-    silent    an attempt was not done in time   takes the last values, and waits for nothing. The
-                                                worker tries on, until an answer comes in time
+    failing   the query has raised an error     uses the last values; a second later it is due again
+    silent    an attempt has timed out          uses the last values without waiting. The worker
+                                                retries until an answer comes in time
 
-What always holds:
+Invariants:
 
 1. `fresh_until` is never more than a second after the beginning of the last attempt.
 2. If a look finds other values, the token changes before `fresh_until` does. So a reader compares
    the clock first, and then the token.
 3. With a database server, each query runs in a thread, on a connection of the app's own.
-4. Only the latest attempt counts. One that hangs is left behind, with its connection.
+4. Only the latest attempt counts. One that hangs is abandoned, with its connection.
 5. A forked child keeps the values and the jobs, but no connection, thread or lock of its parent.
 """
 
@@ -61,19 +62,19 @@ WAIT_SECONDS = 0.5
 """How long a process that has values waits for its database."""
 
 LONG_WAIT_SECONDS = 10.0
-"""How long one without values waits: the defaults may turn on what somebody has switched off."""
+"""How long a process without values waits. The defaults could turn on what was switched off."""
 
 GIVE_UP_SECONDS = 5.0
 """After this time an attempt is given up for another one, with a new connection."""
 
 MAX_ATTEMPTS: Final = 3
-"""How many may hang at once. Each may hold a connection of the server, behind a lock."""
+"""How many attempts may hang at once. Each may hold a server connection that waits for a lock."""
 
 HUNG_SECONDS = 60.0
-"""Then there is another one after this time, which doubles with each."""
+"""Beyond MAX_ATTEMPTS, the delay before one more attempt. It doubles with each further attempt."""
 
 FROZEN_SECONDS: Final = 0.5
-"""The worker attends to a silent database at each turn. After such a gap the process was frozen."""
+"""The worker retries a silent database on every turn, so a gap this long means a frozen process."""
 
 BURST_SECONDS: Final = 0.02
 """The least time between two wake-ups by notifications."""
@@ -83,7 +84,7 @@ Found = TypeVar("Found")
 
 @dataclass(eq=False)
 class Attempt:
-    """A look if one is due, and a load if that is wanted. Any number of threads may wait for it."""
+    """One refresh: a look if one is due, then a load if needed. Many threads may wait for it."""
 
     with_values: bool
     started_at: float
@@ -93,7 +94,8 @@ class Attempt:
 
 
 _is_within_attempt: Final = ContextVar("raft_config_attempt", default=False)
-"""A log handler or a wrapper of queries may read a setting. It must not wait for itself."""
+"""Set during an attempt. A log handler or query wrapper may read a setting, and must not wait for
+the attempt that it is part of."""
 
 
 class Refresher:
@@ -122,7 +124,7 @@ class Refresher:
         self._is_silent = False
 
     def start_again(self) -> None:
-        """After a fork. The thread waits a second: a daemon first closes all its descriptors."""
+        """Reset after a fork. The worker waits a second, as a daemon first closes its files."""
         _inherited.append(self.connections)
         self._begin_process()
         self.worker.start_again(LOOK_SECONDS)
@@ -155,7 +157,7 @@ class Refresher:
         return time.monotonic() - self._confirmed_at
 
     def ask(self, query: Callable[[], Found]) -> Found:
-        """Make another short query in the way of a read. Raises what it raises, or TimeoutError."""
+        """Run a short query with the timeout of a read. Raises its errors, or TimeoutError."""
         self.outlook()
         if not self._is_silent:
             with suppress(NeedsThreadError):
@@ -166,7 +168,7 @@ class Refresher:
                 return call.result()
         raise self._note_silence()
 
-    # -- news
+    # -- invalidation
 
     def expire(self) -> None:
         """Let the next read look at the row first."""
@@ -182,26 +184,26 @@ class Refresher:
             self.expire()
 
     def forget(self) -> None:
-        """The tables were emptied or replaced: not even the last values are to be used."""
+        """Drop even the last known values, because the tables were emptied or replaced."""
         with self._lock:
             self._loader.stored = self._failed_token = self._attempt = None
             self.try_again()
 
     def publish(self, version: int, incarnation: str) -> tuple[int, int]:
-        """Tell this machine of a version that the site's connection has committed or found."""
+        """Tell the processes on this machine about a version that was committed or found."""
         if self.problem is not None:
             self.try_again()
         self.file.follow(incarnation)
         return self.file.publish(version)
 
     def publish_if_missed(self, version: int, incarnation: str) -> None:
-        """Publish it, unless that is done: the process that applied it may have died."""
+        """Publish a version if nobody has yet: the process that applied it may have died."""
         self.file.follow(incarnation)
         if self.file.version() != version:
             self.publish(version, incarnation)
 
     def _pause(self) -> None:
-        """Between two turns of the worker. The next look is its own, so that no request waits."""
+        """Wait between turns of the worker. Wake when a look is due, so that no request waits."""
         if self._is_silent:
             self._refresh(with_values=self._loader.stored is not None, waits=False)
         self.connections.close_unused()
@@ -236,7 +238,7 @@ class Refresher:
         self._note_silence()
 
     def _is_current(self, *, with_values: bool) -> bool:
-        """Whether an attempt would have nothing to ask."""
+        """Whether no query is needed."""
         if time.monotonic() >= self.fresh_until:
             return False
         token = self.file.words[TOKEN]
@@ -245,14 +247,14 @@ class Refresher:
 
     @property
     def _patience_seconds(self) -> float:
-        """A file is never silent: if it is slow, then so is the machine."""
+        """How long a read waits. SQLite gets the long wait: if it is slow, so is the machine."""
         is_short = (
             self._loader.stored is not None and not self._loader.is_file and not is_under_test()
         )
         return WAIT_SECONDS if is_short else LONG_WAIT_SECONDS
 
     def _attempt_to_wait_for(self, *, with_values: bool) -> Attempt | None:
-        """The one that runs, or a new one; None if too many hang."""
+        """The running attempt, or a new one; None if too many hang."""
         with self._lock:
             latest, now = self._attempt, time.monotonic()
             limit = GIVE_UP_SECONDS + self._patience_seconds
@@ -344,7 +346,7 @@ refreshers: Final[dict[VersionFile, Refresher]] = {}
 """There are several only in tests, which change the database or run several nodes."""
 
 _inherited: Final[list[Connections]] = []
-"""Those of the parent. If they were collected, a driver might close them for the parent too."""
+"""The parent's connections. If garbage-collected, a driver might close them for the parent too."""
 
 
 def refresher_of(config: RaftConfig) -> Refresher:

@@ -18,7 +18,7 @@ Found = TypeVar("Found")
 
 
 def start_thread(name: str, target: Callable[..., object], *arguments: object) -> threading.Thread:
-    """Start a daemon thread outside the caller's request. Raises RuntimeError if there is none.
+    """Start a daemon thread outside the caller's request. Raises RuntimeError on failure.
 
     Sentry, OpenTelemetry and Python 3.14 hand the context of `Thread.start` to the new thread. Its
     work would belong to that request's trace for as long as it lives.
@@ -31,7 +31,8 @@ def start_thread(name: str, target: Callable[..., object], *arguments: object) -
 def spawn(name: str, target: Callable[..., object], *arguments: object) -> None:
     """Like `start_thread`, for one that may be running when the process forks.
 
-    With gevent it then goes on in the child, where a `Thread` would fail at its end.
+    With gevent, threads survive a fork, and a `Thread` would raise in the child when it ends. So a
+    plain greenlet is used.
     """
     if _has_gevent():
         sys.modules["gevent"].spawn(target, *arguments)
@@ -45,7 +46,7 @@ def _has_gevent() -> bool:
 
 
 def run_in_thread(call: Callable[[], object]) -> None:
-    """Start a thread for this call. In a process that can have none, make the call here."""
+    """Make the call in a new thread, or directly if this process cannot start one."""
     if not is_about_to_fork():
         with suppress(RuntimeError):  # the process is ending, or has reached its limit
             spawn("raft-load", call)
@@ -77,9 +78,10 @@ class Call(Generic[Found]):
 
 
 def wait(done: threading.Event, seconds: float) -> float:
-    """Wait for the event, and return the seconds that are left. Frozen time does not count.
+    """Wait for the event, and return the seconds that are left.
 
-    Otherwise a process that is thawed would take its database for silent, and serve old values.
+    Time during which the process is frozen does not count. Otherwise it would wake up to a timeout,
+    conclude that the database does not answer, and serve old values.
     """
     while seconds > 0 and not done.is_set():
         begun_at = time.monotonic()
@@ -91,11 +93,12 @@ def wait(done: threading.Event, seconds: float) -> float:
 def run_blocking(call: Callable[[], Found], driver: str) -> Found:
     """Make a call that may wait in this database driver, without stopping gevent's other threads.
 
-    They are greenlets there, and a driver that waits in C lets none of them run. PyMySQL waits in
-    Python, and its socket must stay in the real thread that has made it.
+    Under gevent, threads are greenlets, and a driver that waits in C blocks all of them. So the
+    call goes to gevent's pool of real threads. PyMySQL is the exception: it waits in Python, and
+    its socket must stay in the thread that created it.
     """
     if not _has_gevent() or driver == "pymysql":
         return call()
-    blocking = Call(call)  # the pool would print each error
+    blocking = Call(call)  # catches errors, which the pool would print
     sys.modules["gevent"].get_hub().threadpool.apply(copy_context().run, [blocking])
     return blocking.result()

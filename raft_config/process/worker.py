@@ -1,4 +1,4 @@
-"""The one lasting thread of a process. It runs only while there is something to do."""
+"""The background thread of a process. It runs only while it has something to do."""
 
 from __future__ import annotations
 
@@ -26,14 +26,14 @@ class Worker:
     """Calls each job ten times a second, and when the database reports a change. Never in tests."""
 
     def __init__(self, pause: Callable[[], None], is_needed: Callable[[], bool]) -> None:
-        """`pause` is called between the turns. While `is_needed`, they go on without any job."""
+        """`pause` runs between turns. Without jobs, the thread runs only while `is_needed()`."""
         self.jobs: dict[Job, float] = {}
-        """Each with the time from which it is called."""
+        """Maps each job to the monotonic time of its first call."""
         self._pause = pause
         self._is_needed = is_needed
         self._lock = threading.RLock()
         self._turns: object = None
-        """Identifies the thread that is meant to run. gevent changes what `threading` calls it."""
+        """Identifies the thread that should run. Not a thread id, which gevent may change."""
         self._problems = OngoingProblems()
 
     @property
@@ -41,7 +41,7 @@ class Worker:
         return self._turns is not None
 
     def add(self, job: Job, delay_seconds: float = 0.0) -> None:
-        """Call this from now on, also in a forked child. It should return at once if it is idle."""
+        """Call `job` on every turn, also in a forked child. An idle job should return at once."""
         self.jobs[job] = time.monotonic() + delay_seconds
         self.start(delay_seconds)
 
@@ -67,7 +67,7 @@ class Worker:
             self.start(TURN_SECONDS)
 
     def start_again(self, delay_seconds: float) -> None:
-        """In a forked child, which has none of its parent's threads."""
+        """Start over in a forked child, which has none of its parent's threads."""
         self._lock, self._turns, self._problems = threading.RLock(), None, OngoingProblems()
         if self.jobs:
             self.start(delay_seconds)

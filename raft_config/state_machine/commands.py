@@ -15,7 +15,7 @@ UPDATE, FIRE, CANCEL, COMBINE, REPLICATE = "update", "fire", "cancel", "combine"
 """The kinds of commands. A release that does not know a kind stops applying, and reports it."""
 
 SKIP, SKIP_PREFIX = "skip", b'{"entry":'
-"""Keys are sorted, so the bytes of a `SkipCommand` begin like this. Logs are searched for it."""
+"""Keys are sorted, so every `SkipCommand` has this prefix. The log is searched for it."""
 
 CONDITIONAL_UPDATE = "conditional update"
 """An update with a value that has conditions: the first release would read its default instead."""
@@ -33,14 +33,14 @@ REWRITE = "rewrite"
 FILE, CLOSE = "request", "answer"
 
 REWRITE_VERSION = 3
-"""The protocol version that has brought these, and `SkipCommand`."""
+"""The protocol version that added `Rewrite`, and each other command that `_VERSIONS` omits."""
 
 _UPDATES = {1: UPDATE, 2: CONDITIONAL_UPDATE, REWRITE_VERSION: SALTED_UPDATE}
 _OTHER_KINDS = (SWITCH, FIRE, CANCEL, COMBINE, REWRITE, REPLICATE, SKIP, FILE, CLOSE, BOOKMARK)
 _SALTED = '{"hash_salt":'
 
 FIRE_PREFIX = "fire-"
-"""Begins the request ids of `FireSchedule`: one id per scheduled change, on every node."""
+"""The prefix of `FireSchedule` request ids. All nodes use the same id for one scheduled change."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,11 +116,11 @@ class Rewrite:
 
     request_id: str
     texts: Mapping[str, str] = field(default_factory=dict)
-    """New texts by the `text_key` of those that they replace, wherever these still are."""
+    """New texts, keyed by the `text_key` of the old ones. Each occurrence is replaced."""
     renamed: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """Present names, each with its former ones in the order in which they are read."""
     removed: Mapping[str, int] = field(default_factory=dict)
-    """Names that no setting reads, also where they are scheduled; each with its expected index."""
+    """Unused names to remove from the values and the schedule, each with its expected index."""
     note: Note = NO_NOTE
 
 
@@ -150,9 +150,9 @@ class CloseRequest:
 
 @dataclass(frozen=True, slots=True)
 class Bookmark:
-    """Set or remove a record of the notifications, if the entry at `expected` has set it last.
+    """Set or remove a notification record, if its current index is `expected`.
 
-    It leaves no trace in the history, which these records follow.
+    It adds nothing to the history: these records track how much of the history was sent.
     """
 
     request_id: str
@@ -209,12 +209,12 @@ def version_needed(command: AnyCommand) -> int:
 
 
 def has_conditions(text: object) -> bool:
-    """Whether the text is that of a value with conditions, or switched off, by its first key."""
+    """Whether a stored text has conditions or is switched off. Only its first key is checked."""
     return is_off(text) or (isinstance(text, str) and text.startswith(('{"if":', _SALTED)))
 
 
-# Reused, as json.dumps would build one for each call. Characters are not escaped: an entry has
-# room for as much Japanese as English, counted in bytes.
+# Reused, because json.dumps would build an encoder for each call. Non-ASCII characters are not
+# escaped, because escapes would take up more of an entry's limited size.
 _ENCODER: Final = json.JSONEncoder(sort_keys=True, separators=(",", ":"), ensure_ascii=False)
 
 
@@ -279,8 +279,8 @@ def _content_of(command: AnyCommand) -> dict[str, Any]:  # noqa: PLR0911 - one f
 def decode_command(data: bytes) -> AnyCommand:
     """The command in an entry. Raises UnknownCommandError, InvalidCommandError.
 
-    This checks which fields there are, and the types of instants only. `storage.check_command`
-    checks the other types.
+    This checks only that the fields are present, and that timestamps are numbers.
+    `storage.check_command` checks the other types.
     """
     try:
         found = json.loads(data)
@@ -344,7 +344,7 @@ def _note(found: Any) -> Note:
 
 
 def _instant(found: Any) -> float:
-    """A float, as every database returns it."""
+    """A timestamp as a float, so that it equals what any database returns for it."""
     if type(found) not in (int, float):
         raise TypeError(f"{found!r} is not an instant")
     return float(found) + 0.0  # turns -0.0 into 0.0

@@ -1,8 +1,8 @@
 """A change that waits for a second person.
 
 An open request is kept as a scheduled change. So it is renamed and encrypted again with the values,
-keeps its files, and is in every snapshot. It is due at its deadline, and over by then: not even a
-release that knows no requests would make it. No command edits one.
+keeps its files, and is in every snapshot. Its `apply_at` and `expires_at` are both the deadline, so
+firing it changes nothing, even in a release without requests. A request cannot be edited.
 
 Filing a request, and closing it, each add a record with the name REQUEST to the history.
 """
@@ -19,7 +19,7 @@ from .state import REQUEST, Answer, Changes, Note, Record, Scheduled
 from .words import RequestStatus
 
 DECISIONS: Final = (RequestStatus.APPROVED, RequestStatus.DECLINED, RequestStatus.WITHDRAWN)
-"""What a person can make of an open request."""
+"""The statuses with which a person can close a request."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,9 +28,9 @@ class ChangeRequest:
 
     number: int
     texts: Mapping[str, str | None]
-    """The stored texts that it is about; None is a reset."""
+    """The requested values, as stored texts; None is a reset."""
     encoded_command: str
-    """What it will do, without the texts: maintenance may rewrite these."""
+    """The requested command without its values. They are in `texts`, for `Rewrite` to find."""
     deadline: float
     note: Note
     """The author and the reason."""
@@ -80,7 +80,10 @@ class ChangeRequest:
         return Changes(Answer(self.number), records=(record,), scheduled={self.number: planned})
 
     def closed(self, status: str, answer: Note, index: int, note: Note | None = None) -> Changes:
-        """All records of an entry share one note: give `note` if that is not the answer."""
+        """The changes that close the request. The history record gets `note`, or else `answer`.
+
+        All records of one entry must share a note, so an approval passes the note of its change.
+        """
         closed = replace(self, status=RequestStatus(status), answer=answer)
         record = _record(closed, index, note or answer)
         return Changes(Answer(index), records=(record,), scheduled={self.number: None})

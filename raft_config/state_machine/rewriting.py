@@ -18,7 +18,7 @@ from .switching import inner_texts, is_off, off_text
 
 
 def text_key(name: str, text: str) -> str:
-    """How `Rewrite.texts` refers to a text. It does not repeat it, because it may be a secret."""
+    """The key of a text in `Rewrite.texts`. It is a hash, because the text may be a secret."""
     return hashlib.sha256(json.dumps([name, text]).encode()).hexdigest()
 
 
@@ -35,7 +35,7 @@ def rewritten(state: State, command: Rewrite) -> State:
         if name not in command.removed:
             found.values[name] = Value(text_for(name, value.text), value.index)
     for schedule_id, planned in state.scheduled.items():
-        # A request is approved whole or not at all. One for a removed name is out of date.
+        # A request is approved as a whole, so it keeps removed names. They make it out of date.
         kept = _without(planned, () if planned.is_request else command.removed)
         if kept or not planned.values:
             texts = {name: text and text_for(name, text) for name, text in kept.items()}
@@ -46,7 +46,7 @@ def rewritten(state: State, command: Rewrite) -> State:
 
 
 def _merge_names(state: State, names: Sequence[str]) -> None:
-    """Keep under the first name what readers find: the value of the first name that has one."""
+    """Merge a renamed setting into `names[0]`. As in a read, the first name with a value wins."""
     stored = [name for name in names if name in state.values]
     # A temporary value may hide that of a former name, which would come back at its end.
     lasting = _first(state.lasting_text(name) for name in stored)

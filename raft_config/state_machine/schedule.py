@@ -1,7 +1,7 @@
 """The four things that are stored as a scheduled change, each with a type of its own.
 
-They share one form, `Scheduled`, so that snapshots, renames and new keys treat them all alike. The
-disguise ends here: above the state machine, code asks `read_scheduled` what it has.
+They share one form, `Scheduled`, so that snapshots, renames and new keys treat them all alike. Code
+outside the state machine calls `read_scheduled` to tell them apart.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ class TemporaryEnd:
 
     schedule_id: int
     texts: Mapping[str, str | None]
-    """What returns, for each setting that nobody has changed since."""
+    """The values to restore. A setting that was changed in the meantime is skipped."""
     apply_at: float
     note: Note
 
@@ -50,7 +50,7 @@ Pending = PlannedChange | TemporaryEnd | ChangeRequest | ChangePart
 
 
 def read_scheduled(stored: Scheduled) -> Pending:
-    """What this row of the schedule is."""
+    """Convert a row of the schedule to the type that it stands for."""
     if stored.is_request:
         return ChangeRequest.of(stored)
     if stored.note.origin == Origin.PART:

@@ -15,7 +15,7 @@ MAX_PROPOSED_AT_ONCE = 64
 
 
 class ScheduledChanges:
-    """The scheduled changes that one process of the leader has to propose, from one log."""
+    """Decides which scheduled changes a process of the leader has to propose."""
 
     def __init__(
         self,
@@ -27,9 +27,9 @@ class ScheduledChanges:
     ) -> None:
         """`pending(limit)` returns the next scheduled changes: when each is due, and its id.
 
-        `are_same(first, last)` says whether these are known to be the same at both indexes.
+        `are_same(first, last)` says whether the schedule is known to be the same at both indexes.
         `corrections(ids, now)` returns commands that have to come before these scheduled changes.
-        It is also asked once in each term, and when the members agree on another protocol version.
+        It is also called once per term, and when the cluster's protocol version changes.
         """
         self._corrections = corrections
         self._corrected = (-1, -1)
@@ -61,7 +61,7 @@ class ScheduledChanges:
         return tuple(map(encode_command, commands[: self._at_once]))
 
     def due_ids(self, now: float, last_applied: int) -> list[int]:
-        """The pending changes are loaded again only after they may have changed."""
+        """The ids of the changes that are due. The schedule is reloaded only if it may differ."""
         if not self._are_same(self._loaded_at, last_applied):
             self._pending = self._load(self._at_once)
         self._loaded_at = last_applied

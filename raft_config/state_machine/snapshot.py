@@ -1,8 +1,8 @@
 """Snapshots of the state. Equal states give equal bytes, so nodes can compare digests.
 
-Earlier releases kept the history only as long as the answers, and no plans. So the rest of it
-depends on when a node was upgraded. It has keys of its own, which those releases ignore, and which
-are left out when nodes are compared.
+Earlier releases kept the history only as long as the answers, and no plans. So how much a node has
+of both depends on when it was upgraded. They are stored under the keys `older_history` and `plans`,
+which those releases ignore, and which are left out when nodes are compared.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from ..exceptions import InvalidCommandError, UnknownCommandError
 from .state import Answer, Note, Plan, Record, Scheduled, State, Value
 
 SETTINGS_FORMAT, MACHINES_FORMAT = 1, 2
-"""The second one also has what the project's own state machines hold and have answered."""
+"""MACHINES_FORMAT adds the snapshots and the results of the project's own state machines."""
 
 _fields_of = attrgetter(*(each.name for each in fields(Note)))
 """Returns the fields of a note. `dataclasses.astuple` would copy each, and is much slower."""

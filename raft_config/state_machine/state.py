@@ -1,6 +1,6 @@
 """What the commands act on. All of it is replicated, and part of each snapshot.
 
-Values are JSON texts. Each has the index of the entry that set it, which a compare-and-set names.
+Values are JSON texts. Each has the index of the entry that set it, which a compare-and-set checks.
 Answers to recent requests are kept so that a retry with the same request id has no second effect
 and gets the first answer. Scheduled changes and the history are kept here too, so they outlive the
 log and are the same on every node.
@@ -19,14 +19,14 @@ REMEMBERED_ENTRIES = 10_000
 """A retry is recognised until this many entries were applied after the first attempt."""
 
 HISTORY_ENTRIES = 10_000
-"""The history keeps the last entries that changed settings, and as many that planned a change."""
+"""The history keeps this many entries that changed settings, and as many that planned a change."""
 
 TRIMMED_EVERY = 250
 """A command at a multiple of this index trims the history. Counting it each time would be slow."""
 
 INTERNAL = "raft_config:"
-"""Begins the names of the package's own records. They are kept with the values, but are not
-settings: nothing shows them, and no user changes them."""
+"""The prefix of the package's own records. They are stored with the values, but are not settings:
+they are never shown, and users cannot change them."""
 
 NOT_PENDING = "schedule"
 """The conflict that answers a `CancelSchedule` whose change was already made or cancelled."""
@@ -51,19 +51,22 @@ REQUEST = "raft_config:request"
 """Marks a scheduled change as a request for approval, and names its records; see `requests`."""
 
 BOOKMARKS = "raft_config:notify:"
-"""Begins the names that a `Bookmark` sets. The name of a target of notifications follows."""
+"""The prefix of the names that a `Bookmark` sets. The name of a notification target follows it."""
 
 MUTED = f"{BOOKMARKS}*"
 """While this name is set, nothing is sent: the settings were copied from another database."""
 
 MUTED_AS_COPY, MUTED_UNLESS_MOVED = "true", '"unless moved"'
-"""Its texts. The second one does not hold for a site that has sent before, in another place."""
+"""The values of MUTED. The second does not mute a site that has sent before and has only moved."""
 
 ROLLOUTS = "raft_config:rollouts"
-"""Each step of a roll-out sets this name, and it is reset when none is left. So a look at one row
-says whether there is work. A command that sets it is in conflict with a switch-off.
+"""Set by each step of a roll-out, and reset when no roll-out is left.
 
-Its text is `true`. The guard sets it to `{"waits": NAME}`, which becomes a notification."""
+So one row shows whether there is a roll-out to supervise. A command that sets this name gets a
+conflict if one of its settings is switched off.
+
+Its text is `true`. The guard sets it to `{"waits": NAME}`, which triggers a notification.
+"""
 
 Key = TypeVar("Key")
 Content = TypeVar("Content")
@@ -76,7 +79,7 @@ def is_internal(name: str) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Note:
-    """Who changed something, when, from where and why. Shown to people; no rule depends on it."""
+    """Who changed something, when, from where and why."""
 
     changed_at: float = 0.0
     """Seconds since the epoch, by the clock of the node that received the change."""
@@ -127,12 +130,12 @@ class Scheduled:
 
     @property
     def guard(self) -> int:
-        """The earlier name of `end_of`. Programs use it, and so does the column."""
+        """The former name of `end_of`, kept for existing code. The database column still has it."""
         return self.end_of
 
     @property
     def is_request(self) -> bool:
-        """Whether this is no change to come, but a request that expires at `apply_at`."""
+        """Whether this is a request for approval, which expires at `apply_at`."""
         return REQUEST in self.values
 
 
@@ -149,7 +152,7 @@ class Record:
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """In the history: the entry at `index` has scheduled a change or its end, or cancelled that."""
+    """A history record: a change or an expiry was scheduled, or cancelled, at `index`."""
 
     index: int
     schedule_id: int
@@ -211,13 +214,13 @@ class State:
         return returning.get(name, kept_text(self.text_of(name)))
 
     def is_temporary_while_off(self, name: str) -> bool:
-        """Whether it was switched off during a temporary value, which everybody now has."""
+        """Whether the setting was switched off during a temporary value that is still in force."""
         text = self.text_of(name)
         kept, meanwhile = inner_texts(text)
         return is_off(text) and kept == meanwhile != self.lasting_text(name)
 
     def still_wanted(self, planned: Scheduled) -> Mapping[str, str | None]:
-        """What a scheduled change sets. An end leaves out the settings that were changed since."""
+        """The values that a scheduled change sets. An expiry skips settings changed since."""
         return {
             name: text
             for name, text in planned.values.items()

@@ -1,13 +1,13 @@
 """A setting that is switched off for everybody, and what it keeps for later.
 
-Its stored text is then a wrapper around two ordinary ones, each null for the default:
+Its stored text then wraps two ordinary stored texts. In both, null means the default:
 
-    held        what is kept for resuming. Every change goes here, so none turns the setting on.
-    meanwhile   its value for everybody else is in force, unless the setting is a flag. Only a
-                lasting change that is made at once replaces it: nothing scheduled does.
+    held        restored on resume. Every change is written here, so no change turns the setting on.
+    meanwhile   in force while the setting is off, without its conditions; a flag is false instead.
+                Only an immediate, permanent change replaces it.
 
-Switching keeps the index of the value, so a temporary value still ends. If it is the one in force
-meanwhile, the leader sees to that (`node.upkeep`).
+Switching keeps the index of the value, so a temporary value still ends. If the temporary value is
+also in `meanwhile`, the leader ends it there with a separate change (`node.upkeep`).
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ def off_text(kept: str | None, meanwhile: str | None) -> str:
 
 
 def inner_texts(text: str | None) -> tuple[str | None, str | None]:
-    """What is kept, and what applies meanwhile. For a setting that is on, both are its text."""
+    """Return (`held`, `meanwhile`). For a setting that is on, both are its text."""
     if text is None or not is_off(text):
         return text, text
     found = json.loads(text)
@@ -41,7 +41,7 @@ def kept_text(text: str | None) -> str | None:
 
 
 def changed_text(before: str | None, new: str | None, *, is_direct: bool) -> str | None:
-    """What is stored after a change to `new`. `is_direct`: it lasts, and was not scheduled."""
+    """The text to store after a change to `new`. `is_direct`: it is immediate and permanent."""
     return off_text(new, new if is_direct else inner_texts(before)[1]) if is_off(before) else new
 
 

@@ -60,12 +60,12 @@ def apply(state: State, command: AnyCommand, index: int) -> Changes:
 
 
 def _still_holds(answer: Answer, index: int) -> bool:
-    """Whether a retry gets this first answer. After a seal is lifted, a refused one runs again."""
+    """Whether a retry gets this answer again. A command that the seal refused is run again."""
     return index - answer.index < REMEMBERED_ENTRIES and answer.conflicts != (SEAL,)
 
 
 def _passes_seal(command: AnyCommand) -> bool:
-    """A skip has had its effect by now, before the seal."""
+    """The seal admits the command that lifts it, and skips, which took effect before it."""
     lifts_it = isinstance(command, Command) and SEAL in command.reset
     return lifts_it or isinstance(command, SkipCommand)
 
@@ -92,7 +92,7 @@ def _update(state: State, command: Command, index: int) -> Changes:
 
 
 def _switch(state: State, changes: Changes, command: Command) -> Changes:
-    """Add the switches to the command's other changes. One that is as asked changes nothing."""
+    """Add the switches to the other changes. A switch that is already set changes nothing."""
     index, values = changes.answer.index, dict(changes.values)
     for name, off in command.switch.items():
         before = values.get(name, state.values.get(name))
@@ -129,7 +129,7 @@ def _cancel(state: State, command: CancelSchedule, index: int) -> Changes:
         return Changes(Answer(index, (NOT_PENDING,)))
     texts = planned.values
     times: tuple[float | None, float | None] = planned.apply_at, planned.expires_at
-    if planned.end_of:  # the history shows the values that stay now
+    if planned.end_of:  # the history shows the values that become permanent
         texts = {name: kept_text(state.text_of(name)) for name in state.still_wanted(planned)}
         times = None, planned.apply_at
     plan = Plan(index, planned.schedule_id, texts, *times, is_cancelled=True, note=command.note)
@@ -138,7 +138,7 @@ def _cancel(state: State, command: CancelSchedule, index: int) -> Changes:
 
 
 def _combine(state: State, command: CombineParts, index: int) -> Changes:
-    """All parts or none: one that was cancelled meanwhile must not leave a hole."""
+    """Apply all parts of a large change, or none if one of them was cancelled."""
     parts = [state.scheduled[each] for each in command.parts if each in state.scheduled]
     gone = dict.fromkeys(part.schedule_id for part in parts)
     is_whole = len(parts) == len(command.parts)
@@ -215,7 +215,7 @@ def _note_machine(state: State, command: MachineCommand, index: int) -> Changes:
 
 
 def _note_skip(state: State, command: SkipCommand, index: int) -> Changes:
-    """Record who has skipped a command, and why. It was left out when its turn had come."""
+    """Record who skipped a command, and why. The skip itself happened at that command's index."""
     value, note = state.values.get(SKIPPED), command.note
     skips = json.loads(value.text) if value else []
     skips.append(
@@ -233,7 +233,7 @@ def _bookmark(state: State, command: Bookmark, index: int) -> Changes:
 
 
 def _conflicts(state: State, expected: Mapping[str, int]) -> tuple[str, ...]:
-    """The names that were not set last by the entry at the expected index."""
+    """The names whose current index differs from the expected one."""
     return tuple(
         name
         for name, expected_index in sorted(expected.items())

@@ -1,4 +1,4 @@
-"""The fixed words that are stored. Each member is its text, so it can be stored and compared."""
+"""Enums whose members are strings, so that they can be stored and compared as they are."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ class StrEnum(str, Enum):
 
 
 class Origin(StrEnum):
-    """Where a change came from. A project may name an origin of its own, so a note has a text."""
+    """Where a change came from. `Note.origin` is a plain string, so a project can add its own."""
 
     ADMIN = "admin"
     API = "api"
@@ -21,7 +21,7 @@ class Origin(StrEnum):
     PYTHON = "python"
     IMPORT = "import"
     SCHEDULE = "schedule"
-    """The time of a scheduled change had come."""
+    """A scheduled change was applied."""
     EXPIRY = "expiry"
     """A temporary value has ended, or a request has expired."""
     ROLLOUT = "rollout"
@@ -39,10 +39,10 @@ class RequestStatus(StrEnum):
 
     OPEN = "open"
     APPROVED = "approved"
-    """By a second person; the same entry has made its change."""
+    """Approved by a second person. The same log entry made the change."""
     DECLINED = "declined"
-    """By a second person."""
+    """Declined by a second person."""
     WITHDRAWN = "withdrawn"
-    """By its author."""
+    """Withdrawn by its author."""
     EXPIRED = "expired"
     """Nobody has closed it before its deadline."""

@@ -130,7 +130,7 @@ def plan_import(
     problems: dict[str, str] = {}
     for count, (name, each) in enumerate(given.items()):
         (heard or on_progress)(count, len(given))
-        values[name] = None  # stays so only where `limited_to` leaves the setting out
+        values[name] = None  # a placeholder, for settings that `limited_to` leaves out
         setting = settings[name]
         # A secret is not compared for other users: that would tell them whether a guess is right.
         if setting.is_from_environment or (setting.is_secret and name not in changeable):

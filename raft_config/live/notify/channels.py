@@ -1,4 +1,4 @@
-"""The way to each kind of receiver, and what its answer means."""
+"""Delivers a message to each kind of receiver, and interprets the answer."""
 
 from __future__ import annotations
 
@@ -38,13 +38,13 @@ ANSWER_SECONDS: Final = 15.0
 """How long a receiver of any kind may take."""
 
 MAX_BODY_BYTES: Final = 1_000_000
-"""Of a webhook: less than nginx and Django accept by default."""
+"""The largest body of a webhook: less than nginx and Django accept by default."""
 
 SMALL_BODY_BYTES: Final = 20_000
 """For a webhook that answers 413: the size that Standard Webhooks recommends."""
 
 MAX_CHAT_CHARACTERS: Final = 2000
-"""Discord takes no more, also at its address for Slack's format."""
+"""Discord's limit, which also applies to its Slack-compatible webhooks."""
 
 LONGEST_RETRY_AFTER_SECONDS: Final = 24 * 3600.0
 
@@ -53,7 +53,7 @@ PERMANENT_SMTP_CODES: Final = range(500, 600)
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """Of one attempt. Its texts are stored and shown, so they never contain a URL."""
+    """The result of one attempt. Its texts are stored and shown, so they never contain a URL."""
 
     problem: str = ""
     """Why the message has to be sent again; "" if it does not."""
@@ -73,7 +73,7 @@ DELIVERED: Final = Outcome()
 def deliver(target: Target, message: Message, reached: Sequence[str] = ()) -> Outcome:
     """Make one attempt, without the recipients that an earlier one has `reached`.
 
-    The words of an error are left out: they may repeat the URL.
+    Only the type of an error is reported, because its message may contain the URL.
     """
     channel = CHANNELS[target.kind]
     try:
@@ -118,14 +118,15 @@ def _slack(target: Target, message: Message, _reached: Sequence[str]) -> Outcome
 
     status, outcome = post(message.text_within(_fits_in_chat))
     if status in (HTTPStatus.BAD_REQUEST, HTTPStatus.REQUEST_ENTITY_TOO_LARGE):
-        # If the chat objects to somebody's words, these must not hold up a later switch-off.
+        # If the chat rejects the text, send only the subject, so that later messages are not
+        # blocked.
         note = _("The chat has refused the rest of this message. See index %d in the history.")
         status, outcome = post(f"{message.subject}\n{note % message.index}")
     return outcome
 
 
 def _for_chat(text: str) -> str:
-    """A mention in Slack begins with "<". Other chats with its format take a plain "@channel"."""
+    """Disable mentions: Slack's begin with "<", and compatible chats accept a plain "@channel"."""
     text = html.escape(text, quote=False)
     return re.sub(r"(?i)@(?=(all|channel|everyone|here)\b)", "@\N{ZERO WIDTH SPACE}", text)
 
@@ -136,7 +137,7 @@ def _fits_in_chat(text: str) -> bool:
 
 
 def _post(target: Target, body: str, own_headers: Mapping[str, str]) -> tuple[int, Outcome]:
-    """Return the status, and what it means. Not with `requests`, whose log has the URL."""
+    """POST the body; return the status and the outcome. Avoids `requests`, which logs the URL."""
     headers = {"User-Agent": "raft-config", **dict(target.headers), **own_headers}
     headers["Content-Type"] = "application/json"
     request = urllib.request.Request(target.address, body.encode(), headers)  # noqa: S310 - http(s)
@@ -163,7 +164,7 @@ def _seconds_in(retry_after: str) -> float:
 
 
 class _NoRedirects(urllib.request.HTTPRedirectHandler):
-    """The POST would become a GET without the message, and count as delivered."""
+    """Refuses redirects: the POST would become a GET without a body, and count as delivered."""
 
     def redirect_request(self, *_arguments: object) -> None:
         return None
@@ -173,7 +174,7 @@ class _NoRedirects(urllib.request.HTTPRedirectHandler):
 
 
 def _mail(target: Target, message: Message, reached: Sequence[str]) -> Outcome:
-    """An address that is deferred is tried again. One that is refused holds up nobody else."""
+    """Send a mail. A deferred address is tried again; a refused one does not block the others."""
     waiting = {_envelope(each): each for each in target.address if _envelope(each) not in reached}
     if not waiting:
         return DELIVERED
@@ -197,7 +198,7 @@ def _mail(target: Target, message: Message, reached: Sequence[str]) -> Outcome:
 
 
 def _envelope(address: str) -> str:
-    """One spelling for all: without a name, and with its domain in ASCII."""
+    """Normalise an address: no display name, and the domain in ASCII."""
     local, _at, domain = parseaddr(address)[1].rpartition("@")
     return f"{local}@{punycode(domain)}"
 

@@ -45,7 +45,7 @@ PAGE: Final = 20
 """How many entries are in memory at once."""
 
 MAX_LINES, MAX_WIDTH, MIN_WIDTH = 30, 300, 10
-"""Of the text for people: its settings, and the characters of each name or value."""
+"""Limits of a message's text: the number of settings, and the characters per name or value."""
 
 TITLES: Final = {
     "setting.changed": noop("Changed: %s"),
@@ -66,7 +66,7 @@ TITLES: Final = {
     "messages.lost": noop("Some notifications were lost: the history no longer has them"),
     "test": noop("This is a test message"),
 }
-"""By the type of a message."""
+"""The title for each type of message."""
 
 Texts = Sequence[str | None]
 """A setting's stored texts: the old and the new one, only one that is to come, or none."""
@@ -84,7 +84,7 @@ class Message:
     present: Mapping[str, str | None] = field(default_factory=dict)
     """The texts that were stored at that time, for the changes that are still to come."""
     consequences: Sequence[Consequence] = ()
-    """Of a request that is still open when this is sent: what follows from an approval."""
+    """What an approval would do, for a request that is still open when the message is sent."""
 
     @property
     def id(self) -> str:
@@ -109,7 +109,7 @@ class Message:
         return text
 
     def _text(self, count: int, width: int) -> str:
-        """With `count` settings at most. A value has `width` characters, a comment has more."""
+        """The text with at most `count` settings, and values cut to `width` characters."""
         lines = [one_line(self.subject, 4 * width)]
         for name, texts in [*self.changes.items()][:count]:
             if len(texts) > 1:
@@ -119,7 +119,7 @@ class Message:
             else:
                 continue
             lines.append(f"{one_line(name, width)}: {value}")
-        # The title and the facts below say the same as those about the whole change.
+        # Skip the consequences of the whole change: the title and the facts below cover them.
         lines += [one_line(each.text, 4 * width) for each in self.consequences if each.name][:count]
         note, request = self.note, self._request_data() or {}
         facts = {
@@ -196,12 +196,12 @@ def next_entries(after: int, limit: int = PAGE) -> list[int]:
 
 
 def messages(target: Target, after: int, last: int) -> Iterator[Message]:
-    """Those for this target, in order, of the entries after the index `after` up to `last`."""
+    """The messages for this target, in order, for the entries after `after` and up to `last`."""
     entries: dict[int, list[Record]] = {}
     for record in records_of(_rows(after).filter(index__lte=last)):
         entries.setdefault(record.index, []).append(record)
     plans = {each.index: each for each in history.plans(after_index=after, before_index=last + 1)}
-    # Looked at last: entries that are applied meanwhile can only remove history.
+    # Check this last: entries that are applied meanwhile may trim the history.
     if after < (oldest := history.oldest_index()) and _is_history_full():
         first = Change.objects.using(get_config().database).earliest("index")
         yield Message("messages.lost", oldest, Note(first.changed_at))
@@ -224,7 +224,7 @@ def _with_consequences(message: Message) -> Message:
         return message
     found = requests.consequences_of(message.request.number, wording=Wording(time=_local))
     names = {"", *message.changes}
-    # A doubt says which users exist. The request's page shows it to those who may know.
+    # A doubtful condition can reveal which users exist, so only the request's page shows it.
     shown = [each for each in found if each.kind is not Kind.DOUBTFUL_CONDITION]
     return replace(message, consequences=[each for each in shown if each.name in names])
 
@@ -283,7 +283,7 @@ def _type_of(changes: Mapping[str, Texts], note: Note) -> str:
 
 
 def _rows(after: int) -> QuerySet[Change]:
-    # A restore sets its record, and then removes it.
+    # A restore sets its record and then removes it. `old_text=None` selects only the first row.
     is_news = ~Q(name__startswith=INTERNAL) | Q(name__in=(AUDIT_NAME, REQUEST), old_text=None)
     is_news |= Q(
         name=ROLLOUTS, origin=Origin.GUARD
@@ -295,7 +295,7 @@ def _rows(after: int) -> QuerySet[Change]:
 def _texts_at(index: int, names: Sequence[str]) -> dict[str, str | None]:
     if not names:
         return {}
-    with suppress(HistoryUnavailableError):  # it has been forgotten just now
+    with suppress(HistoryUnavailableError):  # the history was trimmed just now
         return history.under_present_names(history.texts_at(index))
     return {}
 

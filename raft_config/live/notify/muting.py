@@ -29,10 +29,10 @@ from ...storage.home import MOVED, home_of, place_of, set_home
 from ..writing.proposals import send
 
 SITES: Final = f"{BOOKMARKS}*sites"
-"""The name of the record. That of a target cannot have a star."""
+"""The record that lists the sites. A target's name cannot contain a star, so they cannot clash."""
 
 KEPT_SITES: Final = 16
-"""Nodes, workers and releases may each have other settings."""
+"""How many sites are remembered. Nodes, workers and releases may each have different settings."""
 KEPT_DOMAINS: Final = 20
 
 
@@ -46,7 +46,7 @@ class Site(NamedTuple):
 
 
 def is_muted(node: Node) -> bool:
-    """It neither writes nor asks another node. Raises the errors of the database."""
+    """Whether this site must not send. It only reads the local database, and raises its errors."""
     stored = node.storage.values([MUTED, SITES])
     known, here, keys = _sites_in(stored), _this_site(node), site.key_digests()
     is_known = any(each.key in keys and each.settings == here.settings for each in known)
@@ -71,20 +71,21 @@ def remember_site(node: Node, timeout_seconds: float | None = None) -> None:
     stored, here = node.storage.values([MUTED, SITES]), _this_site(node)
     known, is_alone = _sites_in(stored), node.state.is_alone
     if here not in known:
-        # A single node has one place. A file that gets a former inode of it is a copy.
+        # A single node has only one place. Forget the former ones, because a copy may reuse their
+        # inode.
         sites = [each._replace(place=here.place) if is_alone else each for each in known]
         kept = [*(each for each in sites if each != here), here][-KEPT_SITES:]
         text = json.dumps([each._asdict() for each in kept])
         index = stored[SITES].index if SITES in stored else 0
         send(Bookmark(uuid.uuid4().hex, SITES, text, index), timeout_seconds)
     if is_alone and (home := home_of(node.config.database)) not in (here.place, MOVED):
-        set_home(node.config.database, MOVED if home else here.place)  # "": of an earlier release
+        set_home(node.config.database, MOVED if home else here.place)  # "": not recorded yet
     if MUTED in stored:
         send(Bookmark(uuid.uuid4().hex, MUTED, None, stored[MUTED].index), timeout_seconds)
 
 
 def unmute(node: Node) -> None:
-    """Believe an operator that this site is the one to send. Raises as `send`."""
+    """Let this site send, because an operator says so. Raises as `send`."""
     if node.state.is_alone:
         set_home(node.config.database, place_of(node.config.database))
     node.copies.require_original()
@@ -101,7 +102,7 @@ def _this_site(node: Node) -> Site:
 
 
 def _sites_in(stored: Mapping[str, Value]) -> list[Site]:
-    """A later release may store more about each."""
+    """The sites in the record. Unknown fields, which a later release may add, are ignored."""
     sites = json.loads(stored[SITES].text) if SITES in stored else []
     return [Site(*(each[name] for name in Site._fields)) for each in sites]
 

@@ -1,4 +1,4 @@
-"""How far each target has got."""
+"""Replicated records of how much of the history was sent to each target."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class Position:
 
 
 def positions(node: Node) -> dict[str, Position]:
-    """By the name of the target; a new target has none."""
+    """The position of each target, by name. A new target has none."""
     known = {each.name for each in fields(Position)}  # a later release may store more
     values = node.storage.values(BOOKMARKS + each.name for each in node.config.notify)
     found = {}
@@ -70,8 +70,8 @@ def store(target: Target, position: Position, timeout_seconds: float | None = No
 def begin(node: Node, timeout_seconds: float | None = None) -> None:
     """Let new targets begin at the end of the history, and note which site sends.
 
-    Each change calls this first, or one from a deploy script would count as the past. If it fails,
-    the change is tried all the same.
+    Every change calls this first. Otherwise a change from a deploy script could come before a new
+    target's position, and never be sent. If this fails, the change goes ahead.
     """
     known = positions(node)
     new = [each for each in node.config.notify if each.name not in known]

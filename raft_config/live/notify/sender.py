@@ -1,7 +1,7 @@
-"""Sends what waits: one thread for each target, and only while there is something to send.
+"""Sends pending notifications: one thread per target, and only while there is something to send.
 
-The driver of the leader calls `sender.look`, and so does each web process of a single node. While
-nothing is applied and no attempt is due, that costs no query.
+The leader's driver calls `sender.look`, and so does each web process of a single node. The call
+makes no query unless an entry was applied or a retry is due.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ LONGEST_PAUSE_SECONDS: Final = 300
 """The pause after a failure begins at 2 s, and doubles up to this."""
 
 LOOK_AGAIN_SECONDS: Final = 5.0
-"""While something waits for another reason, such as a cluster without a quorum."""
+"""How often to check again while messages are pending, for example without a quorum."""
 
 
 def send_waiting(node: Node, target: Target, *, at_once: bool = False) -> None:
@@ -64,8 +64,8 @@ def send_waiting(node: Node, target: Target, *, at_once: bool = False) -> None:
 
 
 def _attempt(target: Target, position: Position, message: Message) -> Position:
-    """Return the position after the message. It is stored only if the attempt has failed."""
-    # One entry says that the message before was sent, and takes the lease for this one.
+    """Send one message, and return the new position. It is stored only after a failure."""
+    # A single log entry records the previous message as sent, and takes the lease for this one.
     until = time.time() + LEASE_SECONDS
     position = store(target, replace(position, busy_until=until, problem="", is_gone=False))
     _keep_interval(target, position)
@@ -110,7 +110,7 @@ def _note_failure(target: Target, position: Position, outcome: Outcome) -> Posit
 
 
 def _wait_seconds(position: Position) -> float:
-    """A time that is too far away comes from a clock that was wrong."""
+    """How long to wait before sending. An implausibly long wait, from a wrong clock, is ignored."""
     if position.is_gone:
         return math.inf
     seconds = position.busy_until - time.time()
@@ -128,7 +128,8 @@ class Sender:
         self._look_at = math.inf
         self._problems = OngoingProblems()
         self._has_begun = False
-        """Only once does a process store its site unasked: many could displace each other."""
+        """A process registers its site unprompted only once, or many sites could keep evicting each
+        other from the list."""
 
     def look(self, delay_seconds: float = 0.0) -> None:
         """Start the threads that are needed. Raises the errors of the database.
@@ -148,10 +149,11 @@ class Sender:
     def _start_threads(self, node: Node) -> float:
         """Return the seconds until the next look."""
         known, waits = positions(node), [math.inf]
-        # After an upgrade or a new SECRET_KEY, the database may move before the next change.
+        # After an upgrade or a new SECRET_KEY, register the site now: the database may be moved
+        # before the next change does it.
         must_begin = known and not self._has_begun and is_site_new(node) and not is_muted(node)
         for target in node.config.notify:
-            # Without any history a new target can wait: the node still counts as never used.
+            # While the history is empty, store nothing for a new target: the node must stay unused.
             position = known.get(target.name, Position(0))
             if not (must_begin or next_entries(position.index, 1)):
                 continue

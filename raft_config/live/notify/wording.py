@@ -20,7 +20,7 @@ SAME_BEGINNING_CHARACTERS: Final = 10
 
 
 def one_line(text: str, width: int) -> str:
-    """Users' text cannot add a line or a header, or turn the text around it."""
+    """Cut to `width`, and blank out control characters, which could add lines or reverse text."""
     line = "".join(each if each.isprintable() else " " for each in text[:width])
     return line if len(line) == len(text) else f"{line}…"
 
@@ -95,7 +95,7 @@ def _by_word(old: str, new: str, width: int) -> Iterator[str]:
 
 
 def _from_first_difference(old: str, new: str, width: int) -> list[str]:
-    """Both texts, cut so that they do not read the same."""
+    """Both texts, cut to `width` so that their first difference stays visible."""
     shared = len(commonprefix([old, new]))  # noqa: RUF071 - these are no paths
     is_hidden = max(len(old), len(new)) > width and shared > width // 2
     start = max(0, shared - SAME_BEGINNING_CHARACTERS) if is_hidden else 0

@@ -9,11 +9,12 @@ one before (`changes`): of several nodes and people who try at once, one succeed
     process   adds that to its node's tally, every few seconds                 (batch)
     node      fetches the tallies of the others, asks the `guard`, and acts    (cluster.rollouts)
 
-Counts never enter the log. Each node judges for itself, so no leader has to be replaced for it.
+Counts never enter the log. Each node judges for itself, so the guard does not depend on which node
+leads.
 """
 
 from collections.abc import Callable
 from typing import Final
 
 on_count: Final[list[Callable[[], None]]] = []
-"""Called when a request was counted, so that somebody stores the counts."""
+"""Called when a request first reads a watched setting, to start the job that stores the counts."""

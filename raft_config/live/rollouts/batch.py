@@ -1,4 +1,4 @@
-"""Takes what the requests of this process have counted to the tally of its node."""
+"""Adds the request counts of this process to the stored tally of its node."""
 
 from __future__ import annotations
 
@@ -28,11 +28,11 @@ UNANSWERED_SECONDS: Final = 1.0
 """A request that has run for this long is stored as unanswered."""
 
 REPORT_SECONDS: Final = 5.0
-"""What a process has beyond ANSWER_SECONDS, to store that an answer came in time."""
+"""The extra time after ANSWER_SECONDS in which a process can record that it answered in time."""
 
 
 def stored_rollouts() -> dict[str, Rollout]:
-    """By the names under which they are stored, also those that this release does not declare."""
+    """All roll-outs by stored name, including those of settings that this code does not declare."""
     texts = {name: each.text for name, each in latest().stored.items() if has_conditions(each.text)}
     return {name: found for name, text in texts.items() if (found := state_in(name, text).rollout)}
 
@@ -55,9 +55,9 @@ class Batch:
         """The ids of requests that were stored as unanswered, and have ended since."""
 
     def store(self, rollouts: Iterable[Rollout], now: float, due: Collection[str] = ()) -> None:
-        """Store the counts of their present steps, and drop all others. Raises DatabaseError.
+        """Store the counts of each roll-out's current step; drop the rest. Raises DatabaseError.
 
-        The tallies of the roll-outs whose ids are `due` are written also if nobody came.
+        A roll-out whose id is in `due` gets a tally even if it had no requests.
         """
         config = get_config()
         with self._lock:
@@ -83,7 +83,7 @@ class Batch:
         counted: list[tuple[Draw, Counts]] = []
         for _ in range(len(counting.ended)):
             visit, counts, ended_at = counting.ended.popleft()
-            # One that is stored and has ended too late stays as it is stored: failed.
+            # A request that was stored as unanswered, and ended too late, stays a failure.
             is_late = counts.requests and ended_at - visit.begun_at > ANSWER_SECONDS
             if not is_late:
                 self._answered.update(visit.stored.values())

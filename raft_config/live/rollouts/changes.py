@@ -74,9 +74,10 @@ def start(
 
 
 def earlier_index(name: str, **options: Any) -> int | None:
-    """Call it before planning: it waits for the latest value, and recognises a retry.
+    """Catch up with the cluster, and return the first attempt's index if this is a retry.
 
-    A retry could not be planned, because its first attempt has moved the roll-out on.
+    Call this before planning. A retry cannot be planned, because its first attempt has already
+    moved the roll-out on.
     """
     author = Author(**options)
     proposals.read_latest(name, author.timeout_seconds)
@@ -103,7 +104,8 @@ def plan_rollout(
         raise InvalidCommandError(problem)
     new = setting.decode(text := encoded({name: value})[name])
     present = state.conditional or Conditional(state.value)
-    # With its salt, which members of an earlier release cannot read: so they get no roll-out.
+    # Always store the salt. Earlier releases cannot read it, so the roll-out is refused until all
+    # members are upgraded.
     present = replace(present, salt=loaded.salt_for(name, present))
     if repr(new) == repr(present.value):
         raise InvalidCommandError(noop("%(name)s has this value already."), name=name)
@@ -133,7 +135,7 @@ def _require_startable(state: SettingState) -> None:
     if state.is_off or state.rollout:
         problem = noop("%(name)s is switched off, or in a roll-out already. End that first.")
         raise InvalidCommandError(problem, name=state.name)
-    if state.end:  # the start would drop the end, and a take-back would bring the value for good
+    if state.end:  # starting drops the expiry, so a take-back would make the value permanent
         problem = noop(
             "%(name)s has a temporary value. Start the roll-out after its end, or first set the "
             "value that is to stay."
@@ -142,7 +144,7 @@ def _require_startable(state: SettingState) -> None:
 
 
 def _require_room(name: str, text: str) -> None:
-    """A step stores both values, and the new one again for each condition."""
+    """Raise if a step is too large. It stores both values, and the new one once per condition."""
     size = len(encode_command(Command("", {name: text}))) + _ENTRY_OVERHEAD_BYTES
     if size > (limit := get_config().timing.max_command_bytes):
         problem = noop(
@@ -166,7 +168,7 @@ def act(name: str, action: str, *, expected_index: int | None = None, **options:
             return proposals.make(_plan_for(found, action), author).index
         try:
             return proposals.send(command_for(found, action, author), author.timeout_seconds).index
-        except ConflictError:  # Stopping is right, also if a step was taken just now.
+        except ConflictError:  # A step was taken just now. Stop the roll-out all the same.
             author = author.after_conflict()
     return answer.index
 
@@ -177,7 +179,7 @@ def plan_action(name: str, action: str, *, expected_index: int | None = None) ->
 
 
 def command_for(found: RolloutStatus, action: str, author: Author) -> Command:
-    """For what needs no approval: stopping, and the steps that were planned.
+    """The command for an action that needs no approval: stopping, or taking a planned step.
 
     Raises InvalidCommandError, and ValidationError if the new value is no longer valid.
     """

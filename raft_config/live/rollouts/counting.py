@@ -1,7 +1,7 @@
 """Counts the requests that read a setting while its roll-out is watched; in memory, with no query.
 
-A request has failed unless it ends well. So it is known from its first read of the setting, as a
-`Visit`, and one that takes long is stored as unanswered: if its process is killed, it stays failed.
+A request is tracked as a `Visit` from its first read of the setting. A slow one is stored as
+unanswered while it runs, so that it counts as failed if its process is killed.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ class Draw(NamedTuple):
     visitor_id: str
     is_new: bool
     chance: float
-    """Of the new value."""
+    """The chance that this visitor had of getting the new value."""
 
     def bucket(self, counts: Counts) -> Bucket:
         chance = min(max(round(self.chance * CERTAIN), 1), CERTAIN - 1)
@@ -70,7 +70,7 @@ class Counts(NamedTuple):
 
     @classmethod
     def of(cls, status: int, seconds: float) -> Counts:
-        """Of one request."""
+        """The counts of a single request."""
         if status >= HTTPStatus.INTERNAL_SERVER_ERROR or seconds > ANSWER_SECONDS:
             return FAILURE
         is_refused = status >= HTTPStatus.BAD_REQUEST
@@ -112,7 +112,7 @@ class Counted(Conditional):
 
 
 def counted(name: str, conditional: Conditional, text: str) -> Conditional:
-    """What requests read in place of these conditions, whose stored text this is."""
+    """Wrap the conditions in `Counted` if their stored `text` has a watched roll-out."""
     rollout = state_in(name, text).rollout
     if not (rollout and rollout.has_guard):
         return conditional
@@ -151,7 +151,7 @@ class Visit:
             self.draws += (draw,)
 
     def answer(self, request: HttpRequest, response: HttpResponseBase) -> None:
-        """Count it. Middleware further out, and a streamed body, may still fail."""
+        """Count the response. Outer middleware or a streamed body may still make it a failure."""
         if self._counts is None:
             self._count(Counts.of(response.status_code, time.monotonic() - self.begun_at))
         vars(request)[_VISIT] = self
@@ -190,7 +190,7 @@ class Visit:
 _VISIT: Final = "_raft_config_visit"
 running: Final[set[Visit]] = set()
 ended: Final[deque[tuple[Visit, Counts, float]]] = deque(maxlen=100_000)
-"""Each with what it adds to the counts, and the time of its end."""
+"""The finished visits, each with what it adds to the counts, and the time of its end."""
 
 
 @receiver(got_request_exception)
@@ -201,12 +201,12 @@ def _fail_after_all(request: HttpRequest | None = None, **_: object) -> None:
 
 @cache
 def _prepare_exit() -> None:
-    """Once, and only in a process that counts."""
+    """Register the exit handler: once, and only in a process that counts requests."""
     atexit.register(_store_at_exit)
 
 
 def _store_at_exit() -> None:
-    """A worker that is recycled, or stopped after a timeout, has the counts of its last seconds."""
+    """Store the last counts of a worker that is recycled, or stopped after a timeout."""
     if not is_under_test():
         from .batch import batch  # noqa: PLC0415 - it needs the models
 

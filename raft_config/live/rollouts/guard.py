@@ -5,7 +5,7 @@ Each of the `MEASURES` is asked the same two questions (`rates`):
     Is the new value worse?     Then it is taken back. If that may be intended, the step is held.
     Is it shown to be no worse?  Until it is, the step waits.
 
-Seeing nothing answers neither. tests/guard measures how often the answers are wrong.
+A lack of data answers neither. tests/guard measures how often the answers are wrong.
 """
 
 from __future__ import annotations
@@ -29,19 +29,20 @@ if TYPE_CHECKING:
     from django.utils.functional import _StrOrPromise
 
 PROOF: Final = 200.0
-"""For each step of a roll-out, the evidence that takes it back."""
+"""The evidence that takes a roll-out back. It is multiplied by the number of steps."""
 
 PROOF_TO_HOLD: Final = 2000.0
-"""Higher, because there are four reasons to hold a step, and each calls a person."""
+"""The evidence that holds a step. Higher, because four tests can hold it, and a hold needs a person
+to decide."""
 
 DOUBT: Final = 3.0
 """From this evidence on, a step does not pass by itself."""
 
 MIN_VISITORS: Final = 5
-"""With each value. Fewer show nothing about the others, however many requests they make."""
+"""The visitors that each value needs. Fewer say nothing about the rest, however busy they are."""
 
 HALF: Final = 0.5
-"""A value with which this part of the requests fails never passes, whatever the old one does."""
+"""A new value that fails this fraction of its requests never passes, however bad the old one is."""
 
 
 class Outcome(str, Enum):
@@ -77,7 +78,7 @@ class Measure:
         new, old = found.new.value, found.old.value
         if self is FAILED:
             return True
-        # A rate that is high already cannot double. Halfway to all requests is as much.
+        # A high rate cannot double, so getting halfway from the old rate to 100 % counts too.
         allowed = self.factor * old if self.is_time else min(self.factor * old, (1 + old) / 2)
         return new > allowed + self.least
 
@@ -147,7 +148,7 @@ class Figure(NamedTuple):
 
 
 def judge(tally: Tally, rollout: Rollout, missing: Sequence[str] = ()) -> Verdict:
-    """The verdict on a watched step. Harm needs no counts of the `missing` nodes; passing does."""
+    """The verdict on a watched step. With `missing` nodes, it can show harm but cannot pass."""
     found = _compared(tally)
     if harm := _harm(tally, found, rollout):
         return harm
@@ -177,9 +178,9 @@ def _harm(tally: Tally, found: Mapping[Measure, Comparison], rollout: Rollout) -
 
 
 def _is_plain(tally: Tally, measure: Measure, rates: Comparison, min_requests: int) -> bool:
-    """Whether the harm is plain to see, although a handful of tenants can never prove it.
+    """Whether the harm is obvious, although there are too few visitors for statistical proof.
 
-    It takes two of them: one alone may be a client that is stuck.
+    At least two buckets must be harmed, because one alone may be a stuck client.
     """
     line = 10 * rates.old.value + measure.least if measure.is_time else rates.old.value + HALF
     if rates.new.value < line or sum(b.requests >= FULL_WEIGHT for b in tally.old.buckets) <= 1:
@@ -194,8 +195,9 @@ def _doubt(tally: Tally, found: Mapping[Measure, Comparison], rollout: Rollout) 
         if rates.evidence >= DOUBT and measure.is_notable(rates):
             reason = _("The new value seems to be worse, but it is too early to say.")
             return Verdict(Outcome.DOUBTS, f"{reason} {_both(measure, rates)}", measure.key)
-    # One stuck client can make half of the requests of a small share. But before the value goes
-    # to everybody, it could as well be the largest customer.
+    # One stuck client can make half of the requests of a small share, so allow for that. But not at
+    # the last share: that client could be the largest customer, and the value goes to everybody
+    # next.
     may_be_one_client = found[FAILED].new.value < HALF and has_later_share(rollout)
     if tally.new.failed >= HALF * tally.new.requests > 0 and not may_be_one_client:
         reason = _("At least half of the requests fail with the new value.")

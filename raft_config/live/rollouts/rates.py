@@ -16,13 +16,13 @@ from typing import Final, NamedTuple
 from ...storage.buckets import BUCKETS, CERTAIN, MARKS, Bucket, Group, Tally, bucket_count
 
 FACTORS: Final = (1.5, 3.0, 10.0, 100.0)
-"""By which a value may multiply a rate."""
+"""The factors by which a harmful value might multiply a rate. `evidence` averages over them."""
 
 FULL_WEIGHT: Final = 10
 """A bucket weighs as much as its requests, up to this many: a busy client is only one visitor."""
 
 OUTLIERS: Final = 40
-"""The worst of each so many buckets counts like the next one, so that no stuck client decides."""
+"""The worst 1 in 40 buckets are capped at the next worst, so that a stuck client cannot decide."""
 
 DEVIATIONS: Final = 1.88
 """A rate is below its upper limit with a confidence of 97 %."""
@@ -30,11 +30,11 @@ DEVIATIONS: Final = 1.88
 _MAX_EXPONENT: Final = 500.0
 
 Counter = Callable[[Bucket], tuple[int, int]]
-"""How much of something a bucket has had, and in how many requests."""
+"""Returns a bucket's total of one measure, such as failures, and the requests that it covers."""
 
 
 class Rate(NamedTuple):
-    """How much of something there is for each request, and the effective number of requests."""
+    """The mean of a measure per request, and the effective number of requests."""
 
     value: float = 0.0
     size: float = 0.0
@@ -46,7 +46,7 @@ class Rate(NamedTuple):
 
 
 class Comparison(NamedTuple):
-    """A rate with both values."""
+    """The same rate, measured with the new value and with the old one."""
 
     new: Rate
     old: Rate
@@ -70,9 +70,10 @@ class Comparison(NamedTuple):
 
 
 def evidence(new: float, old: float, share: float) -> float:
-    """The mean likelihood ratio of FACTORS, for events of which `share` should be new ones.
+    """The mean likelihood ratio over FACTORS, given `new` and `old` events.
 
-    Without a difference its mean is 1, so it reaches 1 / risk with a chance of at most that risk.
+    `share` is the fraction of the events that the new value would have if it made no difference. In
+    that case the result has a mean of 1, so it reaches 1 / risk with a chance of at most `risk`.
     """
     logs = (new * math.log(k) - (new + old) * math.log(1 - share + k * share) for k in FACTORS)
     return sum(math.exp(min(each, _MAX_EXPONENT)) for each in logs) / len(FACTORS)
@@ -85,7 +86,7 @@ class _Unit(NamedTuple):
     rate: float
     requests: int
     balance: float
-    """Gives visitors of different chances the same part in both groups."""
+    """A weight that gives visitors with different chances the same proportions in both groups."""
 
 
 def compare(tally: Tally, counter: Counter, *, is_amount: bool = False) -> Comparison:
@@ -122,7 +123,7 @@ def _units(group: Group, counter: Counter) -> list[_Unit]:
 
 
 def _rate(units: list[_Unit], noise: float, least_noise: float) -> Rate:
-    """`noise` is the variance of a bucket's rate by its mean, `least_noise` that of a request."""
+    """`noise` is the variance-to-mean ratio of a bucket's rate; `least_noise` that of a request."""
     if not units:
         return Rate()
     total = amount = squares = by_request = 0.0
@@ -143,11 +144,11 @@ class Sizes(NamedTuple):
     expected: float
     """How many should have had the new one."""
     evidence: float
-    """That chance has not divided them."""
+    """The evidence that the sizes of the groups do not match the share."""
 
 
 def sizes(tally: Tally) -> Sizes:
-    """Estimated from the lowest marks, which are like waiting times for a first visitor."""
+    """Estimate the visitors of each value from the lowest marks: more visitors, lower marks."""
     chances = {each.chance for each in tally.new.buckets}
     chances |= {CERTAIN - each.chance for each in tally.old.buckets}
     new = old = expected = found_new = found_old = due_new = 0.0
@@ -164,7 +165,10 @@ def sizes(tally: Tally) -> Sizes:
 
 
 def _search(group: Group, chance: int) -> tuple[int, float, float]:
-    """The buckets that have a visitor, how many buckets' marks that took, and the visitors."""
+    """Return the occupied buckets, the range of marks searched, and the estimated visitors.
+
+    Each bucket is searched up to its lowest mark, and an empty one in full, which counts as 1.
+    """
     marks = [each.lowest_mark + 1 for each in group.buckets if each.chance == chance]
     searched = _kept(chance) - len(marks) + sum(marks) / MARKS
     return len(marks), searched, bucket_count(chance) * len(marks) / searched

@@ -44,11 +44,11 @@ class Rollout:
     """The stored text that a take-back restores; None if the setting was not set."""
     steps: tuple[Step, ...]
     step: int = 0
-    """The one in force, from 0."""
+    """The index of the current step, from 0."""
     is_paused: bool = False
     has_guard: bool = True
     min_requests: int = MIN_REQUESTS
-    """With each of the two values, before a guarded step may pass."""
+    """How many requests each of the two values needs before a guarded step may pass."""
 
     def added_to(self, text: str) -> str:
         return with_rollout(text, json.loads(dump_json(self)))
@@ -80,7 +80,8 @@ def widened(present: Conditional, condition: str, value: Any) -> Conditional:
     reached = [parse_condition(text) for text, _value in present.cases[len(kept) :]]
     covered = [each for each in reached if _covers(new, each)]
     if new.share not in (None, ALL) and sum(each.share or 0 for each in covered) > (new.share or 0):
-        # Shares add up: a visitor for whom several are meant may have a place beyond the new one.
+        # Shares add up, so a visitor who matches several may lie beyond the new share. Replace only
+        # the shares with the same comparisons, or that visitor would lose the new value.
         covered = [each for each in covered if {*each.comparisons} == {*new.comparisons}]
     reached = [each for each in reached if each not in covered]
     for each in reached:

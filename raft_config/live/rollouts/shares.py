@@ -1,7 +1,7 @@
 """Which visitors the guard can compare: those whom a share has given one of the values by chance.
 
-That is the last share below 100 % among the conditions of the new value. A visitor whom another
-condition chooses is in neither group, because staff, say, do other things than customers.
+The guard watches the last share below 100 % among the conditions of the new value. A visitor whom
+another condition chooses is in neither group, because staff, say, do other things than customers.
 """
 
 from __future__ import annotations
@@ -43,13 +43,13 @@ def has_later_share(rollout: Rollout) -> bool:
 
 
 def chance_of(visitor: VisitorFacts, share: Condition, earlier: Sequence[Condition]) -> float:
-    """That `share` holds for this visitor, for whom none of the `earlier` conditions does."""
+    """The chance that `share` holds for this visitor, given that no `earlier` condition does."""
     met = [each for each in earlier if each.share_of == share.share_of]
     return _chance(share, [each for each in met if each.is_meant_for(visitor)])
 
 
 def unwatched_steps(rollout: Rollout, text: str) -> list[str]:
-    """A sentence for each step that nothing will watch, from the one whose stored text this is."""
+    """A warning for each remaining step that the guard cannot watch. `text` is the stored value."""
     if not rollout.has_guard:
         return [_("The roll-out has no guard: each step passes when its time is over.")]
     cases = parse_cases(text)[2]
@@ -72,13 +72,13 @@ def _divides(condition: str) -> bool:
 
 
 def _plain_chance(cases: Cases) -> float:
-    """For a visitor of the last condition who meets no comparison beyond its own."""
+    """The chance of the last share, for a visitor who matches only that condition's comparisons."""
     *earlier, share = (parse_condition(text) for text, _value in cases)
     alike = [each for each in earlier if each.share_of == share.share_of]
     return _chance(share, [each for each in alike if {*each.comparisons} <= {*share.comparisons}])
 
 
 def _chance(share: Condition, earlier: Sequence[Condition]) -> float:
-    """Shares add up, so each earlier one leaves fewer places for the old value."""
+    """The size of `share`, relative to the visitors that the `earlier` shares leave over."""
     size, places = share.share or 0.0, ALL - sum(each.share or 0.0 for each in earlier)
     return size / places if size < places else 1.0

@@ -1,4 +1,4 @@
-"""How far a roll-out is, and what it waits for: the same for the doors and for the supervisor."""
+"""The progress of a roll-out, and what it waits for. Shown to people, and used to supervise it."""
 
 from __future__ import annotations
 
@@ -32,15 +32,15 @@ class RolloutState(StrEnum):
 
     RUNNING = "running"
     PAUSED = "paused"
-    """It takes no step, and its guard goes on."""
+    """No further step is taken, but the guard keeps watching."""
     OFF = "switched off"
-    """Its setting is, so nobody has the new value."""
+    """The setting is switched off, so nobody has the new value."""
     FINISHED = "finished"
     """Everybody has the new value."""
     TAKEN_BACK = "taken back"
     """The setting is as it was before."""
     ENDED = "ended"
-    """By another change of the setting."""
+    """Another change of the setting has ended the roll-out."""
 
 
 RUNNING, PAUSED, OFF, FINISHED, TAKEN_BACK, ENDED = RolloutState
@@ -62,7 +62,7 @@ ADVICE: Final = {
 _OF_HARM: Final = (Outcome.HELD, Outcome.FAILS)
 
 SEARCHED_CHANGES: Final = 100
-"""So many changes of a setting are searched for its last roll-out."""
+"""How many changes of a setting are searched for its last roll-out."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,11 +75,11 @@ class RolloutStatus:
     text: str
     """The stored text that has the roll-out, or had it last."""
     index: int
-    """Of the entry that set the setting last."""
+    """The index of the entry that last set the setting."""
     share: float | None
     """The chance of the new value for most visitors; None if the step is not watched."""
     since: float
-    """When the time of the step began: with the step, or after a pause or a switch-off."""
+    """When the step's timer started: at the step itself, or after a pause or a switch-off."""
     changes: tuple[Record, ...]
     """Its rows of the history, the oldest first."""
     progress: Progress
@@ -145,7 +145,7 @@ class RolloutStatus:
 
     @property
     def waiting_for(self) -> str:
-        """Why the roll-out stands although something is due, or why it is held; else ""."""
+        """Why the roll-out is held, or why an overdue step has not been taken; else ""."""
         if self.progress.verdict and not self.is_over:
             return self.progress.problem
         if self.is_held:
@@ -215,7 +215,8 @@ def under_way() -> list[RolloutStatus]:
 def _last_changed_at(rollout: Rollout, alias: str) -> float:
     """When the step began, if the history has nothing under the names that the code knows.
 
-    It is there under a forgotten name, or it was dropped and is older than all that is left.
+    Either the step is recorded under a name that the code no longer has, or it was trimmed from the
+    history. In that case the time of the oldest remaining change is used.
     """
     times = Change.objects.using(alias).order_by("index").values_list("changed_at", flat=True)
     own = times.filter(new_text__contains=rollout.id).exclude(origin=Origin.MAINTENANCE)

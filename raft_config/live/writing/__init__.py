@@ -1,6 +1,6 @@
 """A write is one command in the log of the cluster, so it takes effect everywhere or nowhere.
 
-    plan     every change is one; a door shows what follows from it   (plan, consequences)
+    plan     describe the change, and what follows from it            (plan, consequences)
     build    validate the values, encode them, say who and why        (command_builder)
     admit    a change that needs an approval becomes a request        (gate)
     send     to the leader, here or by one signed POST                (leader_client)

@@ -1,6 +1,7 @@
-"""Helps people with conditions: what they can ask, and warnings where a change may surprise them.
+"""Help for writing conditions: the available attributes, and warnings about likely mistakes.
 
-These are no errors. A group may be made tomorrow, and an attribute may be the text "over 65".
+These are warnings, not errors: a missing group may be created tomorrow, and an attribute may really
+be the text "over 65".
 """
 
 from __future__ import annotations
@@ -58,7 +59,7 @@ class Attribute:
 
 
 def attributes() -> list[Attribute]:
-    """Those of every project, then the project's own."""
+    """The built-in attributes, then the project's own."""
     built_in = [each for each in LABELS if each != NODE or is_node_built_in()]
     own = (attribute_names() or frozenset(ATTRIBUTES)).difference(built_in)
     for_texts = (*_EQUALITIES, *(each for each in TEXTS if each not in _EQUALITIES))
@@ -87,7 +88,7 @@ def _choices(name: str) -> dict[str, str]:
         names = apps.get_model("sites", "Site").objects.values_list("domain", flat=True)
     elif name == NODE and is_node_built_in():
         with suppress(RaftConfigError):  # etcd does not answer
-            # All members are older than the next version.
+            # This lists all members, because none speaks the next protocol version.
             names = {get_node().node_id, *get_node().older_members(PROTOCOL_VERSION + 1)}
     return {each: each for each in sorted(names)}
 
@@ -95,7 +96,7 @@ def _choices(name: str) -> dict[str, str]:
 def warnings_about(value: Any, asker: Any = None) -> list[str]:
     """A sentence for each part of a condition that probably means something else than intended.
 
-    Only an `asker` who may see the users learns that one does not exist; None may see all.
+    A warning that a user does not exist is given only if `asker` may see users, or is None.
     """
     if not isinstance(value, Conditional):
         return []
@@ -105,7 +106,7 @@ def warnings_about(value: Any, asker: Any = None) -> list[str]:
         names = [name for each in clauses if each.attribute == "user" for name in each.operands]
         if names and (asker is None or permissions.sees_users(asker)):
             known["user"] = _users_among(names)
-    except (SchemaError, DatabaseError):  # the write reports these; it may also be over already
+    except (SchemaError, DatabaseError):  # the write itself reports these
         return []
     return list(islice((text for each in clauses for text in _warnings(each, known)), MAX_WARNINGS))
 
@@ -122,7 +123,7 @@ def _users_among(names: list[str]) -> dict[str, str]:
     stored = users._default_manager.values_list(users.USERNAME_FIELD, flat=True)  # noqa: SLF001
     found: list[Any] = []
     for at in range(0, len(asked), _USERS_PER_QUERY):
-        with suppress(ValidationError, ValueError):  # the field is no text
+        with suppress(ValidationError, ValueError):  # the username field is not a text field
             found += stored.filter(
                 **{f"{users.USERNAME_FIELD}__in": asked[at : at + _USERS_PER_QUERY]}
             )

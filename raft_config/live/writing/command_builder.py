@@ -51,7 +51,7 @@ class Author:
         return note_of(self.user, self.comment, self.origin)
 
     def after_conflict(self) -> Author:
-        """For another attempt. The present id has its answer, the conflict, and would keep it."""
+        """A copy with a new request id. A retry under the old id would get the conflict again."""
         return replace(self, request_id=f"{self.id}+")
 
 
@@ -81,16 +81,16 @@ def changeable_setting(name: str) -> Setting:
 
 
 def involves_conditions(values: Mapping[str, Any], reset: Sequence[str]) -> bool:
-    """False if a change neither brings conditions nor meets any: it then needs no present value."""
+    """False if neither the new nor the stored values have conditions, so none must be loaded."""
     is_given = any(isinstance(each, Conditional) for each in values.values())
     return is_given or may_have_conditions([*values, *reset], get_node().storage.recent)
 
 
 def _kept_conditions(loaded: Loaded, name: str, starts_at: float | None) -> Conditional | None:
-    """Those that a plain value keeps.
+    """The conditions that a setting keeps when it gets a plain value.
 
-    A scheduled one has none of a roll-out, or it could bring back what was taken back meanwhile.
-    Nor has it those of a temporary value that has ended by then.
+    A scheduled change does not keep the conditions of a roll-out, which may be taken back before
+    the change is due. Nor does it keep those of a temporary value that has ended by then.
     """
     if starts_at is None or name not in declared():
         return loaded.conditions_of(name)
@@ -124,8 +124,10 @@ def _salt(name: str, value: Conditional, loaded: Loaded) -> str:
     """The salt to store with the value; "" where the declaration says the same."""
     salt = loaded.salt_for(name, value)
     with suppress(SchemaError):  # it is reported when the value is cleaned
-        # Members of an earlier release cannot read it. So with a condition that they cannot read
-        # either, it has the change refused. Otherwise the leader adds it once they are upgraded.
+        # Members on an earlier release cannot read a salt, so a change with one is refused until
+        # they are upgraded. That is what we want for conditions that they cannot read either.
+        # Otherwise leave the default salt out for now: the leader adds it where needed after the
+        # upgrade.
         if has_new_forms(value):
             return salt
         is_usual = salt == declared_salt(name)
@@ -206,9 +208,10 @@ def with_former_names(replaced: Collection[str], reset: Sequence[str]) -> tuple[
 def move_needed(
     names: Collection[str], user: object, switched: Collection[str], *, is_temporary: bool = False
 ) -> Rewrite | None:
-    """What must come before a change, so that it hides no scheduled change and no switch-off.
+    """The `Rewrite` that moves renamed settings to their current names, if a change needs it.
 
-    A temporary change hides no value either: after another rename, readers would find both.
+    Without it, the change would hide a scheduled change or a switch-off under a former name. A
+    temporary change must not hide a value either: after another rename, readers would find both.
     """
     names = {*names, *switched}
     if not any(known_setting(name).renamed_from for name in names):
@@ -240,7 +243,7 @@ def period(
 ) -> tuple[float | None, float | None]:
     """Both times as seconds since the epoch. Raises InvalidCommandError.
 
-    On a retry they may be in the past, because it has to find the answer to its first attempt.
+    A retry may give times in the past, because it has to get the answer to its first attempt.
     """
     starts_at, ends_at = _instant("apply_at", apply_at), _instant("expires_at", expires_at)
     for name, instant in (("apply_at", starts_at), ("expires_at", ends_at)):

@@ -1,7 +1,8 @@
 """What a change will do: what visitors get, now and later, and what it ends or hides.
 
-A `trial` lets time pass, once with the change and once without it. The consequences say how the two
-differ. Each door shows this one list, and the approver of a request gets it from the same function.
+A `trial` plays the schedule forward, once with the change and once without it. The consequences say
+how the two differ. The admin, the API and the commands all show this list, to the author of a
+change and to its approver.
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ class Kind(StrEnum):
     PERIOD = "period"
     """The change begins later, or is temporary."""
     CANCELS = "cancels"
-    """A scheduled change is not made."""
+    """A scheduled change is cancelled."""
     ROLLOUT = "rollout"
     """A roll-out begins or goes on: its steps, and the value that everybody ends with."""
     RETURNS = "returns"
@@ -58,7 +59,7 @@ class Kind(StrEnum):
     CONDITIONS_KEPT = "conditions_kept"
     DOUBTFUL_CONDITION = "doubtful_condition"
     NOT_ON_TIME = "not_on_time"
-    """Nothing drives this node, so what is scheduled would wait."""
+    """No driver runs on this node, so a scheduled change would be late."""
     MUTED = "muted"
     """This node sends no notification of the change."""
 
@@ -78,7 +79,7 @@ class Consequence:
     at: float | None = None
     """When it happens, or would have happened."""
     then: SettingState | None = None
-    """The setting after that, if it does happen."""
+    """The state of the setting after `at`, if the event does happen."""
 
     @property
     def is_warning(self) -> bool:
@@ -95,7 +96,7 @@ class Effects(NamedTuple):
     """All that a change will do."""
 
     differences: list[Difference]
-    """What it finds when it is made, and what it stores."""
+    """Each setting just before and just after the change."""
     consequences: list[Consequence]
 
     @property
@@ -125,7 +126,7 @@ def _one_line(text: str) -> str:
 
 
 class Wording(NamedTuple):
-    """How a door writes a time, and a value within a sentence."""
+    """How an interface formats a time, and a value within a sentence."""
 
     time: Callable[[float], str] = _local_time
     value: Callable[[str], str] = _one_line
@@ -140,7 +141,7 @@ PLAIN: Final = Wording()
 
 
 def if_muted(present: Present | None = None) -> list[Consequence]:
-    """What follows for any change, also for the answer to a request, if this node is muted."""
+    """A warning that no notification is sent, if this node is muted."""
     if not (present.is_muted if present else is_node_muted()):
         return []
     text = _(
@@ -160,12 +161,12 @@ def effects_of(
     reader: Any = None,
     wording: Wording = PLAIN,
 ) -> Effects:
-    """What this command would do; it has the present names of the settings.
+    """What this command would do. It must use the current names of the settings.
 
-    With `cancels`, it is that scheduled change that has the command's values, and is not made.
-    The author has given a plain value for the names in `kept_conditions`, and may have made a
-    mistake in `typed_conditions`. Only a `reader` who may see the users learns that one does not
-    exist; None may see all.
+    With `cancels`, the result describes cancelling that scheduled change; `command` has its values.
+    `kept_conditions` names the settings that get a plain value and keep their conditions.
+    `typed_conditions` names those whose conditions are checked for likely mistakes. A warning that
+    a user does not exist is given only if `reader` may see users, or is None.
     """
     trial = tried(command, present, cancels)
     was_temporary: Collection[str] = ()
@@ -201,7 +202,7 @@ def _of_whole_change(
         else:
             text = _("In force at once, until %(end)s.")
         times = {"start": start and wording.time(start), "end": end and wording.time(end)}
-        yield Consequence(Kind.PERIOD, "", (text % times).replace("..", "."), start)  # "p.m."
+        yield Consequence(Kind.PERIOD, "", (text % times).replace("..", "."), start)  # after "p.m."
 
 
 @dataclass(frozen=True, slots=True)
@@ -282,7 +283,7 @@ class _Change:
             yield self._say(Kind.CONDITIONS_KEPT, text)
 
     def doubts(self, reader: Any) -> Iterator[Consequence]:
-        """Where a condition probably means something else. Those of a roll-out are its steps."""
+        """Warnings about likely mistakes in the conditions, or in the steps of a roll-out."""
         if rollout := self.after.rollout:
             steps = [(each.condition, each.duration) for each in rollout.steps[rollout.step :]]
             found = warnings_about_steps(steps, reader)
@@ -292,7 +293,7 @@ class _Change:
             yield Consequence(Kind.DOUBTFUL_CONDITION, self.name, doubt)
 
     def what_follows(self, later: Sequence[Forecast]) -> Iterator[Consequence]:
-        """The first scheduled thing that replaces the value."""
+        """The first scheduled change or expiry that replaces the value."""
         event = next((each for each in later if self.name in each.decided), None)
         if event is None:
             return

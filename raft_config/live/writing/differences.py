@@ -22,7 +22,7 @@ class Difference(NamedTuple):
 
 
 def text_to_show(name: str, value: Any) -> str:
-    """The text that would be stored, except that of a secret has only the mask."""
+    """The text that would be stored, with a secret's value masked."""
     setting = declared()[name]
     if setting.is_secret:
         return typed_text(ENCRYPTED, MASK)

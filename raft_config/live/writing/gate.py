@@ -1,7 +1,8 @@
-"""The gate that every change passes: one of a setting with `approval=True` becomes a request.
+"""The approval gate: a change to a setting with `approval=True` becomes a request.
 
-`proposals.submit` asks here, so no door has to. A change that also has other settings becomes one
-request as a whole. The only way past is `without_approval`, which leaves its mark in the history.
+`proposals.submit` calls the gate, so the admin, the API and the commands do not have to. A change
+that includes other settings too becomes one request as a whole. The only way past the gate is
+`without_approval`, which is recorded in the history.
 """
 
 from __future__ import annotations
@@ -52,7 +53,7 @@ REQUEST_SECONDS: Final = 7 * 24 * 3600.0
 """How long a request waits for its answer."""
 
 WITHOUT_APPROVAL: Final = "Without approval: "
-"""Begins the comment of an emergency. It is not translated, so that one search finds them all."""
+"""The prefix of an emergency's comment. It is not translated, so that one search finds them all."""
 
 _LOGGED_IN: Final = (Origin.ADMIN, Origin.API)
 """The origins at which the project has authenticated the user."""
@@ -83,7 +84,7 @@ def needing_approval(names: Iterable[str]) -> list[str]:
 
 
 def approval_hash() -> int | None:
-    """For nodes to compare which settings need an approval; None if the declarations are wrong."""
+    """A checksum of the names that need approval, for nodes to compare; None if misconfigured."""
     with suppress(ConfigurationError):  # the checks report it
         return zlib.crc32(" ".join(needing_approval(declared())).encode())
     return None
@@ -92,7 +93,8 @@ def approval_hash() -> int | None:
 def account_of(user: object) -> Any:
     """The active user of this node who has this name. Raises ApprovalRefusedError.
 
-    A login name such as "root" says nothing about the person, who could then approve as another.
+    A system login such as "root" is not enough: the same person could then approve their own
+    request under another name.
     """
     account = find_account(user)
     if account is not None and (account is user or account.is_active):
@@ -117,8 +119,8 @@ def admitted(command: AnyCommand, summary: str = "") -> AnyCommand:
     if not is_in_use():
         return command
     texts = _texts_of(command)
-    # An emergency stop never waits. Where there is nothing to stop, switching off would only keep
-    # approved schedules and ends from taking effect.
+    # An emergency stop needs no approval. That applies only to a flag or a setting with conditions:
+    # switching off any other would just block approved schedules and expiries.
     switches = getattr(command, "switch", {}).items()
     switched = [name for name, off in switches if not (off and latest().has_switch(name))]
     names = ", ".join(needing_approval({*texts, *switched}))
@@ -157,12 +159,12 @@ def was_emergency(note: Note) -> bool:
 
 
 def filing_id(request_id: str) -> str:
-    """The request id under which a change is filed: its own would say that it has taken effect."""
+    """The request id for filing a change. An answer under its own id would mean it was made."""
     return uuid.uuid5(uuid.NAMESPACE_OID, ascii(request_id)).hex
 
 
 def _refuse_if_closed(request_id: str) -> None:
-    """A retry gets the first answer, which must not say that a closed request is waiting."""
+    """Refuse a retry whose request is closed. Its first answer would say that it still waits."""
     first = get_node().storage.answer(filing_id(request_id))
     waiting = ScheduledChange.objects.using(get_config().database)
     if first and not first.conflicts and not waiting.filter(pk=first.index).exists():
@@ -194,7 +196,7 @@ def _request_for(command: Command | CancelSchedule, texts: Mapping[str, str | No
 
 
 def _texts_of(command: AnyCommand) -> Mapping[str, str | None]:
-    """The settings that a command decides about. A kind that is not named here does not pass."""
+    """The texts that a command would store, by setting. Raises for kinds that are not listed."""
     if isinstance(command, Command):
         texts = {**dict.fromkeys(command.reset), **command.values}
         return {name: text for name, text in texts.items() if not is_internal(name)}
@@ -207,7 +209,8 @@ def _texts_of(command: AnyCommand) -> Mapping[str, str | None]:
     for planned in history.scheduled():
         if planned.schedule_id == command.schedule_id:
             return planned.values
-    # Unless this is a retry, the node may lag, and the leader would cancel what is unknown here.
+    # The schedule is unknown here. Refuse unless this is a retry: this node may be behind, and the
+    # leader would cancel a change that the gate has not seen.
     if get_node().storage.answer(command.request_id) is None:
         raise ConflictError((NOT_PENDING,))
     return {}

@@ -42,7 +42,7 @@ NEVER: Final = 253_370_678_400.0
 """When the parts are scheduled for: almost the last day that a datetime can hold."""
 
 PART_SECONDS: Final = 24 * 3600.0
-"""An older part of a large change is left over, and is cancelled."""
+"""A part that is older than this is a leftover, and is cancelled."""
 
 _MAX_BYTES_PER_CHARACTER: Final = 4
 """The worst cases: a rare character in UTF-8, or a quotation mark in JSON within JSON."""
@@ -87,7 +87,7 @@ def parts_of(command: Command, max_bytes: int) -> list[Command]:
 
 
 def rewrites_of(command: Rewrite, max_bytes: int) -> list[Rewrite]:
-    """Commands that fit into an entry each, and do the same. Each keeps the meaning by itself."""
+    """Split a `Rewrite` into commands that fit into an entry each. Each is safe to apply alone."""
     if len(encode_command(command)) <= max_bytes:
         return [command]
     empty = Rewrite(uuid.uuid4().hex, note=command.note)
@@ -130,7 +130,7 @@ def _drop_parts(stored: Sequence[int], submit: Callable[[AnyCommand], Answer]) -
     """Cancel parts that are left over from a refused change, a retry or a process that died."""
     parts = ScheduledChange.objects.using(get_config().database).filter(origin=Origin.PART)
     left = parts.filter(Q(pk__in=stored) | Q(changed_at__lt=time.time() - PART_SECONDS))
-    # They never take effect, and the next large change tries again.
+    # A failure is harmless: parts never take effect alone, and the next large change tries again.
     with suppress(RaftConfigError):
         for schedule_id in list(left.values_list("pk", flat=True)):
             submit(CancelSchedule(uuid.uuid4().hex, schedule_id))

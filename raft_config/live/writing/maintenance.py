@@ -29,13 +29,13 @@ class Stale:
 
     state: State
     removed: dict[str, int]
-    """The names that no setting reads, each with the index that set it; 0 if it is scheduled."""
+    """The names that no setting reads, each with the index that set it; 0 if only scheduled."""
     renamed: dict[str, str]
     """The former names that are in use, each with the present one."""
     unsalted: list[str]
     """The settings whose shares depend on a former name in the code."""
     texts: dict[str, str]
-    """`Rewrite.texts`, which add the salt to these."""
+    """The `Rewrite.texts` that add the salt to the `unsalted` settings."""
 
 
 def find_stale() -> Stale:
@@ -65,9 +65,9 @@ class Reencryption:
 
     names: list[str]
     texts: dict[str, str]
-    """`Rewrite.texts`."""
+    """The new texts, in the form of `Rewrite.texts`."""
     problems: dict[str, SchemaError]
-    """What no key decrypts, or what there is no key to encrypt with."""
+    """By name, why a value cannot be decrypted, or cannot be encrypted."""
 
 
 def find_reencryption() -> Reencryption:
@@ -84,7 +84,7 @@ def find_reencryption() -> Reencryption:
 
 
 def _reencrypted(name: str, text: str) -> str:
-    """The content is not decoded: another release may declare the type that it has."""
+    """The text to store instead. The value is not decoded: its type may be another release's."""
     setting, token = setting_of(name), token_of(text)
     if not (setting.needs_rewriting(text) if setting else needs_reencryption(text)):
         return text

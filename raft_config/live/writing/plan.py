@@ -5,8 +5,8 @@
     plan.propose(user=user)                      exactly that, as one entry
 
 The plan has the index that last set each of its settings. So a change that somebody makes in the
-meantime is a conflict, and is not overwritten. The admin, the API and the command line only put a
-plan into their own words.
+meantime is a conflict, and is not overwritten. The admin, the API and the command line only present
+a plan, each in its own way.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ class Encoded(NamedTuple):
 
     texts: dict[str, str]
     kept: dict[str, int]
-    """The settings whose conditions are kept, each with the index that set these."""
+    """The settings that keep their conditions, each with the index at which they were read."""
 
 
 class Unreadable(NamedTuple):
@@ -84,7 +84,7 @@ class ChangePlan:
     forbidden: tuple[str, ...] = ()
     """Left out: the user may see them, but not change them."""
     unreadable: Mapping[str, Unreadable] = field(default_factory=dict)
-    """They cannot be set again. The plan is not proposed until `only` has left them out."""
+    """Old values that cannot be restored. `propose` raises until `only` has left them out."""
     changed_since: tuple[str, ...] = ()
     """Settings that were changed again after the entry that is reverted."""
     switch: Mapping[str, bool] = field(default_factory=dict)
@@ -92,19 +92,19 @@ class ChangePlan:
     apply_at: datetime | None = None
     expires_at: datetime | None = None
     rollouts: Mapping[str, Rollout] = field(default_factory=dict, repr=False)
-    """Stored with the values of these settings. One without an id begins with this change."""
+    """The roll-out to store with each value. One without an id starts with this change."""
     is_rollout_step: bool = False
-    """It moves a roll-out on, so it is in conflict with a switch-off."""
+    """Whether it pauses, continues or advances a roll-out, which conflicts with a switch-off."""
     stops_rollout: bool = False
-    """It pauses a roll-out, or takes it back."""
+    """Whether the plan pauses a roll-out, or takes it back."""
     texts: Mapping[str, str] = field(default_factory=dict, repr=False)
-    """Instead of `values`: those that were encoded before, and are stored as they are."""
+    """Values that are encoded already, and are stored as they are. Used instead of `values`."""
     is_requested: bool = False
     """The texts are those of a request, which is validated again when it is approved."""
     cancels: int | None = None
-    """Instead of making the change, it cancels the scheduled one that has this number."""
+    """The number of a scheduled change to cancel. If set, the plan does nothing else."""
     summary: str = ""
-    """What it does, in words. It begins the comment, but does not count as the author's reason."""
+    """A generated description. It is put before the comment, but is not the author's reason."""
 
     @property
     def names(self) -> list[str]:
@@ -117,7 +117,7 @@ class ChangePlan:
 
     @property
     def stops(self) -> bool:
-        """Whether it is an emergency stop, which nothing about its description may hold up."""
+        """Whether this is an emergency stop, which must go ahead even if `effects` fails."""
         only_switches = not (self.values or self.reset or self.texts)
         return self.stops_rollout or (only_switches and any(self.switch.values()))
 
@@ -166,9 +166,9 @@ class ChangePlan:
         wording: Wording = PLAIN,
         present: Present | None = None,
     ) -> Effects:
-        """Ask before proposing it. It changes nothing, and shows no secret.
+        """Preview the plan. This changes nothing, and shows no secret.
 
-        Only a `reader` who may see the users learns that one does not exist; None may see all.
+        A warning that a user does not exist is given only if `reader` may see users, or is None.
         """
         try:
             whole, kept = self._with_kept_conditions(only_plain=True)
@@ -177,19 +177,19 @@ class ChangePlan:
         except Exception as error:
             if not self.stops:
                 raise
-            # Its text may repeat a secret.
+            # Log only the type: the message may contain a secret.
             logger.warning("What follows from a change is not known: %s", type(error).__name__)
             return Effects([], [])
 
     def effects_with(
         self, made: Encoded, present: Present, reader: Any = None, wording: Wording = PLAIN
     ) -> Effects:
-        """The same for values that are encoded. A program may give them in any valid form."""
+        """Like `effects`, for values that are encoded already."""
         texts, kept = dict(made.texts), made.kept
         texts |= {name: each.added_to(texts[name]) for name, each in self.rollouts.items()}
         texts |= {**self.texts, **{name: each.text for name, each in self.unreadable.items()}}
         start, end = period(self.apply_at, self.expires_at, is_retry=True)
-        # Doubts about conditions ask the site's database, which may be what has failed.
+        # Checking conditions queries the site's database, which may be down in an emergency.
         typed = () if self.stops else self.names if self.texts else self.values.keys() - kept
         # A request does not say whether its author has typed the conditions, or has kept them.
         requested = self.texts if self.is_requested else ()
@@ -259,7 +259,8 @@ class ChangePlan:
             texts[name] = replace(rollout, id=id_).added_to(texts[name])
         # What a temporary change hides under a former name comes back at its end.
         replaced = () if ends_at is not None else texts
-        # With that record, a switch-off is a conflict. It must not keep an undo from being made.
+        # The ROLLOUTS record conflicts with a switch-off. Leave it out when an undo restores a
+        # paused roll-out to a setting that is off.
         is_marked = self.is_rollout_step or (self.rollouts and not self._goes_back_while_off)
         return Command(
             request_id=author.id,
@@ -296,7 +297,7 @@ class ChangePlan:
         if self.expires_at is None or self.apply_at or not involves_conditions({}, names):
             return
         for name, state in current_states(latest().off.keys() & names).items():
-            if state.is_temporary_while_off:  # everybody would keep it, and its end would be gone
+            if state.is_temporary_while_off:  # the old value would lose its expiry, and stay
                 problem = noop(
                     "%(name)s was switched off during a temporary value, which has to end first. "
                     "Resume it, or set a value without an end."
@@ -314,7 +315,7 @@ class ChangePlan:
 
 
 def _rollout_id(request_id: str, name: str) -> str:
-    """The same for each attempt. Counts are kept by it, so no two roll-outs may share one."""
+    """An id that is the same on a retry, and otherwise unique: counts are stored under it."""
     return hashlib.sha256(ascii([request_id, name]).encode()).hexdigest()[:16]
 
 
@@ -354,7 +355,7 @@ def plan_cancel(schedule_id: int) -> ChangePlan:
 def plan_switch(name: str, *, off: bool) -> ChangePlan:
     """Switch a setting off for everybody, or resume it. Raises InvalidCommandError.
 
-    It expects no index, and switching off asks no validator: an emergency stop must not fail.
+    It has no expected index, and switching off runs no validator: an emergency stop must not fail.
     """
     changeable_setting(name)
     if off and not latest().has_switch(name):
@@ -393,7 +394,7 @@ def plan_restore(index: int) -> ChangePlan:
 def _going_back(
     texts: history.Texts, reset: tuple[str, ...], expected: dict[str, int]
 ) -> ChangePlan:
-    """A new write, made of old values. A roll-out comes back paused, with its guard."""
+    """A plan that restores old values. A roll-out comes back paused, with its guard."""
     settings, loaded = declared(), latest()
     values: dict[str, Any] = {}
     unreadable: dict[str, Unreadable] = {}

@@ -155,7 +155,7 @@ def make(plan: ChangePlan, author: Author) -> Answer:
         except ConflictError as error:
             if not {*error.names} <= only_kept:
                 raise
-            # Only conditions have changed, and the caller gave none: keep the new ones.
+            # The conditions that we meant to keep have changed. Try again with the new ones.
             author = author.after_conflict()
 
 
@@ -169,7 +169,10 @@ def _cancel(plan: ChangePlan, schedule_id: int, author: Author) -> Answer:
 
 
 def _consequences_to_log(plan: ChangePlan, made: Encoded, author: Author) -> list[Consequence]:
-    """Python has only the log to show them. A plain change of plain values needs no look."""
+    """The consequences to log for a change from Python, which has no other place to show them.
+
+    A plain change, to settings with nothing scheduled, skips the trial.
+    """
     if author.origin != Origin.PYTHON or plan.is_empty:
         return []
     _refuse_within_atomic(get_node())
@@ -184,7 +187,8 @@ def _consequences_to_log(plan: ChangePlan, made: Encoded, author: Author) -> lis
                 return if_muted()
             return plan.effects_with(made, Present(latest().stored)).consequences
     except Exception as error:  # noqa: BLE001 - a line of the log must never stop a change
-        # Its text may repeat a secret. If the database is away, the write says what that means.
+        # Log only the type: the message may contain a secret. If the database is down, the write
+        # itself reports that.
         level = logging.INFO if isinstance(error, DatabaseFailure) else logging.WARNING
         logger.log(level, "What follows from a change is not known: %s", type(error).__name__)
         return []
@@ -192,7 +196,7 @@ def _consequences_to_log(plan: ChangePlan, made: Encoded, author: Author) -> lis
 
 @contextmanager
 def logged(consequences: Sequence[Consequence]) -> Iterator[None]:
-    """Log them once the block has made the change, or has requested it."""
+    """Log the consequences once the block has made the change, or has filed a request for it."""
 
     def log() -> None:
         for each in consequences:
@@ -211,7 +215,7 @@ def submit(
 ) -> Answer:
     """Send a command to the leader, and wait until it is applied here. Raises as `propose`.
 
-    `summary` begins its comment, and does not count as the reason that a request needs.
+    `summary` is put before the comment. It does not count as the reason that a request needs.
     """
     sent = admitted(command, summary)
     if not isinstance(sent, FileRequest):
@@ -228,7 +232,7 @@ def submit(
 
 
 def send(command: AnyCommand, timeout_seconds: float | None = None) -> Answer:
-    """Like `submit`, behind the gate: for what is approved already, or must never wait."""
+    """Like `submit`, but skips the approval gate: for what is approved, or must never wait."""
     node = get_node()
     _refuse_within_atomic(node)
     if isinstance(command, Command):
@@ -293,7 +297,7 @@ def _answer_when_applied(node: Node, request_id: str, index: int, deadline: floa
 
 
 def _is_not_stored(node: Node, request_id: str) -> bool:
-    """Whether it is certain: no other node votes, and this one has applied no such request."""
+    """True only if this node is the sole voter, has applied its log, and lacks the request."""
     state = node.state
     has_applied_all = state.last_applied == state.last_log_index
     return state.is_only_voter and has_applied_all and node.storage.answer(request_id) is None

@@ -1,4 +1,4 @@
-"""A script that runs on each deployment, or a second click, must not file one change many times."""
+"""Detects duplicate requests for approval, such as from a deploy script or a second click."""
 
 from __future__ import annotations
 
@@ -19,7 +19,8 @@ from ..states import pending
 def equal_request(filing: FileRequest) -> int | None:
     """The number of an open request of the same author for the same change, if it is current.
 
-    That of another author does not count: they may withdraw it, and it may hold a secret.
+    Another author's request does not count: they may withdraw it, and a match could reveal a
+    secret.
     """
     now = State(dict(latest().stored))
     if any(now.index_of(name) != index for name, index in filing.expected.items()):
@@ -43,7 +44,7 @@ def _meaning(request: ChangeRequest) -> object:
 
 
 def _comparable(name: str, text: str) -> str:
-    """Without what differs each time: the encryption of a secret, and the id of a roll-out."""
+    """The text without the parts that differ each time: a secret's encryption, a roll-out's id."""
     if token := token_of(text):
         with suppress(SchemaError):  # its key is gone
             return decrypt(token)

@@ -1,4 +1,4 @@
-"""Tries a change on a copy of the values and the schedule, and lets time pass."""
+"""A dry run: applies a change, and then everything scheduled, to a copy of the state."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from ..setting_state import state_in, state_of
 
 
 def is_node_muted() -> bool:
-    """Whether a change would need a notification that this node does not send."""
+    """Whether this node has notification targets, but is muted."""
     if not (node := get_node()).config.notify:
         return False
     from ..notify.muting import is_muted  # noqa: PLC0415 - only with targets
@@ -39,12 +39,12 @@ def is_node_muted() -> bool:
 
 
 class Present:
-    """What changes would meet on this node. Each part is read once, for any number of them."""
+    """This node's current values and schedule. Read once, and shared by any number of trials."""
 
     def __init__(self, stored: Mapping[str, Value] | None = None) -> None:
         stored = stored_settings(history.database())[1] if stored is None else stored
         self.values = {**stored, **resolve(stored)}
-        """Also under the present names of the settings."""
+        """The stored values. Renamed settings are also listed under their current names."""
         rows = history.scheduled()
         self.schedule = [each for each in rows if not isinstance(read_scheduled(each), ChangePart)]
 
@@ -57,7 +57,7 @@ class Present:
         return is_node_muted()
 
     def has_conditions_of(self, name: str, text: str) -> bool:
-        """Whether the text has conditions, and the setting has them all, now or after its end."""
+        """Whether `text` has conditions, all of which the setting has now or after an expiry."""
         if not (cases := state_in(name, text).cases):
             return False
         state = state_of(name, self.values, map(read_scheduled, self.schedule))
@@ -68,17 +68,17 @@ class Trial(NamedTuple):
     """What becomes of the settings of one change."""
 
     made: dict[str, Texts]
-    """For each, the text that the change finds when it is made, and the one that it stores."""
+    """For each setting, its stored text just before and just after the change."""
     future: list[Forecast]
-    """All that is scheduled for them, with the change."""
+    """Everything scheduled for these settings, if the change is made."""
     later: list[Forecast]
-    """The part of that which comes after the change is made."""
+    """The part of `future` that comes after the change takes effect."""
     without: list[Forecast]
-    """All that is scheduled for them, if the change is not made."""
+    """Everything scheduled for these settings, if the change is not made."""
 
 
 def tried(command: Command, present: Present, cancels: int | None = None) -> Trial:
-    """With `cancels`, that scheduled change is cancelled, and `command` only has its values."""
+    """Try `command`, or else cancelling the schedule `cancels`, whose values `command` then has."""
     names = dict.fromkeys((*command.values, *command.reset, *command.switch))
     values = {name: present.values[name] for name in names if name in present.values}
     others = [each for each in present.schedule if not names.keys().isdisjoint(each.values)]
