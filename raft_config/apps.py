@@ -46,7 +46,7 @@ class RaftConfigConfig(AppConfig):
 def _include_middleware() -> None:
     """Add the middleware that settings with conditions need, so that no project has to list it.
 
-    It comes first, but after the one that stores responses, which has to see what they depend on.
+    It goes first, but after UpdateCacheMiddleware, which must see the Vary header that it sets.
     """
     path, storing = (
         "raft_config.middleware.settings_for_visitor",
@@ -67,7 +67,7 @@ def _include_node_urls() -> None:
 
 
 def _keep_middleware(*, setting: str, enter: bool, **_: Any) -> None:
-    """A test that overrides MIDDLEWARE knows only the list that the project wrote."""
+    """Add our middleware again when a test overrides MIDDLEWARE with a list that lacks it."""
     if setting == "MIDDLEWARE" and enter:
         _include_middleware()
         _include_node_urls()
@@ -108,7 +108,7 @@ def _begin_request(sender: Any, **_: Any) -> None:
 
 @cache
 def _note_served_from_now_on() -> None:
-    """If its own URL is slow to answer, a node looks whether pages are still being served."""
+    """Record each finished request, so a node can tell a busy web server from a dead one."""
     request_finished.connect(_module("storage.local.version_file").note_served)
 
 

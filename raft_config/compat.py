@@ -45,7 +45,7 @@ FORBIDDEN_IN_TEST: Final = (AssertionError, RuntimeError)
 
 @cache
 def settings_at_start() -> SimpleNamespace:
-    """`raft_config`, and the names of the `databases`, which a test runner replaces in place."""
+    """RAFT_CONFIG and the database names at startup, before a test runner changes them."""
     given = getattr(settings, "RAFT_CONFIG", None)
     return SimpleNamespace(
         raft_config=dict(given) if isinstance(given, Mapping) else {},
@@ -92,7 +92,7 @@ def has_failed(connection: BaseDatabaseWrapper) -> bool:
 
 
 def forget_failure(connection: BaseDatabaseWrapper) -> None:
-    """The connection's last error has done it no harm."""
+    """Mark the connection as usable after an error that is known to be harmless."""
     connection.errors_occurred = False
 
 

@@ -56,7 +56,7 @@ def check() -> Readiness:
     """Check this node's own database, including that it is writable; no other node is asked."""
     try:
         node = get_node()
-        if node.storage.write_fault():  # first: only this query has a limit for locks
+        if node.storage.write_fault():  # first, because only this query has a lock timeout
             return Readiness(("database",))
         state = node.storage.load() or node.first_state()
         halted = bool(node.storage.halted_by())
@@ -122,7 +122,10 @@ _last_problems: Final[WeakKeyDictionary[Node, str]] = WeakKeyDictionary()
 
 
 def _fitness_for_visitors() -> tuple[str, list[str]]:
-    """A problem or "", and warnings. What may concern all nodes at once is only a warning."""
+    """A problem or "", and warnings.
+
+    A fault that may hit all nodes at once is only a warning, or the whole site would go offline.
+    """
     node, loaded = get_node(), latest()
     if not loaded.is_complete:
         return "database", []

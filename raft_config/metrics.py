@@ -133,7 +133,7 @@ def _derived(here: ClusterStatus) -> Iterator[tuple[str, str, float]]:
 
 
 class _AgeOfValues:
-    """Of the process that answers. It needs no database, because it matters most without one."""
+    """The age of this process's values. It needs no database: it matters most during an outage."""
 
     def collect(self) -> Iterator[Any]:
         from prometheus_client.core import GaugeMetricFamily  # noqa: PLC0415 - may be missing
@@ -190,7 +190,8 @@ def view(_request: HttpRequest) -> HttpResponse:
         return HttpResponse(text, status=HTTPStatus.NOT_IMPLEMENTED, content_type="text/plain")
     from prometheus_client import CONTENT_TYPE_LATEST, generate_latest  # noqa: PLC0415
 
-    # Prometheus reads nothing from an error, and the site's connection may hang.
+    # Answer 200 even without the database, because Prometheus ignores the body of an error. Do not
+    # query a database that is known to be failing: the connection may hang.
     if latest().refresher.problem is None:
         with suppress(DatabaseFailure):
             require_readable(get_config().database)

@@ -109,13 +109,13 @@ def _keep_time() -> None:
 
 
 def _end_visit(visitor: RequestVisitor, request: HttpRequest, response: HttpResponseBase) -> None:
-    """Count it for a roll-out. If a share used the visitor's id, vary on it, and keep a new one."""
+    """Count the request for a roll-out. If a share used the visitor's id, set Vary and cookie."""
     visitor.is_answered = True
     if visit := visitor.visit:
         if visitor.reports_failure:
             visit.fail()
         visit.answer(request, response)
-    # The session's middleware has usually set just this.
+    # A shortcut: SessionMiddleware has usually set exactly this header already.
     if visitor.was_identified and response.get("Vary") != "Cookie":
         patch_vary_headers(response, ["Cookie"])
     if visitor.new_id:

@@ -2,9 +2,9 @@
 
     path("ofrep/", include("raft_config.ofrep"))
 
-A caller who may view a setting is a service, and describes any visitor in the evaluation context.
-Everybody else gets only the public settings, and is the visitor: the context can add to what the
-site knows of them, but not replace it.
+A caller who may view a setting is trusted for it: the evaluation context may describe any visitor.
+Any other caller gets only the public settings, evaluated for the caller's own request. The context
+can then set the language and add attributes, but cannot replace those that the site knows.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ NOT_CLAIMABLE: Final = frozenset({*ATTRIBUTES, WAFFLE_COOKIE} - {"language"})
 
 
 class ContextParser(StrictJSONParser):
-    max_bytes = 16 * 1024  # anybody may send one, and each condition looks at it
+    max_bytes = 16 * 1024  # the endpoint needs no login, so the work must be bounded
 
 
 class InvalidContext(drf.ParseError):
@@ -47,7 +47,7 @@ class InvalidContext(drf.ParseError):
 
 
 class ClaimingVisitor(FlagVisitor):
-    """The visitor of the request. What it claims counts only where the site knows nothing."""
+    """The caller as a visitor. The context gives the language, and what the site does not know."""
 
     def __init__(self, targeting_key: str, claimed: dict[str, Any], around: Visitor) -> None:
         language = {"language": claimed["language"]} if "language" in claimed else {}
@@ -56,7 +56,7 @@ class ClaimingVisitor(FlagVisitor):
 
     @property
     def visitor_id(self) -> str:
-        # A user gets what the pages of the site show.
+        # A logged-in user is in the same share as on the site's pages, whatever the targeting key.
         return str(self.attribute("user") or self._claimed_key or super().visitor_id)
 
     def attribute(self, name: str) -> Any:
@@ -67,7 +67,7 @@ class ClaimingVisitor(FlagVisitor):
 class EvaluationView(VisitorView):
     """One flag, or all that the caller may see."""
 
-    schema = None  # the protocol has its own document
+    schema = None  # keep it out of the OpenAPI schema: OFREP has its own
     parser_classes = (ContextParser,)
 
     def perform_authentication(self, request: Request) -> None:
@@ -97,7 +97,7 @@ class EvaluationView(VisitorView):
         self.targeting_key = self.claimed.pop(TARGETING_KEY, "")
         if not isinstance(self.targeting_key, str):
             raise InvalidContext("targetingKey must be a text.")
-        user: Any = request.user  # None, if UNAUTHENTICATED_USER is
+        user: Any = request.user  # None if the project sets UNAUTHENTICATED_USER to None
         self.trusted = {} if user is None else permissions.viewable(user)
         self.is_browser = isinstance(request.successful_authenticator, SessionAuthentication)
         if self.trusted and not isinstance(self.claimed.get("user", ""), str):
@@ -118,7 +118,7 @@ class EvaluationView(VisitorView):
             details = f"There is no setting {key}, or you may not see it."
             missing = {"key": key, "errorCode": "FLAG_NOT_FOUND", "errorDetails": details}
             return Response(missing, HTTPStatus.NOT_FOUND)
-        if errors and not loaded.is_complete:  # a client keeps the values that it has
+        if errors and not loaded.is_complete:  # so that clients keep their cached values
             return Response(errors[0], HTTPStatus.INTERNAL_SERVER_ERROR)
         if key is not None:
             return Response(flags[0], HTTPStatus.BAD_REQUEST if errors else HTTPStatus.OK)
@@ -133,7 +133,7 @@ class EvaluationView(VisitorView):
         reason = "STATIC" if found.reason == "DEFAULT" else found.reason
         variant = found.variant if is_trusted or found.variant == FOR_EVERYBODY else "some visitors"
         flag: dict[str, Any] = {"key": name, "reason": reason, "variant": variant}
-        if found.value is not None:  # without one, the client uses its own default
+        if found.value is not None:  # if `value` is missing, the client uses its own default
             value = json_value(declared()[name], found.value)
             flag["value"] = float(value) if declared()[name].kind_name == "float" else value
         if is_trusted:

@@ -136,7 +136,7 @@ class RaftConfigProvider(AbstractProvider):
         self.emit_provider_configuration_changed(details)
 
     def _report_status(self) -> None:
-        # Not by `leader_changed`: only one process of the node gets that signal, often its driver.
+        # Polled, because only one process of the node gets `leader_changed`, often the driver.
         if time.monotonic() < self._report_at:
             return
         self._report_at = time.monotonic() + STATUS_SECONDS

@@ -19,7 +19,7 @@ T = TypeVar("T", bound=Callable[..., Any])
 
 
 class Override:
-    """Values that are in force already. A `with` block or a decorated function limits them."""
+    """An override that starts at once. As a `with` block or a decorator, it lasts only for that."""
 
     def __init__(self, values: dict[str, Any]) -> None:
         # Imported here: pytest loads its plugins before Django is set up.
@@ -67,10 +67,10 @@ def override_raft_config() -> Iterator[Callable[..., Override]]:
 
 @pytest.fixture(scope="session", autouse=True)
 def _raft_config_of_one_node() -> Iterator[None]:
-    """Leave out the other nodes also without pytest-django, which `conf` would notice."""
+    """Make the node a cluster of one. `conf` does that itself only under pytest-django."""
     from django.conf import settings  # noqa: PLC0415, TID251 - to put another RAFT_CONFIG there
 
-    # Other projects of this environment have the plugin as well: without Django, or this app.
+    # pytest also loads the plugin for projects that use neither Django nor this app.
     given = getattr(settings, "RAFT_CONFIG", None) if settings.configured else None
     if not isinstance(given, Mapping):
         yield

@@ -83,7 +83,7 @@ class TickTask(Task):  # type: ignore[type-arg]  # Celery's own class takes no a
 def seconds_between_beats() -> float:
     """TICK_INTERVAL_SECONDS; with django-celery-beat rounded up to whole seconds.
 
-    Its tables store no others: of half a second they make 0, and beat sends hundreds a second.
+    django-celery-beat would store half a second as 0, and then send hundreds of ticks a second.
     """
     seconds = get_config().tick_interval_seconds
     return math.ceil(seconds) if apps.is_installed("django_celery_beat") else seconds
@@ -93,7 +93,7 @@ def seconds_between_beats() -> float:
 def tick(intervals: int = 1) -> None:
     """Drive this node until the next beat, or let a tick that is still running do so.
 
-    That beat comes after so many `intervals`.
+    `intervals` is the number of tick intervals until that beat.
     """
     node = get_node()
     interval = seconds_between_beats()

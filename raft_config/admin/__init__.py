@@ -1,8 +1,8 @@
 """The admin's pages: `settings`, `history` and `cluster`. The modules beside them are shared.
 
-A request passes `PageAdmin.route`, which checks the CSRF token and the login, and unpacks what the
-last page has carried along. Every change is a `ChangePlan`, described by `Outlook` and saved by
-`SavingView`.
+A request passes `PageAdmin.route`, which checks the CSRF token and the login, and decrypts the
+secrets that the last page has carried. Every change is a `ChangePlan`, described by `Outlook` and
+saved by `SavingView`.
 
 Who may see and change which setting is decided in `raft_config.permissions`.
 The text of an error, such as a conflict, is in `raft_config.exceptions`; `problems` adds advice.
@@ -41,7 +41,7 @@ def __getattr__(name: str) -> Any:
     return getattr(import_module(f".{_PAGES[name][1]}", __name__), name)
 
 
-# Migrations read the options as they were declared, so this makes none.
+# Set here and not in the model's Meta, so that it needs no migration.
 models.Node._meta.verbose_name_plural = CLUSTER_PAGE_NAME  # noqa: SLF001 - Django's API
 
 for _name, (_model, _) in _PAGES.items():

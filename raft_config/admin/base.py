@@ -67,7 +67,7 @@ class ReadOnlyAdmin(ModelAdmin):
     show_full_result_count = False
 
     def url(self, name: str, **captured: Any) -> str:
-        """The address of a page that `route` has named."""
+        """The URL of the page that was given this `name` in `route`."""
         full = f"{self.admin_site.name}:{self.opts.app_label}_{self.opts.model_name}_{name}"
         return reverse(full, kwargs=captured, current_app=self.admin_site.name)
 
@@ -139,7 +139,7 @@ class PageAdmin(ReadOnlyAdmin):
         return path(pattern, wrapped, name=f"{self.opts.app_label}_{self.opts.model_name}_{name}")
 
     def _ask_to_send_again(self, request: HttpRequest, problem: PageProblem) -> HttpResponse:
-        """A page that keeps what was typed, and leads back to the form with it."""
+        """Show a page that carries the posted fields, with a button that returns to the form."""
         request.current_app = self.admin_site.name
         typed = list(sealed(fields_of(request.POST), all_values=request.user.is_anonymous))
         if not fits(typed):
@@ -169,7 +169,7 @@ class PageAdmin(ReadOnlyAdmin):
         problem: PageProblem | None = None,
         **context: Any,
     ) -> HttpResponse:
-        """A page in the admin's frame; its status is the problem's."""
+        """Render a page in the admin's layout. A `problem` also sets the HTTP status."""
         if not request.POST:
             show_notices(request)
         query = self.list_query(request)
@@ -200,12 +200,12 @@ class PageAdmin(ReadOnlyAdmin):
         return f"{self.entry(StoredValue).url('changelist')}{query and '?'}{query}{row}"
 
     def list_query(self, request: HttpRequest) -> str:
-        """The filters of the list. The pages that it links to have them in `?list=`."""
+        """The query string of the list's filters. The other pages receive it as `?list=`."""
         is_list = request.path == self.entry(StoredValue).url("changelist")
         return (request.GET if is_list else QueryDict(request.GET.get("list"))).urlencode()
 
     def attention(self) -> Finding | None:
-        """What the first line of the page warns of."""
+        """The problem of the cluster to show in the banner at the top of the page, if any."""
         return cluster_problem()
 
     def _tabs(self, request: HttpRequest) -> list[Tab]:

@@ -61,7 +61,7 @@ class Step:
 
     @property
     def columns(self) -> tuple[list[Part], list[Part]]:
-        """The difference as two texts, the old and the new one."""
+        """The parts of the difference in two columns: the old value and the new one."""
         parts = self.parts
         old = [part for part in parts if part.kind != NEW]
         return old, [part for part in parts if part.kind != OLD]
@@ -83,7 +83,7 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class Author:
-    """A note as people read it."""
+    """Who made a change, when, from where and why: a `Note`, prepared for display."""
 
     user: str
     at: datetime | None
@@ -97,17 +97,17 @@ class Author:
 
     @property
     def name(self) -> str:
-        """Who it was; without a user, where it came from."""
+        """The user's name, or the origin of the change if there was no user."""
         return self.user or self.origin_name
 
     @property
     def is_emergency(self) -> bool:
-        """Whether the change went around an approval."""
+        """Whether the change skipped a required approval."""
         return self.comment.startswith(WITHOUT_APPROVAL)
 
     @property
     def reason(self) -> str:
-        """The comment without the mark of an emergency, which is always English."""
+        """The comment without the prefix WITHOUT_APPROVAL, which is not translated."""
         return self.comment.removeprefix(WITHOUT_APPROVAL)
 
     @property
@@ -129,9 +129,9 @@ class ChangeRow:
     """None if only the end of a temporary change was planned or cancelled."""
     ends_at: datetime | None = None
     is_pending: bool = False
-    """It waits in the schedule; the end of a temporary change that has not begun does not."""
+    """Whether it is in the schedule now. The end of a temporary change is only after its start."""
     more: int = 0
-    """How many other settings it changed."""
+    """How many changed settings are left out of `steps`."""
 
     @property
     def can_cancel(self) -> bool:
@@ -195,7 +195,7 @@ def made_rows(found: Iterable[history.Change], user: Any) -> Iterator[ChangeRow]
 
 
 def planning_rows(plans: Iterable[Plan], user: Any) -> Iterator[ChangeRow]:
-    """Where somebody planned a change, or cancelled one."""
+    """One row for each entry that scheduled a change or cancelled one."""
     pending = {each.schedule_id: each.values for each in history.scheduled()}
     for plan in plans:
         yield ChangeRow(
@@ -241,7 +241,7 @@ def author_of(note: Note) -> Author:
 
 
 def named(names: Iterable[str]) -> str:
-    """The first of the names, for a title."""
+    """The first MAX_NAMED names, joined for a title."""
     first = sorted(names)
     return ", ".join([*first[:MAX_NAMED], *(["…"] if len(first) > MAX_NAMED else [])])
 
@@ -254,13 +254,13 @@ def value_display(setting: Setting[Any], value: object) -> str:
 
 
 def step_of(name: str, old: str | None, new: str | None) -> Step:
-    """Two stored texts, None for what was not set."""
+    """The step between two stored texts. None stands for the default."""
     before, after = (_("default") if it is None else display_text(name, it) for it in (old, new))
     return Step(name, before, after, is_change=old != new)
 
 
 def coming_step(name: str, old: str | None, new: str | None) -> Step:
-    """A change to come. Unlike the past, it has a known default, and its pictures are shown."""
+    """Like `step_of`, for a future change: it shows the default's value, and previews images."""
     setting = declared().get(name)
 
     def shown(text: str | None) -> str:

@@ -17,14 +17,14 @@ MARKS: Final = {
     OLD: "<del>{}</del> ",
     NEW: "<ins>{}</ins>",
 }
-"""For one line. `_value.html` marks the two columns of a review; `admin.css` has the colours."""
+"""The markup within one line. Two columns are marked up in `_value.html` instead."""
 ARROW: Final = (
     '<span class="raft-arrow" aria-hidden="true">→</span><span class="visually-hidden">{}</span> '
 )
 
 
 def truncated(text: str, length: int) -> str:
-    """The first `length` characters, and an ellipsis if there are more; markup stays whole."""
+    """The first `length` characters, and an ellipsis if there are more. HTML is never cut."""
     return text if len(text) <= length or isinstance(text, SafeString) else f"{text[:length]}…"
 
 
@@ -40,7 +40,7 @@ def as_html(parts: Sequence[Part]) -> SafeString:
 
 
 def isolated(text: str) -> str:
-    """What <bdi> does, for plain text."""
+    """Keep right-to-left text from reordering its surroundings, as <bdi> does in HTML."""
     is_right_to_left = any(bidirectional(each) in ("R", "AL", "RLO", "RLE") for each in text)
     return (
         f"\N{FIRST STRONG ISOLATE}{text}\N{POP DIRECTIONAL ISOLATE}" if is_right_to_left else text

@@ -10,7 +10,7 @@ from django.utils.translation import gettext_lazy
 
 
 class Request(models.Model):  # noqa: DJ008 - there are no instances
-    """Stands for the requests, which have no table of their own."""
+    """A placeholder model that gives the requests for approval an entry in the admin's index."""
 
     class Meta:
         """In a registry of its own, it gets no migration, no content type and no permissions."""

@@ -1,4 +1,4 @@
-"""What a change that is not saved yet will do, and when: its plan, in the words of the pages."""
+"""Describes for the pages what an unsaved change will do, and when."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ WORDING: Final = Wording(time=lambda at: in_words(moment(at)), value=_short)
 
 
 class Outlook:
-    """A plan with its times, among the changes that are scheduled already."""
+    """The effects of a plan with its start and end, given what is already scheduled."""
 
     def __init__(
         self, plan: ChangePlan, period: Period, stored: Mapping[str, Value], user: object
@@ -54,11 +54,11 @@ class Outlook:
             name: old if old and declared()[name].can_decode(old) else None
             for name, old, _new in differences
         }
-        """The texts that the change will find when it is made; None where the default applies."""
+        """The stored texts that the change will replace; None where the default applies."""
 
     @property
     def warnings(self) -> list[str]:
-        """The consequences that may surprise. That the node is muted is said after every save."""
+        """The warnings, except the one about a muted node: `SavingView.save` adds that."""
         found = (each for each in self.consequences if each.kind is not Kind.MUTED)
         return [each.text for each in found if each.is_warning]
 
@@ -76,7 +76,7 @@ class Outlook:
         return lines
 
     def sentence(self) -> str:
-        """The consequences that were asked for; "" for a lasting change that applies at once."""
+        """The consequences other than warnings; "" for a permanent change that applies at once."""
         return " ".join(each.text for each in self.consequences if not each.is_warning)
 
 
@@ -100,7 +100,7 @@ def _line(name: str, old_text: str | None, new_text: str | None) -> str:
 
 
 def quoted(name: str, text: str | None) -> str:
-    """A stored text within a sentence; None is the default."""
+    """A stored text, formatted for use in a sentence. None stands for the default."""
     return WORDING.quoted(state_in(name, text))
 
 

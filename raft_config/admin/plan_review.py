@@ -38,11 +38,11 @@ class PlanReview(SavingView):
     title: str
     button: str
     comment: str
-    """What is suggested as the comment."""
+    """The initial text of the comment field."""
     make_plan: Callable[[], ChangePlan]
-    """The plan, limited to the user."""
+    """Returns the plan, limited to the settings that the user may change."""
     carries: Mapping[str, str] = field(default_factory=dict)
-    """What else `make_plan` reads from the form."""
+    """Hidden fields that `make_plan` needs again when the form is submitted."""
     origin: str = Origin.ADMIN
 
     def respond(self) -> HttpResponseBase:
@@ -67,7 +67,7 @@ class PlanReview(SavingView):
         return self.save_plan(self.outlook, request_id, self.outlook.sentence())
 
     def review_of(self, names: Sequence[str]) -> Review | None:
-        """Switching off never waits, not even for a reason."""
+        """Leave out settings that are only switched off: that needs no reason and no approval."""
         changed = {*self.plan.values, *self.plan.reset}
         return super().review_of([n for n in names if n in changed or not self.plan.switch.get(n)])
 
@@ -78,7 +78,7 @@ class PlanReview(SavingView):
         return self.show(CHANGED_MEANWHILE)
 
     def _plan(self) -> None:
-        """Find what this user may change now, and the reasons for the rest."""
+        """Make the plan from the current values, and note why any setting is left out of it."""
         with error_page_if_forgotten():
             plan = self.make_plan()
         self.left_out = {

@@ -79,7 +79,7 @@ NEW_LOGIN: Final = PageProblem(
     HTTPStatus.FORBIDDEN,
 )
 NOT_SAVED_YET: Final = not_stored("", _("Check what is below, and press the button again."))
-"""On a page that comes back from a login: it looks as if its button had been pressed."""
+"""For a form that is shown again after a login, which could be mistaken for a saved one."""
 FORBIDDEN: Final = PageProblem(
     _("You may not do this."),
     "",
@@ -107,7 +107,7 @@ def problem_of(error: RaftConfigError) -> PageProblem:
 
 
 def lost_files(problem: PageProblem) -> PageProblem:
-    """Add to a problem that the page cannot carry the uploads along."""
+    """Add the advice to choose the files again, for a page that cannot carry the uploads."""
     return replace(problem, advice=f"{problem.advice} {_('Choose your files again.')}")
 
 

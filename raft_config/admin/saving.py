@@ -35,7 +35,7 @@ logger = logging.getLogger("raft_config")
 
 
 WITHOUT_APPROVAL: Final = "_without_approval"
-"""The button for an emergency."""
+"""The name of the button that skips the approval in an emergency."""
 
 
 class Review(NamedTuple):
@@ -51,7 +51,7 @@ class SavingView:
 
     origin: str = Origin.ADMIN
     asks_for_reason = True
-    """False for a page whose change must never wait."""
+    """False if the page never requires a comment, even for a setting with `review`."""
 
     def __init__(self, page: PageAdmin, request: HttpRequest) -> None:
         self.page = page
@@ -96,7 +96,7 @@ class SavingView:
         return Review(waiting, bool(waiting) and permissions.may_skip_approval(self.request.user))
 
     def has_reason(self, names: Sequence[str]) -> bool:
-        """Whether the form has a comment, if it needs one. Otherwise it gets an error."""
+        """Whether the form has a comment or needs none. If one is missing, add an error."""
         if self.form.cleaned_data["comment"] or not self.review_of(names):
             return True
         self.form.add_error("comment", _("Give the reason for this change."))
@@ -112,13 +112,17 @@ class SavingView:
         return self.show(not_stored(detail, advice))
 
     def next_url(self, names: Sequence[str]) -> str:
-        """Where a save of these settings leads."""
+        """The URL to redirect to after these settings were saved."""
         return self.page.list_url(self.request, names[0] if names else "")
 
     def save(
         self, propose: Callable[..., str], names: Sequence[str], request_id: str
     ) -> HttpResponseBase:
-        """`propose` takes who, why and the id as options, and returns the next page's message."""
+        """Call `propose`, then redirect; or show the page again with the error.
+
+        `propose` gets `user`, `comment`, `origin` and `request_id`, and returns the success
+        message.
+        """
         if not self.has_reason(names):
             return self.show(INVALID)
         is_emergency = WITHOUT_APPROVAL in self.request.POST

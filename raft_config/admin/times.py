@@ -13,7 +13,7 @@ DAYS_PER_WEEK: Final = 7
 
 
 def moment(at: float | None) -> datetime | None:
-    """A time of the log in the current time zone; None if it has no date."""
+    """A timestamp as a datetime in the current time zone; None if it is missing or out of range."""
     try:
         return datetime.fromtimestamp(at, get_current_timezone()) if at else None
     except (ValueError, OverflowError, OSError):
@@ -32,7 +32,7 @@ def in_words(at: datetime | None) -> str:
 
 
 def with_zone(at: float | None) -> str:
-    """For a time that somebody else has chosen, perhaps in another zone."""
+    """Like `in_words`, with the time zone: the time's author may be in another one."""
     return f"{in_words(moment(at))} ({get_current_timezone_name()})"
 
 

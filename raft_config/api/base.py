@@ -46,7 +46,7 @@ logger = logging.getLogger("raft_config")
 database_problems = OngoingProblems()
 
 INDEX_HEADER: Final = "X-Raft-Config-Index"
-"""As in `middleware`; a client may send it as `at_least`."""
+"""The same header as in `middleware`. A client may send its value back as `at_least`."""
 
 
 class JSONAlways(DefaultContentNegotiation):
@@ -60,7 +60,7 @@ class JSONAlways(DefaultContentNegotiation):
 
 class MaySeeSettings(BasePermission):
     def has_permission(self, request: Request, _view: Any) -> bool:
-        user: Any = request.user  # None, if UNAUTHENTICATED_USER is
+        user: Any = request.user  # None if the project sets UNAUTHENTICATED_USER to None
         return user is not None and bool(permissions.viewable(user))
 
 
@@ -167,13 +167,13 @@ class SettingsView(APIView):
 
 
 def uncached(data: Mapping[str, Any], status: HTTPStatus = HTTPStatus.OK) -> Response:
-    """Answer with data that has an index, which the next read on any node may ask for."""
+    """An uncacheable response, with the data's index in the header INDEX_HEADER."""
     headers = {INDEX_HEADER: str(data["index"]), "Cache-Control": "no-store"}
     return Response(data, status=status, headers=headers)
 
 
 def answer_to(error: Exception, request: HttpRequest | Request) -> Response:
-    """Answer an error. Only the log says what is wrong if the fault is ours."""
+    """Turn an error into a problem response. The details of an internal error are only logged."""
     problem = problems.problem_for(error)
     if is_fault_of_database(error):
         if database_problems.begins("the API has no database"):

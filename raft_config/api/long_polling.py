@@ -93,7 +93,7 @@ class NewChanges:
 
 
 def changes_after(index: int, names: Collection[str] | None) -> NewChanges:
-    """Return the changes of `names` after `index`. Entries without any only raise the index.
+    """Return the changes of `names` after `index`, and the index up to which they were searched.
 
     Raises Problem 410 when the history does not reach back to `index`.
     """
@@ -118,8 +118,8 @@ def _require_kept(index: int) -> None:
 def require_of_this_cluster(index: int) -> None:
     """Raise Problem 410 for an index that no node has reached.
 
-    It belongs to a former cluster, and waiting for it would miss all changes before it. Without a
-    leader that is not certain, because this node may only lag behind.
+    Such an index comes from a former cluster, and a client that waited for it would miss every
+    change until then. If no leader answers, nothing is raised: this node may just be behind.
     """
     if index <= latest().version:
         return

@@ -1,4 +1,4 @@
-"""Bodies: JSON that every library reads alike. Their fields are in `inputs`."""
+"""Parses request bodies as strict JSON. The serializers for their fields are in `inputs`."""
 
 from __future__ import annotations
 
@@ -50,13 +50,14 @@ class FileParser(StrictJSONParser):
 
 
 def content_of(request: Request) -> Any:
-    """`request.data`, which would be empty for a body that comes without its length.
+    """Like `request.data`, but also for a body without Content-Length, which DRF treats as empty.
 
     Raises as the parser does, and Problem 411 if the web server does not hand such a body over.
     """
     meta, original = request.META, django_request(request)
     is_chunked = "Transfer-Encoding" in request.headers
-    # From HTTP/2 on, only its type announces a body. Under ASGI, Django does not say the version.
+    # From HTTP/2 on, Content-Type may be the only sign of a body. Under ASGI, Django does not give
+    # the HTTP version.
     has_type = bool(request.content_type) and "HTTP/1" not in meta.get("SERVER_PROTOCOL", "")
     if meta.get("CONTENT_LENGTH") or not (is_chunked or has_type):
         return request.data

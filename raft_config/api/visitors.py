@@ -1,4 +1,4 @@
-"""Views that anybody may ask, and that answer with the values for that visitor."""
+"""The base of views that need no login, and answer with the values for the caller."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from ..compat import django_request
 from .base import SettingsView
 
 SCHEMES_OF_BROWSERS: Final = frozenset({"basic", "digest", "negotiate", "ntlm"})
-"""A browser sends these by itself, as for the password of a proxy in front of the site."""
+"""Authorization schemes that a browser sends by itself, such as for a proxy's password."""
 
 UNKNOWN_TOKEN: Final = 'Bearer error="invalid_token"'  # noqa: S105 - the header of RFC 6750 §3
 

@@ -37,7 +37,7 @@ from .parsing import content_of
 from .problems import Problem
 
 Expecting = tuple[dict[str, int], HTTPStatus]
-"""The index of each name, and the status for a conflict: 412 if it came with If-Match."""
+"""The expected index of each name, and the status for a conflict: 412 with If-Match, else 409."""
 Warnings = Mapping[str, Sequence[str]]
 
 
@@ -111,7 +111,7 @@ class WritingView(SettingsView):
         plan = replace(
             plan, apply_at=self.note.get("apply_at"), expires_at=self.note.get("expires_at")
         )
-        # A retry would meet its own first attempt, and describe a change that is not made.
+        # On a retry the change is already applied, so its effects would be computed wrongly.
         is_retry = proposals.earlier_answer(self.note.get("request_id"))
         effects = None if is_retry else plan.effects(self.request.user)
         try:
@@ -240,7 +240,8 @@ def expecting(request: Request, name: str, given: int | None) -> Expecting:
     if given is not None and given not in allowed:
         raise problems.invalid({"expected": [_("contradicts If-Match.")]})
     at = latest().index_of(name)
-    # The log compares. If only one index is allowed, what this node knows does not matter.
+    # The state machine makes the comparison. This node's index is used only to choose among several
+    # in If-Match, because this node may be behind.
     index = given if given is not None else at if at in allowed else max(allowed)
     return {name: index}, HTTPStatus.PRECONDITION_FAILED
 
@@ -248,7 +249,7 @@ def expecting(request: Request, name: str, given: int | None) -> Expecting:
 def expecting_version(
     request: Request, names: Collection[str], given: Mapping[str, int]
 ) -> Expecting:
-    """What a change of several expects: none may have changed after the version in If-Match."""
+    """The expected indexes for several settings: none may have changed since If-Match's version."""
     allowed = etags.required_indexes(request)
     if allowed is None:
         return dict(given), HTTPStatus.CONFLICT
@@ -256,7 +257,8 @@ def expecting_version(
     wait_until_applied(version)
     loaded = latest()
     expected = {name: loaded.index_of(name) for name in names}
-    # After `expected` was read: a change in between is found here, or refused by the log.
+    # This must come after reading `expected`: a change between the two reads is then found here,
+    # and a later one is refused by the state machine.
     changed = sorted(n for n, last in history.latest(names).items() if last.index > version)
     if changed:
         raise Problem(

@@ -46,7 +46,7 @@ BRIEF_SECONDS = 0.05
 """How long a web process drives a single node that has work."""
 
 LEADERLESS_SECONDS = 5.0
-"""How long a node whose driver has stopped stays drained although no other node leads."""
+"""How long a drained node waits without a leader before a web process ends the drain."""
 
 
 def drive(node: Node, seconds: float, *, as_standby: bool = False) -> None:
@@ -126,7 +126,10 @@ class StandbyDriver:
             time.sleep(seconds)
 
     def _drive_while_needed(self, node: Node) -> float:
-        """The process's connection is borrowed for each turn, or for a minute by the driver."""
+        """Drive while no other driver does; return the seconds until the next check.
+
+        The process's database connection is borrowed meanwhile, for about RENEW_SECONDS at most.
+        """
         if seconds := self._time_left_to_driver(node):
             return seconds
         renew_at = time.monotonic() + RENEW_SECONDS
@@ -137,11 +140,12 @@ class StandbyDriver:
         return seconds
 
     def _time_left_to_driver(self, node: Node) -> float:
-        """Without a query; 0 if no driver of this machine is on time."""
+        """How long to leave the node to a local driver; 0 if none is on time. Makes no query."""
         grace = _grace_seconds(node)
         # After a restart of the machine, the instant may lie far in the future.
         next_tick_in = version_file_of(node.config).planned() - node.monotonic()
-        # The driver's own plan is due when its second ends. A later one is that of another process.
+        # If this process drove last, its own planned tick is due by now. So a tick that is planned
+        # for the future means that another process has taken over.
         if (0.0 if self._is_driver else -grace) < next_tick_in <= node.longest_sleep_seconds:
             self._is_driver = False
             return next_tick_in + grace
@@ -166,7 +170,7 @@ class StandbyDriver:
         return grace
 
     def _end_drain_if_leaderless(self, node: Node) -> None:
-        """A driver drains its node when it stops; but this one may be needed to elect a leader."""
+        """End the drain that a stopping driver began, if no other node has become leader."""
         state = node.state
         if not state.drained or state.leader_id is not None:
             self._leaderless_since = None
@@ -177,7 +181,7 @@ class StandbyDriver:
 
 
 def _grace_seconds(node: Node) -> float:
-    """By chance, or all web processes would begin at once."""
+    """How late a driver may be. Random, so that the web processes do not all take over at once."""
     return node.config.timing.heartbeat_interval_seconds * (1 + node.jitter()) / 2
 
 

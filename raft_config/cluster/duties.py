@@ -21,7 +21,7 @@ def send_notifications(delay_seconds: float = 0.0) -> None:
 
 
 _supervising: Final[dict[int, object]] = {}
-"""By process. It has no lock, which a fork could leave held."""
+"""A marker for each process id whose thread is running. No lock: a fork could leave one held."""
 
 
 def supervise_rollouts() -> None:

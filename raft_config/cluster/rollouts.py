@@ -1,9 +1,9 @@
 """Looks after the roll-outs that are under way: gathers counts, takes steps, and takes back.
 
-It is a thread of each web process and driver, which only exists during a roll-out (`duties`).
-Each process stores what it has counted. One of them at a time looks for its node: it asks the other
-nodes for their tallies, and proposes what follows. A take-back needs no counts but those that prove
-it; a step needs those of every voter.
+During a roll-out, each web process and driver runs this in a thread (see `duties`). Each process
+stores its own counts. One process of a node at a time also asks the other nodes for their tallies,
+and proposes the next step or a take-back. A take-back needs only enough counts to show the harm;
+a step needs the counts of every voter.
 """
 
 from __future__ import annotations
@@ -86,8 +86,8 @@ def look_after(node: Node, now: float, known: dict[str, Rollout]) -> bool:
     due = [each for each in ids if tallies.claim(each + COUNTS, now, LOOK_SECONDS)]
     batch.store(looked_at.values(), now, due)
     for name, rollout in looked_at.items():
-        # A process that does not use the stored value, as one of another release of the site,
-        # only reports that it has no counts. It leaves the turn to those that can judge.
+        # This process may not use the stored value, for example in another release of the site.
+        # Then it only reports that it has no counts, and leaves the judging to other processes.
         setting = setting_of(name)
         if setting is None or setting.is_secret or setting.is_from_environment:
             continue
@@ -130,8 +130,8 @@ def _judge(node: Node, seen: RolloutStatus, now: float) -> None:
 def _give_notice(seen: RolloutStatus, problem: str, now: float) -> str:
     """Say in the history, once, that a step is held or overdue; return the id of a new notice.
 
-    The history is the queue of the notifications. The row is one of our own record ROLLOUTS, so the
-    setting stays as it is. All nodes use the same request id, so it takes effect once.
+    Notifications are sent from the history. The notice changes the internal record ROLLOUTS, not
+    the setting. All nodes use the same request id, so it is recorded only once.
     """
     rollout, reason = seen.rollout, seen.obstacle or problem
     patience = min(rollout.steps[rollout.step].seconds, PATIENCE_SECONDS)
@@ -148,7 +148,7 @@ def _give_notice(seen: RolloutStatus, problem: str, now: float) -> str:
     )
     try:
         proposals.send(command)
-    except RaftConfigError:  # the next look tries again, and the doctor has the same news
+    except RaftConfigError:  # the next round tries again, and raft_doctor reports it too
         return ""
     logger.warning("The roll-out of %s waits. %s", seen.name, comment)
     return notice
@@ -192,14 +192,14 @@ def _gathered(node: Node, seen: RolloutStatus, now: float) -> Progress:
         each.failed / each.requests if each.requests else None for each in (total.new, total.old)
     )
     points = (*before.points, Point(now, own.step, *rates))
-    if len(points) > MAX_POINTS:  # keep the last one of each equal part of the time
+    if len(points) > MAX_POINTS:  # thin them out: keep the last point of each time slice
         part = abs(now - points[0].at) / (MAX_POINTS / 2) or 1.0
         points = tuple({(each.step, each.at // part): each for each in points}.values())
     return replace(before, total=total, others=others, missing=(*sorted(missing),), points=points)
 
 
 def _clear_marker(node: Node, now: float) -> bool:
-    """Remove the record ROLLOUTS, unless a roll-out is stored or scheduled; whether it is gone."""
+    """Remove the record ROLLOUTS unless a roll-out is stored or scheduled. True if it is gone."""
     machine = DatabaseMachine(node.config.database)
     if not machine.values([ROLLOUTS]):
         return True

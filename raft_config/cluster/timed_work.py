@@ -4,8 +4,8 @@ Each process looks at the node's row once a second anyway, and the same query sa
 next (`queries.Outlook`). Only then is the driver imported, and run for a moment. Any number of
 processes may do so at once: the row's lock puts them in order, and each change is made once.
 
-Timed work for the driver therefore has to name its time in that query. Work that follows from a new
-release of the site is named in `_has_upkeep`. The query also says whether a roll-out is under way.
+So any new kind of timed work must add its due time to that query, and work that a deployment causes
+must be added to `_has_upkeep`. The query also says whether a roll-out is under way.
 
 Every web process imports this module, so it imports what a node needs only when there is work.
 """
@@ -33,10 +33,10 @@ from ..schema import present_names
 from .duties import send_notifications, supervise_rollouts
 
 DELAYS_SECONDS: Final = (0.0, 0.6, 0.8, 1.0)
-"""Each process chooses one, and begins so much late. So most of them find the work done."""
+"""Each process delays its work by one of these, at random, so that most find it already done."""
 
 PREPARE_SECONDS: Final = 10.0
-"""How early those without a delay import the driver. If all did, they would slow each other."""
+"""How early the processes without a delay import the driver. All at once would be slow."""
 
 
 class TimedWork:

@@ -25,13 +25,13 @@ def domains() -> list[str]:
 
 
 def digest(more: object) -> str:
-    """Of the hosts, DEBUG and `more`. Beside domains, the addresses of machines do not count."""
+    """A digest of ALLOWED_HOSTS, DEBUG and `more`. If any host is a domain, only domains count."""
     hosts = sorted({*(domains() or map(str, settings.ALLOWED_HOSTS))})
     return sha256(json.dumps([hosts, bool(settings.DEBUG), more]).encode()).hexdigest()[:16]
 
 
 def key_digests() -> list[str]:
-    """Of SECRET_KEY, and then of SECRET_KEY_FALLBACKS. They reveal no more than a session does."""
+    """Digests of SECRET_KEY and its fallbacks. They reveal no more than a session's signature."""
     keys: list[str | bytes] = [""]
     with suppress(ImproperlyConfigured):  # a worker can do without a key
         keys = [settings.SECRET_KEY, *settings.SECRET_KEY_FALLBACKS]
@@ -43,7 +43,8 @@ def key_digests() -> list[str]:
 def guessed_url() -> str:
     """The address of the site, without a slash at the end; "" if the settings do not say."""
     hosts = domains() or settings.ALLOWED_HOSTS
-    # These have a scheme and a port, but may also name another site that posts to this one.
+    # Prefer CSRF_TRUSTED_ORIGINS, which have a scheme and a port. They may also name other sites,
+    # so take only those that match our hosts.
     found = [
         origin
         for origin in settings.CSRF_TRUSTED_ORIGINS

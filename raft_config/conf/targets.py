@@ -22,7 +22,7 @@ from .options import Target, name_of
 from .parsers import WrongValueError, callable_or_path, did_you_mean, identifier
 
 MIN_KEY_BYTES: Final = 24
-"""As Standard Webhooks asks."""
+"""The minimum that the Standard Webhooks specification sets."""
 
 _URL: Final = re.compile(r"(?=[!-~]+\Z)(https?://)(?:([^/?#]*)@)?([^/?#@]+(?:[/?].*)?)")
 _HEADER: Final = re.compile(r"[\w!#$%&'*+.^`|~-]+", re.ASCII)
@@ -39,7 +39,7 @@ class Address(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Kind:
-    """A kind of target. `live.notify.channels` has the way to it."""
+    """A kind of target. `live.notify.channels` has the code that delivers to each kind."""
 
     read: Callable[[Any], Address]
     """Raises WrongValueError, whose text follows the name of the kind."""
@@ -52,7 +52,7 @@ class Kind:
 
 
 class HiddenText(str):
-    """Django's error pages and error mails list the settings, and hide only keys such as SECRET."""
+    """A string with a masked repr: Django's error reports mask only keys such as SECRET."""
 
     __slots__ = ()
 
@@ -106,7 +106,7 @@ KINDS: Final[Mapping[str, Kind]] = {
     "MAIL": Kind(_mail_addresses, is_secret=False, interval_seconds=1.0),
     "CALL": Kind(_callable, is_secret=False),
 }
-"""By the key that has the address."""
+"""The kinds, by the key of a NOTIFY entry that holds the address."""
 
 
 def read_targets(value: object) -> tuple[tuple[Target, ...], list[str]]:
@@ -130,7 +130,7 @@ def read_targets(value: object) -> tuple[tuple[Target, ...], list[str]]:
 
 
 def _hide_secrets(entry: object) -> None:
-    """Also under a misspelt key: the site runs with it."""
+    """Mask all values but those known to be harmless, so that a misspelt key leaks nothing."""
     shown = {"NAME", "GROUPS", *(key for key, kind in KINDS.items() if not kind.is_secret)}
     if isinstance(entry, dict):
         entry.update({key: _hidden(entry[key]) for key in entry.keys() - shown})

@@ -73,15 +73,15 @@ class CopyCheck:
         self._transport = transport
         self._monotonic = monotonic
         self._asking = threading.Lock()
-        # These name an incarnation, because a dump may be restored while the process runs.
+        # Each of these holds an incarnation, because a dump may be restored while the process runs.
         self._proven = ""
-        """Its URL has led here."""
+        """The incarnation for which the node's URL has shown our mark."""
         self._assumed = "", 0.0
-        """Until when it counts as the original because it is at home."""
+        """An incarnation, and until when it counts as the original because it is at home."""
         self._asked = "", 0.0
-        """When its URL may be asked again."""
+        """An incarnation, and when the node's URL may be asked about it again."""
         self._refused = ""
-        """Another site answers at its URL."""
+        """The incarnation for which another site has answered at the node's URL."""
         self._proven_at = -math.inf
 
     def is_copy(self) -> bool:
@@ -124,13 +124,13 @@ class CopyCheck:
     def is_proven(self, state: NodeState) -> bool:
         """Whether this process has a recent proof; being at home is not enough.
 
-        It lasts for the silence of a rest, and for a change that begins at the end of that.
+        A proof lasts for one rest interval, plus the timeout of a write that begins at its end.
         """
         seconds = self._config.timing.rest_interval_seconds + self._config.write_timeout_seconds
         return self._has_proof(state.incarnation) and self._monotonic() < self._proven_at + seconds
 
     def renew_proof(self) -> None:
-        """For a process whose node acts as the member just now, without having fetched."""
+        """Extend the proof: the node has just acted as the member, other than by fetching."""
         self._proven_at = self._monotonic()
 
     def note_message(self, envelope: Envelope) -> None:
@@ -197,7 +197,8 @@ class CopyCheck:
         elif has_mark is False:
             self._store_home(ELSEWHERE)
         elif (home := home_of(self._alias)) != place_of(self._alias):
-            # Not at home, where a web server that hangs would stop the driver each time.
+            # Only a database away from home asks again. At home, a web server that hangs would
+            # block the driver each time.
             is_copy = home and self._refused == state.incarnation
             due_at = math.inf if is_copy else self._monotonic() + ASK_AGAIN_SECONDS
         self._asked = state.incarnation, due_at

@@ -118,7 +118,8 @@ class PeerDispatcher:
         """Return the pending replies, for a caller that steps them with its own event."""
         with self._changed:
             replies, self._replies = self._replies, []
-            # Its append will replace what is held, once it is flushed.
+            # Hold messages a little longer: the caller's append will supersede them after its
+            # flush.
             self._deadline = self._held_at + 3 * HELD_SECONDS if self._held else None
             return replies
 

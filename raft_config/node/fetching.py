@@ -6,8 +6,8 @@ waiting process asks the leader for its next message, and brings the reply with 
 
 These are copies of the posted messages, and Raft allows any message to arrive twice. But a posted
 message proves that this database is the one at the member's URL, and a fetched one does not. Only a
-process with a recent proof fetches: neither a clone of the node nor what a move has left behind may
-acknowledge in its name. If all workers wait, the one that got the last heartbeat is among them.
+process with a recent proof (see `copies`) fetches, so that a copy never acknowledges in the node's
+name. If all workers are waiting, one of them received the last heartbeat, and so has that proof.
 """
 
 from __future__ import annotations
@@ -37,14 +37,14 @@ if TYPE_CHECKING:
 logger = logging.getLogger("raft_config")
 
 PATIENCE_SECONDS: Final = 0.05
-"""How long the posted messages get, and how long a leader waits for a follower's change to commit.
+"""How long a follower waits before it fetches, and a leader for a forwarded change to commit.
 
 Several times the duration of a change, so that a cluster with free workers rarely fetches.
 """
 
 
 def answers_fetch(state: NodeState, node_id: str) -> bool:
-    """Whether that member is known to run a release that can be asked."""
+    """Whether that member is known to run a release that supports the call "fetch"."""
     member = state.configuration.by_id.get(node_id)
     return member is not None and member.version >= FETCH_VERSION
 

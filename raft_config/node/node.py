@@ -145,7 +145,7 @@ class Node(BaseNode):
         return self._known_state().is_leader
 
     def wake(self) -> None:
-        """Have a leader that has died during a rest replaced now, if the nodes elect one."""
+        """End the cluster's rest, so that a dead leader is replaced now. Only Raft needs this."""
 
     def wake_and_wait(self) -> None:
         """Wake the cluster, and wait until a leader has shown itself or is elected."""
@@ -232,8 +232,8 @@ class Node(BaseNode):
     def due_in(self, state: NodeState) -> float:
         """In how many seconds the next tick is due; below 0 if it is overdue.
 
-        A deadline further away than any wait counts as overdue: the clock was set back since. So
-        does that of a leader without peers, which is infinite.
+        A deadline beyond the longest possible wait counts as overdue, because the clock must have
+        been set back. The infinite deadline of a leader without peers counts as overdue too.
         """
         seconds = next_deadline(state) - self.clock()
         longest_wait = state.rest_seconds + 2 * self.config.timing.election_timeout_seconds

@@ -338,7 +338,7 @@ class RaftNode(Node):
     def _accepted(self, state: NodeState, effect: Accepted | Refused) -> Accepted:
         if isinstance(effect, Refused):
             raise error_for(effect, state.current_term)
-        self.copies.renew_proof()  # nothing is posted to a leader, but it may follow soon
+        self.copies.renew_proof()  # a leader gets no messages that would renew it
         return effect
 
     def _drive_if_alone(self) -> None:

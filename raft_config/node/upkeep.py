@@ -4,8 +4,8 @@
   change would be hidden, so the setting is moved to its present name first.
 - The share of a renamed setting was stored without its salt. It would go to other visitors once the
   former name leaves the code, so the salt is added.
-- A setting was switched off during a temporary value, so that value is in force for everybody.
-  Nothing scheduled changes what is in force meanwhile, so an ordinary change ends it on time.
+- A setting was switched off while it had a temporary value, so everybody gets that value. The
+  scheduled end cannot change it while it is off, so an ordinary change ends it on time.
 - `stale --prune` of an earlier release has removed the list of the state machines in use.
 
 Each correction is an entry of the log, so that every node makes it at the same index.
@@ -68,14 +68,15 @@ def corrections(
         rewrites = list(_rewrites(machine.settings(), note)) if present_names() else []
         if rewrites and all_speak(REWRITE_VERSION):
             found += rewrites
-    # One that is refused would hold up the scheduled changes. `stale` goes on reporting it.
+    # Drop commands that are too large: a refused one would hold up the scheduled changes.
+    # `raft_config stale` keeps reporting what they would have corrected.
     return [each for each in found if len(encode_command(each)) <= config.timing.max_command_bytes]
 
 
 def ends_while_off(state: State, due: Iterable[Scheduled], now: float) -> Iterator[Command]:
-    """End the temporary values that these changes end or replace, and a switch-off would keep.
+    """Commands that end temporary values which a switch-off would keep past these due changes.
 
-    It is no rule of the state machine, because a node of an earlier release has to agree on it.
+    The state machine cannot do this itself: nodes of an earlier release must reach the same state.
     """
     names: set[str] = set()
     for planned in due:

@@ -113,7 +113,7 @@ class Codec(Generic[T]):
 
     @property
     def is_flag(self) -> bool:
-        """Whether it is false while it is switched off. A secret is never switched off."""
+        """Whether this is a boolean that can be switched off. A secret cannot be."""
         return self.kind.stored == "bool" and not self.secret
 
     # -- text
@@ -191,7 +191,10 @@ class Codec(Generic[T]):
         return schema.Conditional(value, pairs, salt_in(text))
 
     def _keeps_default(self, text: str) -> bool:
-        """Whether this is a roll-out over a translated default, which it stores in one language."""
+        """Whether this is a roll-out over a translated default.
+
+        The text has that default in one language only, so readers must use the declared one.
+        """
         if f'"{ROLLOUT}":' not in str(text) or not has_translation(self.default):
             return False
         found = parse_json(text)

@@ -193,9 +193,9 @@ def _with_clean_default(setting: Setting, *, is_checked: bool) -> Setting:
         raise SchemaError("is secret and public")
     if kind.stored == "file" and (setting.default is not None or setting.env or setting.secret):
         raise SchemaError("is a file, so its default must be None, and it cannot use env or secret")
-    # A translation stays lazy: each visitor reads it in their own language.
     if kind.stored == "timedelta" and isinstance(setting.default, str):
         setting = replace(setting, default=as_earlier_duration(setting.default))
+    # A translation stays lazy: each visitor reads it in their own language.
     if isinstance(setting.default, Promise) and kind.stored == "text":
         return setting
     try:

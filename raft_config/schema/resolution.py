@@ -52,7 +52,7 @@ def setting_of(stored_name: str) -> Setting | None:
 
 
 def declared_salt(name: str) -> str:
-    """The salt of a setting's first share, and of a stored one that names none."""
+    """The salt for shares that have none stored: the setting's oldest name."""
     return (name, *declared()[name].renamed_from)[-1]
 
 

@@ -140,7 +140,10 @@ def parse_duration(text: str) -> dt.timedelta:
 
 
 def as_earlier_duration(text: str) -> str:
-    """A clear text for what earlier releases have read. A deployed site has to keep its value."""
+    """Rewrite an ambiguous duration such as "1:30" to what earlier releases read it as.
+
+    For defaults and environment variables, which must keep their value after an upgrade.
+    """
     meanings = _two_durations(text.strip())
     return meanings[1] if meanings else text
 

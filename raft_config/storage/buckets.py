@@ -19,10 +19,10 @@ CERTAIN: Final = 1_000_000
 MARKS: Final = 1 << 32
 
 BUCKETS: Final = 512
-"""For both values together; and the most that are kept for one of them."""
+"""The number of buckets for both values together, and the most that are kept for one value."""
 
 FEWEST_BUCKETS: Final = 32
-"""For the rarer value. The other one then has more than are kept, and is known by a sample."""
+"""The minimum for the rarer value. The other may then exceed BUCKETS, and only a sample is kept."""
 
 Row = tuple[int, ...]
 """A `Bucket` as it is stored and sent."""
@@ -32,21 +32,21 @@ class Bucket(NamedTuple):
     """The requests of some visitors with one value."""
 
     chance: int
-    """That these visitors had of getting this value."""
+    """The chance that these visitors had of getting this value, in millionths."""
     number: int
     lowest_mark: int
     """Each visitor has a random mark below MARKS. The more visitors, the lower the lowest one."""
     requests: int
     failed: int
     refused: int
-    """With a status from 400 to 499."""
+    """The requests that were answered with a status from 400 to 499."""
     redirected: int
     microseconds: int
-    """Of the requests that have not failed."""
+    """The total duration of the requests that did not fail."""
 
 
 def bucket_count(chance: int) -> int:
-    """Among how many buckets the visitors are divided who had this chance of their value."""
+    """The number of buckets for a value that visitors get with this chance."""
     return round(chance * max(BUCKETS / CERTAIN, FEWEST_BUCKETS / min(chance, CERTAIN - chance)))
 
 
@@ -80,7 +80,7 @@ class Group:
         )
 
     def settled(self, now: float, answered: Collection[str] = ()) -> Group:
-        """Without the `answered` requests, and with those as failed whose time is over."""
+        """Drop the `answered` requests from `unanswered`, and count the overdue ones as failed."""
         if not self.unanswered:
             return self
         left = {key: row for key, row in self.unanswered.items() if key not in answered}

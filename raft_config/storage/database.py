@@ -91,7 +91,7 @@ class DatabaseStorage:
         self.alias = alias
         self.node_defaults = node_defaults
         self.created = ""
-        """The incarnation that this process has made: that database was no copy then."""
+        """The incarnation that this process created, if any. A new database cannot be a copy."""
         self.log = DatabaseLog(alias)
         self._machine = DatabaseMachine(alias)
         self._row = NodeRow(alias)
@@ -139,7 +139,7 @@ class DatabaseStorage:
                 *events, settings=settings, now=now, jitter=jitter, likely_durable=likely_durable
             )
         except RolledBackError as error:
-            # If a peer has reported it: from now on this node knows it by itself.
+            # A peer may have detected the rollback. Record it, so that this node detects it too.
             state = self.load() or self.node_defaults()
             self._rollback_detector.record(state.incarnation, error.known)
             raise
@@ -236,7 +236,7 @@ class DatabaseStorage:
         row = self._row.look(columns)
         if row is None or self._rollback_in(row) is None or self._may_begin_again(row):
             return row, None
-        # Another process may have saved since the row was read. Then it counts as many by now.
+        # Another process may have saved since the row was read, so read it again to be sure.
         incarnation = row["incarnation"]
         known = self._rollback_detector.saves(incarnation)
         row = self._row.look(columns)

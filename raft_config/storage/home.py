@@ -28,7 +28,7 @@ ELSEWHERE: Final = "elsewhere"
 """The home of a database whose original was seen. No place has this name."""
 
 MOVED: Final = "moved"
-"""The home of a single node that has left its place: a copy may get that inode next."""
+"""The home of a single node that was moved. The old inode is dropped, as a copy may reuse it."""
 
 KEPT_MARK_CHARACTERS: Final = 1024
 """Several processes may leave a mark at once, so the last 64 are kept."""
@@ -50,7 +50,7 @@ def home_of(alias: str) -> str:
 
 
 def set_home(alias: str, home: str) -> None:
-    """Store a place, ELSEWHERE or MOVED. The new mark tells it from what a move has left behind."""
+    """Store a place, ELSEWHERE or MOVED, and a new mark that any earlier copy lacks."""
     Node.objects.using(alias).update(home=home)
     leave_mark(alias)
 

@@ -120,7 +120,7 @@ class Table:
 
 
 def _batches(rows: Sequence[Row]) -> Iterator[list[Row]]:
-    """As many rows at a time as fit into a statement; at least one, so there must be some."""
+    """Split the rows into batches that fit into one statement. `rows` must not be empty."""
     batch: list[Row] = []
     total = 0
     for row in rows:
@@ -195,7 +195,7 @@ def stored_version(alias: str) -> int:
 
 
 def stored_outlook(alias: str) -> Outlook:
-    """One query."""
+    """The node's identity and its next timed work, in one query."""
     rows = _reader(alias).select_untraced(_OUTLOOK, {"seal": SEAL, "rollouts": ROLLOUTS})
     *identity, work_at, has_rollout = rows[0] if rows else (None, False)
     return Outlook(Identity(*identity), math.inf if work_at is None else work_at, bool(has_rollout))

@@ -21,7 +21,7 @@ class RecentApplies:
         self._same_schedules = (0, -1)
         """Between these two values of last_applied, no schedule has changed."""
         self._conditions = (object(), 0)
-        """See `conditions_token`, and the token of the version file with which it holds."""
+        """The result of `conditions_token`, and the version file's token for which it is valid."""
         self.scheduled_names: tuple[int | None, int, frozenset[str]] = (None, 0, frozenset())
         """A token of the version file, last_applied then, and the settings in the schedule."""
         self._lineage = ("", "")
@@ -48,7 +48,7 @@ class RecentApplies:
             self._conditions = object(), 0
 
     def note_published(self, before: int, after: int) -> None:
-        """This process has changed the token of the version file, for what it has noted last."""
+        """Record that this process changed the version file's token, after its last `note`."""
         token, known = self._conditions
         self._conditions = token if known == before else object(), after
 
@@ -58,6 +58,9 @@ class RecentApplies:
         return first == last or known_from <= first <= last <= known_to
 
     def conditions_token(self, file_token: int) -> object:
-        """Like the token of the version file, but our own applies of plain values keep it."""
+        """A token that changes whenever conditions may have changed.
+
+        Unlike the version file's token, it survives this process's own applies of plain values.
+        """
         token, known = self._conditions
         return token if known == file_token else file_token

@@ -5,7 +5,7 @@ The rows are not replicated, and their commits are not flushed. A roll-out has t
     ID/counts   the node's tally, to which all its processes add
     ID/guard    the `Progress`, written by the process whose turn it is to judge
 
-The release before has one row, ID. Its processes may run beside ours, and keep that row.
+The previous release uses a single row, ID. Its processes may still run during an upgrade.
 """
 
 from __future__ import annotations
@@ -29,14 +29,14 @@ CURRENT_SECONDS: Final = 30.0
 """A node that has not looked at a roll-out for longer may be unable to store its counts."""
 
 NEWER_RELEASE: Final = "(a newer release)"
-"""The node whose counts the release before is made to wait for."""
+"""A made-up node, whose counts the previous release is made to wait for."""
 
 _DECODER: Final = Decoder(ignores_unknown=True)
 
 
 @dataclass(frozen=True, slots=True)
 class Point:
-    """The parts of the requests that had failed in a step, up to a time; None without requests."""
+    """The failure rates of both values in a step, up to the time `at`; None without requests."""
 
     at: float
     step: int
@@ -59,9 +59,9 @@ class Progress:
 
     total: Tally = field(default_factory=Tally)
     others: tuple[Tally, ...] = ()
-    """The last ones that the other nodes have sent in this step."""
+    """The latest tallies that the other nodes have sent in this step."""
     missing: tuple[str, ...] = ()
-    """The nodes that have to send one, and have sent none this time."""
+    """The nodes whose tallies are required, but did not arrive this time."""
     points: tuple[Point, ...] = ()
     verdict: str = ""
     """Why the roll-out has to be taken back; it stays until that is done."""
@@ -75,7 +75,7 @@ class Progress:
 
 @dataclass(frozen=True, slots=True)
 class _Own:
-    """Wraps the tally, so that the release before does not send it on as one of its own kind."""
+    """Wraps the tally, so that the previous release does not mistake it for its own format."""
 
     tally: Tally = field(default_factory=Tally)
 
@@ -96,7 +96,10 @@ class Tallies:
             row.update(own=dump_json(_Own(found.settled(now, answered))))
 
     def own(self, rollout: str) -> Tally:
-        """With the sums that the release before has counted. They have no buckets: no evidence."""
+        """This node's tally, including the sums that the previous release has counted.
+
+        Those sums have no buckets, so the guard does not use them as evidence.
+        """
         texts = dict(self._both(rollout, COUNTS).values_list("rollout", "own"))
         own = _tally(texts.get(rollout + COUNTS, "{}"))
         earlier = _DECODER.decode(Tally, json.loads(texts.get(rollout, "{}")))
@@ -118,7 +121,7 @@ class Tallies:
         return False
 
     def progress(self, rollout: str) -> Progress:
-        """Until this release has judged the roll-out, it is what the release before has found."""
+        """The stored progress; that of the previous release until this one has stored its own."""
         rows = self._both(rollout, GUARD).exclude(progress="{}")
         texts = dict(rows.values_list("rollout", "progress"))
         if text := texts.get(rollout + GUARD):
@@ -130,7 +133,7 @@ class Tallies:
             self._row(rollout + GUARD).update(progress=dump_json(progress))
 
     def restrain_earlier_release(self, rollout: str, step: int) -> None:
-        """Keep its processes from passing this step without evidence. They can still take it back.
+        """Keep processes of the previous release from passing this step. They can still take back.
 
         They wait for each node whose counts they have once seen, so we name one that never answers.
         """
@@ -146,7 +149,7 @@ class Tallies:
         self._rows().filter(looked_at__lt=before).delete()
 
     def _both(self, rollout: str, suffix: str) -> QuerySet[RolloutCounts]:
-        """Our row, and that of the release before."""
+        """Our row, and that of the previous release."""
         return self._rows().filter(pk__in=(rollout + suffix, rollout))
 
     def _row(self, key: str) -> QuerySet[RolloutCounts]:

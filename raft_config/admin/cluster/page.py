@@ -1,4 +1,4 @@
-"""The cluster page: what this node knows at once, what the others say within a second.
+"""The cluster page: this node's status, and that of the other nodes that answer within a second.
 
 `cluster.report` gets the facts, `headlines` sums them up, `charts` draws them, and `event_text`
 puts events and entries into sentences. Here they become a page, and the part of it that refreshes
@@ -71,7 +71,7 @@ class ClusterAdmin(PageAdmin):
         return TemplateResponse(request, template, context, headers=headers)
 
     def banner(self, _request: HttpRequest) -> HttpResponseBase:
-        """The first line of the other pages, if a node is down or nothing can be changed."""
+        """The banner of the other pages; empty unless a node is down or changes are blocked."""
         found = _overview()
         is_well = all(each.is_up for each in found.nodes) and not found.summary.stops_changes
         return plain_text("" if is_well else f"{headlines.headline(found)} {found.doubt}".strip())
@@ -79,7 +79,7 @@ class ClusterAdmin(PageAdmin):
     def _context(self, request: HttpRequest) -> dict[str, Any]:
         node = get_node()
         found = _overview()
-        if node.storage.write_fault() is None:  # otherwise it would wait for the lock
+        if node.storage.write_fault() is None:  # the flush would block on a locked database
             node.journal.flush(is_asked=True)
         rings, now = node.journal.rings, node.clock()
         entries = LogEntry.objects.using(node.config.database).order_by("-index")

@@ -82,7 +82,7 @@ def _names(names: Collection[str], visible: Collection[str] | None) -> str:
 
 
 def _column(name: str, title: Any, *, is_flag: bool = False) -> Callable[[Any], str | bool]:
-    """A field with a translated title: the models give none."""
+    """A list column for a model field. The models' fields have no translated titles."""
 
     @admin.display(description=title, ordering=name, boolean=is_flag)
     def value(row: Any) -> Any:

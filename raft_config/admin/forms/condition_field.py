@@ -1,4 +1,4 @@
-"""The one input of a condition, for rules and for steps. rules.js draws lists in its place."""
+"""The text input for a condition. In the browser, rules.js replaces it with a builder."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from ...schema.text import parse_decimal
 
 IF: Final = "if-"
 BLANK: Final = "__number__"
-"""Stands for the number of a row that rules.js adds."""
+"""The row number in the template of a new row; rules.js replaces it with a real one."""
 MAX_OPERANDS: Final = 30
-"""A condition with more is edited as text."""
+"""A condition with more operands than this is edited as text, not in the builder."""
 
 
 class ConditionInput(forms.TextInput):
-    """It sends a typed condition, or the clauses of a built one as JSON."""
+    """Submits a condition as text, or as a JSON list of clauses if the builder made it."""
 
     def get_context(self, name: str, value: Any, attrs: dict[str, Any] | None) -> dict[str, Any]:
         own = {"aria-label": _("For"), "dir": "ltr", "data-raft-clauses": _for_builder(value or "")}
@@ -34,7 +34,7 @@ class ConditionInput(forms.TextInput):
 
 
 class ConditionField(forms.CharField):
-    """A condition as it is stored, or ""."""
+    """Cleans to the condition in its stored form, or to "" if it was left empty."""
 
     widget = ConditionInput
 
@@ -54,7 +54,7 @@ class ConditionField(forms.CharField):
 
 
 def row_numbers(data: QueryDict) -> list[str]:
-    """In the order in which the rows were sent: one that was moved keeps its number."""
+    """The numbers of the submitted rows, in the page's order. A moved row keeps its number."""
     numbers = (key.removeprefix(IF) for key in data if key.startswith(IF))
     return [each for each in numbers if each.isascii() and each.isdigit()]
 
@@ -66,13 +66,13 @@ def _built(sent: str) -> tuple[Clause, ...]:
             Clause(str(attribute), str(operator), tuple(str(each).strip() for each in operands))
             for attribute, operator, operands in parse_json(sent)
         )
-        str(Condition(clauses))  # a share needs its number
+        str(Condition(clauses))  # raises IndexError for a share without a percentage
         return clauses
     return ()
 
 
 def _with_points(clause: Clause) -> Clause:
-    """Raises ValidationError for a number that people read in two ways, such as 1,000."""
+    """Turn decimal commas into points. Raises ValidationError for an ambiguous number: 1,000."""
     if clause.operator not in ORDERS:
         return clause
     with suppress(ValueError):  # a date, a version, or a mistake that the save reports

@@ -21,14 +21,14 @@ from .shown import Shown
 
 THEN: Final = "then-"
 HAS_RULES: Final = "rules"
-"""Tells a page whose rules were all removed from one that has not shown any."""
+"""A hidden field that distinguishes "all rules were removed" from "no rules were shown"."""
 NEW_ROWS: Final = 2
 """Empty rows for more rules."""
 
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """One row: for whom, and the value."""
+    """One row of the form: a condition, and the value for the visitors who match it."""
 
     number: str
     condition: forms.BoundField
@@ -36,7 +36,7 @@ class Rule:
 
 
 class ConditionsForm(SettingsForm):
-    """While nobody touches the rules, it changes the value alone. Empty rows are ignored."""
+    """Changes only the value, unless a rule was edited too. Empty rows are ignored."""
 
     has_rules = False
     cases: list[tuple[str, Any]] | None = None
@@ -69,7 +69,7 @@ class ConditionsForm(SettingsForm):
         self.numbers = sent if self.is_bound else list(map(str, range(len(cases) + NEW_ROWS)))
         self.new_value = not self.before.value if setting.is_flag else self.before.value
         self.values = {VALUE + name: self.before.value}
-        """What each input of a value was given."""
+        """The initial value of each value input, by field name."""
         for number in self.numbers:
             text, value = cases.get(number, ("", self.new_value))
             self.values[THEN + number] = value
@@ -96,7 +96,7 @@ class ConditionsForm(SettingsForm):
         return Rule(BLANK, *blank)
 
     def clean(self) -> dict[str, Any]:
-        """An input of a value that nobody has touched keeps that value exactly."""
+        """An untouched input keeps its initial value exactly: parsing its text could change it."""
         if self.has_rules:
             kept = {
                 key: value

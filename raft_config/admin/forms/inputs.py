@@ -1,8 +1,8 @@
-"""The input of a setting: it holds its value whole, and sends what was typed.
+"""Chooses an input for a setting that can hold the value unchanged, and submits it as typed.
 
-Browsers correct what an input cannot hold, and say nothing. A line of text loses its line breaks,
-a colour picker makes black of an empty colour, a number input drops the comma of 5,90. So a
-special input is used only for a value that it can hold, and plain text for any other.
+Browsers silently alter what an input cannot hold. A text input drops line breaks, a colour picker
+turns an empty colour into black, and a number input drops the comma of 5,90. So a special input is
+used only for a value that it can hold, and plain text for any other.
 """
 
 from __future__ import annotations
@@ -26,14 +26,17 @@ PICKERS: Final = {
     "time": f"({_CLOCK})?",
     "datetime-local": f"({_DAY}[T ]{_CLOCK})?",
 }
-"""The types of input that help to choose, and the texts that they hold."""
+"""The input types that have a picker, each with a pattern of the texts that it can hold."""
 
 CONSTRAINTS: Final = ("min", "max", "minlength", "maxlength", "pattern", "required")
-"""They would cut what is pasted, or block a save because of a value that nobody has touched."""
+"""Removed from each input: they would truncate pasted text, or reject an untouched value."""
 
 
 def field_of(name: str, setting: Setting[Any], value: Any, sent: str = "") -> forms.Field:
-    """The field that shows `value`, unless that is a secret, or `sent` if the form is sent back."""
+    """The form field for a setting, with `value` as its initial value unless it is secret.
+
+    `sent` is the text that was posted, if any. The widget must be able to hold that too.
+    """
     field = setting.formfield()
     field.label = name
     if setting.is_secret:
@@ -52,7 +55,7 @@ def field_of(name: str, setting: Setting[Any], value: Any, sent: str = "") -> fo
 
 
 def number_input(attrs: Mapping[str, Any]) -> forms.Widget:
-    """For a number that is no setting, and never negative."""
+    """The widget for a non-negative number that is not a setting's value, such as a duration."""
     return forms.TextInput({"class": "raft-number", "inputmode": "decimal", **attrs})
 
 
@@ -62,7 +65,8 @@ def _fit(field: forms.Field, setting: Setting[Any], sent: str) -> None:
     if kind == "color" and not field.required:  # a picker cannot be emptied
         widget = forms.TextInput(widget.attrs)
     elif (kind in PICKERS and not _reads_back(field)) or _lacks_year(widget, value):
-        # Parts of a second, or the time zone in the hour that comes twice.
+        # The picker would lose something: fractions of a second, a year that it does not offer, or
+        # the UTC offset in the repeated hour at the end of daylight saving time.
         field.initial, widget = setting.write(value), forms.TextInput(widget.attrs)
     elif kind in ("email", "url", "tel"):
         widget.attrs["inputmode"] = kind
@@ -111,7 +115,7 @@ def _is_never_negative(field: forms.Field) -> bool:
 
 
 def _texts(field: forms.Field) -> list[str]:
-    """The initial value as the page has it; a field may have several inputs."""
+    """The initial value as it is rendered: one text for each input of the field."""
     widget, value = field.widget, field.prepare_value(field.initial)
     if not isinstance(widget, forms.MultiWidget):
         texts = [widget.format_value(value)]

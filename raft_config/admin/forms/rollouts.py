@@ -42,7 +42,7 @@ class ActionForm(CommentForm):
 
 @dataclass(frozen=True, slots=True)
 class StepRow:
-    """One row: for whom, and how long."""
+    """One step in the form: its condition and its duration."""
 
     number: str
     condition: forms.BoundField
@@ -120,7 +120,7 @@ def _row(number: str, condition: str, amount: str, unit: str) -> dict[str, forms
 
 
 def _with_units(data: QueryDict) -> QueryDict:
-    """Move a unit that was typed, as in "2h", to its list: the page then shows what counts."""
+    """Move a typed unit, as in "2h", to the unit's select, so that the page shows what applies."""
     data = data.copy()
     for number in row_numbers(data):
         if found := re.fullmatch(r"\s*([\d.,]+)\s*([mhd])\s*", str(data.get(AMOUNT + number, ""))):

@@ -51,9 +51,9 @@ class SettingsForm(WhenForm):
         shown = self.present() if data is None else load_shown(data.get("shown"))
         conflicts = load_shown(self.posted.get("conflicts"))
         self.is_outdated = not shown or conflicts is None or not shown.keys() <= settings.keys()
-        """Whether what the page itself carries is wrong: of another release, or made by hand."""
+        """Whether the hidden fields are invalid: the page is from another release, or forged."""
         self.seen = self._known(shown)
-        if self.is_outdated:  # what was typed stays, over what is in force now
+        if self.is_outdated:  # keep what was typed, and compare it with the current values
             typed = {name: each for name, each in self.present().items() if self._is_sent(name)}
             self.seen = typed | self.seen
         self.conflicting = self._known(conflicts)
@@ -117,23 +117,23 @@ class SettingsForm(WhenForm):
         return any(CHOICE + name in self.errors for name in self.conflicting)
 
     def typed_values(self) -> dict[str, Any]:
-        """The valid ones, also if they are as they were shown."""
+        """The valid submitted values by name, including those that were not edited."""
         found = self.cleaned_data
         return {name: found[VALUE + name] for name in self.seen if VALUE + name in found}
 
     def field_for_errors(self, name: str) -> str | None:
-        """Where a refusal of this setting's value is shown; None is above the fields."""
+        """The field that shows this setting's errors; None to show them above the form."""
         return VALUE + name if VALUE + name in self.fields else None
 
     def plan(self) -> ChangePlan:
-        """What was changed by hand; only after is_valid()."""
+        """The changes that the user has made in the form. Call it only after is_valid()."""
         reset = tuple(name for name in self.seen if self._is_reset(name))
         values = {name: each for name, each in self.typed_values().items() if self._is_edited(name)}
         expected = {name: self.seen[name].index for name in [*values, *reset]}
         return ChangePlan(values, reset, expected=expected)
 
     def plan_id(self) -> str:
-        """The request id of what was typed."""
+        """A request id that stays the same when the same changes are submitted again."""
         plan, times = self.plan(), map(str, self.period)
         values = [
             (name, self.settings[name].to_json(plan.values[name])) for name in sorted(plan.values)

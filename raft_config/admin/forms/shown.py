@@ -1,4 +1,4 @@
-"""What a page has shown of each setting. It carries that along, in a hidden field."""
+"""What a page has shown of each setting, which the page sends back in a hidden field."""
 
 from __future__ import annotations
 
@@ -43,13 +43,13 @@ def _shown_of(name: str, found: Any) -> Shown:
         raise ValueError(index)
     if not isinstance(text, str | None) or state_in(name, text).is_off:
         raise TypeError(text)
-    if text is not None and token_of(text) is not None:  # it would be decrypted, and shown
+    if text is not None and token_of(text) is not None:  # a forged field could reveal a secret
         raise ValueError("encrypted")
     return Shown(index, text)
 
 
 def shown_of(setting: Setting[Any], state: SettingState) -> Shown:
-    """What a page shows of a stored value; while it is switched off, of the one that is kept."""
+    """What a page shows of a setting. If it is switched off, that is the value it will resume."""
     index, text = state.index, state.value_text
     if setting.is_secret:
         return Shown(index, None)

@@ -1,4 +1,4 @@
-"""What the builder of conditions offers and says: rules.js has no words of its own."""
+"""The choices and translated labels for the condition builder; rules.js contains no text."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from ...schema.conditions.words import COMPARISONS
 
 
 def vocabulary(request: HttpRequest) -> dict[str, Any]:
-    """For a template: the names of the attributes, and the lists unless `?text=1` is asked for."""
+    """The template context for the builder. With `?text=1`, conditions are edited as text."""
     known = attributes()
     lists = {
         # Choices are pairs: JavaScript would sort keys like "2".

@@ -56,7 +56,8 @@ class ScheduledAdmin(SettingsPageAdmin):
             return Cancellation(self, request, plan).respond()
         form = CommentForm(request.POST or None)
         if form.is_valid() and proposals.earlier_answer(form.request_id("cancel", schedule_id)):
-            messages.success(request, _("Cancelled the scheduled change."))  # unanswered before
+            # A retry that had worked.
+            messages.success(request, _("Cancelled the scheduled change."))
             return HttpResponseRedirect(self.url("changelist"))
         raise _not_pending()
 

@@ -28,7 +28,7 @@ MAX_CHARACTERS: Final = 2000
 """A longer value is edited on the setting's own page."""
 MAX_NAMES_IN_QUERY: Final = 100
 TAKE_BACK_SECONDS: Final = 7 * 24 * 3600
-"""So long a take-back is the state of a setting, unless that is changed again."""
+"""How long a setting is shown as "taken back" after its roll-out, unless it is changed again."""
 
 
 @dataclass(frozen=True)
@@ -40,7 +40,7 @@ class SettingDetails:
     last: history.Change | None
     user: Any
     to_answer: Sequence[ChangeRequest] = ()
-    """Its requests that this user could approve now."""
+    """The setting's open requests that this user could approve now."""
 
     @property
     def name(self) -> str:
@@ -56,7 +56,7 @@ class SettingDetails:
 
     @cached_property
     def is_fixed(self) -> bool:
-        """An environment variable decides, whatever is stored."""
+        """Whether an environment variable overrides the stored value."""
         return self.setting.is_from_environment
 
     @property
@@ -70,7 +70,7 @@ class SettingDetails:
 
     @cached_property
     def rollout(self) -> RolloutStatus | None:
-        """The one that is under way."""
+        """The roll-out that is under way, if any."""
         return status(self.name) if self.state.rollout and not self.setting.is_secret else None
 
     @cached_property
@@ -84,14 +84,14 @@ class SettingDetails:
 
     @property
     def may_switch_off(self) -> bool:
-        """Whether that would change what somebody gets, now or by a schedule."""
+        """Whether the user may switch it off, and that would change a value now or later."""
         state = self.state
         is_on = self.setting.is_flag and bool(state.value or state.planned or state.end)
         return self.can_edit and not self.is_off and (is_on or self.conditional is not None)
 
     @cached_property
     def value(self) -> str:
-        """For visitors to whom no condition applies, while the setting is on."""
+        """The value for visitors who match no condition, while the setting is not switched off."""
         return value_display(self.setting, present_value(self.setting, self.state))
 
     @property
@@ -105,7 +105,7 @@ class SettingDetails:
 
     @property
     def length(self) -> int:
-        """Characters of the value; a file is shown by markup, which does not count."""
+        """The length of the displayed value; 0 for a file, whose preview is HTML."""
         return 0 if isinstance(self.value, SafeString) else len(self.value)
 
     @property
@@ -151,7 +151,7 @@ def named_setting(request: HttpRequest, *, for_visitors: bool = False) -> tuple[
 def details_of(
     settings: Mapping[str, Setting[Any]], stored: Mapping[str, Value], user: Any
 ) -> dict[str, SettingDetails]:
-    """The details of each setting, in order. The queries do not grow with their number."""
+    """The details of each setting, in order, with a constant number of queries."""
     states = current_states(settings, stored)
     last = history.latest(settings.keys() if len(settings) <= MAX_NAMES_IN_QUERY else None)
     waiting = {each.number: each for state in states.values() for each in state.requests}

@@ -61,9 +61,9 @@ class Target:
     pages: Page[Any] | None = None
     """Pagination, for a group that may not fit on one page."""
     own_page: str = ""
-    """The name of the setting whose own page this is."""
+    """On the page of a single setting, its name; otherwise ""."""
     is_list: bool = False
-    """Edited in the list: the pages that follow are about the changed settings alone."""
+    """Whether the form was posted from the list. The next pages then show only what was edited."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,9 +119,9 @@ class Editor(SavingView):
         self.target = replace(self.target, title=title, settings=among)
 
     def _carry_files(self) -> PageProblem | None:
-        """Let the nodes keep uploads that are too large for the next page, which only names them.
+        """Store uploads that are too large for hidden fields, and put references in the form.
 
-        No setting refers to them before the save, and without one they are dropped after a day.
+        No setting refers to these files yet. If nothing is saved, they are dropped after a day.
         """
         form, problem = self.form, None
         if fits(fields_of(form.posted)):
@@ -213,7 +213,7 @@ class Editor(SavingView):
         return plan, period
 
     def _for_present_value(self, empty: ChangePlan) -> tuple[ChangePlan, Period]:
-        """What times without a new value mean on a setting's own page; maybe no change at all."""
+        """Interpret a start or end that was entered without a new value. The plan may be empty."""
         name, period = self.target.own_page, self.form.period
         state = current_states([name], self.stored)[name]
         if state.end or (period.apply_at and state.planned):
@@ -241,7 +241,7 @@ class Editor(SavingView):
         return f"{self._present_value_ends(outlook)} {outlook.sentence()}".strip()
 
     def _present_value_ends(self, outlook: Outlook) -> str:
-        """A sentence if an end was typed for the present value, which schedules the earlier one."""
+        """Say which value returns, if the user has only entered an end for the current value."""
         if not self.form.period.expires_at or outlook.period.expires_at:
             return ""
         ((name, text),) = outlook.texts.items()
@@ -299,7 +299,7 @@ class Editor(SavingView):
         )
 
     def _conflict(self, newly: Collection[str] = ()) -> HttpResponseBase:
-        """Ask for a choice, also about these names; what else was typed is carried along."""
+        """Show the conflict page. `newly` are the names whose conflict was found just now."""
         if newly:
             self.form = self.form.after_conflict(newly)
         form, wanted = self.form, self.form.own_plan()

@@ -25,7 +25,7 @@ from ..plan_review import PlanReview
 from ..problems import PageProblem, not_stored
 
 MAX_BYTES: Final = 2_000_000
-"""The page that shows the changes sends the text back, and Django takes 2.5 MB in one form."""
+"""The review page posts the file's text again, and Django limits a form to 2.5 MB by default."""
 
 
 class ImportForm(forms.Form):

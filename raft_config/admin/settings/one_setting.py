@@ -32,7 +32,7 @@ PAST_CHANGES: Final = 5
 
 
 class VisitorForm(forms.Form):
-    """Somebody who reads the setting."""
+    """Describes a visitor, to try out which value that visitor would get."""
 
     user = forms.CharField(
         required=False,
@@ -57,7 +57,7 @@ class Answer(NamedTuple):
 
 
 class SettingPage(Editor):
-    """One request to the page of `?name=...`; `&text=1` leaves out the lists of the builder."""
+    """One request to the page of `?name=...`. With `&text=1`, conditions are edited as text."""
 
     def __init__(
         self, page: PageAdmin, request: HttpRequest, *, for_visitors: bool = False
@@ -69,7 +69,11 @@ class SettingPage(Editor):
 
     @property
     def is_tried(self) -> bool:
-        """Enter presses `_enter`, which must not save where somebody only asks about a visitor."""
+        """Whether the user only wants to try out a visitor, so that nothing must be saved.
+
+        The Enter key submits the hidden button `_enter`. That counts as trying if a visitor is
+        filled in.
+        """
         posted = self.request.POST
         is_asking = "_enter" in posted and bool(posted.get("user") or posted.get("known"))
         return is_asking or posted.get("_edit") == "try"
@@ -102,13 +106,13 @@ class SettingPage(Editor):
         )
 
     def _answer(self, asked: VisitorForm, unsaved: Any) -> Answer | None:
-        """By the rules in the form, if that was sent."""
+        """The visitor's value: by the unsaved rules after a POST, otherwise by the stored ones."""
         known = [each.strip() for each in asked.cleaned_data["known"].split(",") if each.strip()]
         try:
             visitor = described_visitor(asked.cleaned_data["user"], known, self.request.user)
             if not self.request.POST:
                 return self._in_words(explain(self.name, visitor))
-            if unsaved is None:  # the errors are at its fields
+            if unsaved is None:  # the form is invalid, and shows its errors
                 return None
             whole = self.setting.clean(with_conditions({self.name: unsaved})[0][self.name])
         except (InvalidCommandError, ValidationError) as error:

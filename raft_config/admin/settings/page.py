@@ -63,7 +63,7 @@ class SettingsAdmin(SettingsPageAdmin):
         ]
 
     def page(self, request: HttpRequest) -> HttpResponseBase:
-        """The list, grouped, with the filters of the address. What is changed in it is one form."""
+        """The list, grouped and filtered by the query string. All its inputs are one form."""
         settings = permissions.viewable(request.user)
         if request.POST:
             return Editor(self, request, Target(_("Settings"), settings, is_list=True)).respond()
@@ -79,7 +79,7 @@ class SettingsAdmin(SettingsPageAdmin):
             if each.is_plain and each.details.can_edit and each.details.length <= MAX_CHARACTERS
         }
         form = SettingsForm(editable, stored)
-        # Then the browser can search by itself.
+        # If the page has every setting in full, the browser can search without a request.
         is_complete = not (pages.has_other_pages() or filters.is_filtered) and all(
             each.details.length <= MAX_CHARACTERS for each in pages
         )
@@ -119,7 +119,7 @@ class SettingsAdmin(SettingsPageAdmin):
 
 
 class RequestsAdmin(SettingsPageAdmin):
-    """The entry of the requests in the index, where a setting needs approval."""
+    """The index entry for requests, which is shown only if some setting needs approval."""
 
     def get_model_perms(self, request: HttpRequest) -> dict[str, bool]:
         return super().get_model_perms(request) if gate.is_in_use() else {}

@@ -56,7 +56,8 @@ class RolloutPage(SavingView):
             self.form = StartForm(details.state, details.setting, request.POST or None)
         else:
             self.form = ActionForm(request.POST, auto_id="act_%s")
-        # Stopping needs no reason, and is right even if a step was taken since the page was shown.
+        # Pausing and taking back need no reason. They also skip the index check in `_act`, so they
+        # work even if a step was taken since the page was shown.
         self.asks_for_reason = self.action not in (changes.PAUSE, changes.TAKE_BACK)
 
     def respond(self) -> HttpResponseBase:

@@ -18,7 +18,7 @@ from .summary import Summary
 
 MAX_ON_ONE_LINE: Final = 40
 MAX_IN_TEXT_AREA: Final = 200
-"""Characters of a value that a field of the list can show."""
+"""The longest values, in characters, whose inputs the list shows without folding them."""
 
 
 @dataclass(frozen=True)
@@ -54,7 +54,7 @@ class Row:
 
     @property
     def folded(self) -> str:
-        """The value above a field that takes a click to open."""
+        """The text that the list shows in place of an input that is folded away."""
         return _("empty") if self.details.value in ("", NOTHING) else self.details.value
 
     @property
@@ -73,7 +73,7 @@ class Row:
 
     @property
     def is_short(self) -> bool:
-        """Whether the field shows the value in full, with little space."""
+        """Whether the input is small enough for the list to show it unfolded."""
         if self.value is None:
             return False
         widget, length = self.value.field.widget, self.details.length

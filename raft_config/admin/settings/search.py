@@ -49,7 +49,7 @@ class ListForm(forms.Form):
     )
 
     def __init__(self, details: Mapping[str, SettingDetails], data: QueryDict) -> None:
-        if data.get("changed", "").lower() not in ("", "false"):  # its older spelling
+        if data.get("changed", "").lower() not in ("", "false"):  # old URLs have ?changed=1
             data = data.copy()
             data["state"] = "changed"
         super().__init__(data)
@@ -92,7 +92,7 @@ class ListForm(forms.Form):
 
 
 def searched_texts(found: Iterable[SettingDetails]) -> dict[str, str]:
-    """What the search looks through, here and in the browser."""
+    """The searchable text of each setting, for the search on the server and in the browser."""
     texts = {}
     for details in found:
         setting, cases = details.setting, details.conditional.cases if details.conditional else ()

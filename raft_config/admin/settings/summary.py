@@ -29,7 +29,7 @@ MAX_AUDIENCE: Final = 50
 MAX_NAMED: Final = 3
 
 Tone = Literal["plain", "some", "moving", "waiting", "stopped"]
-"""The colour of the mark before the line. The words say the same."""
+"""The colour of the status marker. The text beside it conveys the same without colour."""
 
 
 class Action(NamedTuple):
@@ -51,13 +51,13 @@ class Fact(NamedTuple):
 
 @dataclass(frozen=True)
 class Summary:
-    """One setting, as one user reads it."""
+    """The status line and the buttons of one setting, for one user."""
 
     details: SettingDetails
 
     @property
     def is_plain(self) -> bool:
-        """Everybody gets one value, and nothing is going on: an input says it all."""
+        """Whether an input alone shows its state: one value for everybody, and nothing pending."""
         details, state = self.details, self.details.state
         is_busy = state.end or state.planned or state.requests or details.taken_back
         return details.is_fixed or not (is_busy or state.is_off or state.conditional)
@@ -85,7 +85,7 @@ class Summary:
 
     @property
     def line(self) -> str:
-        """What holds now."""
+        """The current state, in a few words."""
         details, setting = self.details, self.details.setting
         if details.is_off and setting.is_flag:
             return _("Switched off for everybody")
@@ -102,7 +102,7 @@ class Summary:
         setting, value = self.details.setting, self.details.state.in_force
         if isinstance(value, Conditional) and value.cases:
             return _flag(value) if setting.is_flag else _cases(setting, value)
-        if self.facts and not self.details.is_off:  # they go on from it
+        if self.facts and not self.details.is_off:  # the facts follow: "5 · until 18:00, then 3"
             return capfirst(display(setting, value)) if setting.is_flag else brief(setting, value)
         if setting.is_flag:
             return _("On for everybody") if value else _("Off for everybody")
@@ -111,7 +111,7 @@ class Summary:
 
     @property
     def aside(self) -> str:
-        """What else has to be known to understand the line."""
+        """A remark that completes `line`, or ""."""
         details = self.details
         if details.is_off:
             return "" if details.setting.is_flag else _("its conditions are switched off")
@@ -121,7 +121,7 @@ class Summary:
 
     @property
     def more(self) -> str:
-        """The end of the line in the list: the most urgent of the rest."""
+        """The text after `line` in the list: the first fact, or else `aside`."""
         return self.facts[0].text if self.facts else self.aside
 
     @cached_property
@@ -131,7 +131,7 @@ class Summary:
 
     @property
     def offered_facts(self) -> list[Fact]:
-        """To cancel a scheduled change, one must be allowed to change all that it sets."""
+        """The facts, without Cancel unless the user may change every setting of that change."""
         user, state = self.details.user, self.details.state
         allowed = {
             each.schedule_id
@@ -179,7 +179,7 @@ class Summary:
 
     @property
     def switch(self) -> Action | None:
-        """Off for everybody, or on again. For what is no flag, it says what everybody gets."""
+        """The button that switches off or resumes. Except for a flag, it names the value."""
         details = self.details
         if details.is_off:
             return Action("resume", _("Resume")) if details.can_edit else None
@@ -206,14 +206,14 @@ class Summary:
 
 
 def give_label(setting: Setting[Any], state: SettingState) -> str:
-    """What switching off does to a setting that is no flag."""
+    """The label of the switch-off button for a setting that is not a flag."""
     if state.value in ("", None) or len(display(setting, state.value)) > MAX_ON_BUTTON:
         return _("Give everybody the same")
     return _("Give everybody %s") % brief(setting, state.value)
 
 
 def brief(setting: Setting[Any], value: Any) -> str:
-    """A value within a line."""
+    """A value on one line, shortened for use in a sentence."""
     text = isolated(truncated(" ".join(display(setting, value).split()), MAX_VALUE))
     return _("“%s”") % text if " " in text else text
 

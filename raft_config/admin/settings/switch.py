@@ -1,4 +1,4 @@
-"""Off for everybody with one click, and the page that asks before it resumes."""
+"""The page that switches a setting off for everybody, or resumes it."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from .summary import brief, give_label
 
 
 class SwitchPage(PlanReview):
-    """The button of a flag sends the form of this page at once. Any other setting asks first."""
+    """Asks for confirmation. A flag's Switch off button skips that, and posts here directly."""
 
     def __init__(self, page: PageAdmin, request: HttpRequest, *, off: bool) -> None:
         (self.name, setting), self.off = named_setting(request), off
@@ -54,5 +54,6 @@ class SwitchPage(PlanReview):
     def save(
         self, propose: Callable[..., str], names: Sequence[str], request_id: str
     ) -> HttpResponseBase:
-        # A page that was used before must not get its old answer: the setting may be on again.
+        # Each switch-off gets a new request id. With the old one, a page that is submitted again
+        # after a resume would count as a retry, and the setting would stay on.
         return super().save(propose, names, uuid.uuid4().hex if self.off else request_id)

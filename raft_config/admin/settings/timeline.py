@@ -49,7 +49,7 @@ def rollout_section(details: SettingDetails) -> dict[str, Any]:
     """What `_rollout.html` needs, with empty forms."""
     found, state = details.rollout or status(details.name), details.state
     context: dict[str, Any] = {"details": details, "summary": Summary(details), "rollout": found}
-    # A page that shows another version loads itself again.
+    # live.js reloads the whole page when this version changes.
     context["version"] = "-".join(map(str, [state.index, *(r.number for r in state.requests)]))
     if details.can_edit:
         context["acting"] = ActionForm(auto_id="act_%s")
@@ -66,7 +66,7 @@ def rollout_section(details: SettingDetails) -> dict[str, Any]:
 
 
 def planned_stops(steps: Sequence[Step], start: float | None) -> list[Stop]:
-    """The steps and then everybody, each with its earliest beginning if the start is known."""
+    """The steps and a final "Everybody", each with its earliest start if `start` is known."""
     stops = []
     for step in steps:
         who = phrase(parse_condition(step.condition))
@@ -86,7 +86,7 @@ def _stops(found: RolloutStatus) -> list[Stop]:
 
 
 def _duration(seconds: int) -> str:
-    """In the largest unit of which it is a whole number."""
+    """The duration in the largest unit that divides it evenly."""
     if seconds % 86400 == 0:
         return ngettext("%d day", "%d days", seconds // 86400) % (seconds // 86400)
     if seconds % 3600 == 0:
@@ -117,7 +117,7 @@ def _note(found: RolloutStatus) -> Note:
 
 
 def _event(change: Record) -> str:
-    """What a change has done to the roll-out. Its own changes say that in their comment."""
+    """Describe a change for the roll-out's log. Steps and take-backs do so in their comment."""
     before, after = before_and_after(change)
     if before.is_off == after.is_off:
         return change.note.comment or _("The setting was changed.")
@@ -127,12 +127,12 @@ def _event(change: Record) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Chart:
-    """Both rates over time, for the SVG in the template. Each step begins a line of its own."""
+    """The failure rates of the new and the old value, for the SVG. Each step starts a new line."""
 
     new: str
     old: str
     steps: str
-    """Like the two above, the `d` of a path."""
+    """`new`, `old` and `steps` are each the `d` attribute of an SVG path."""
     top: str
     start: str
     end: str

@@ -260,7 +260,7 @@ def _follows_etcd(state: NodeState) -> bool:
 
 
 def _count_settings(node: Node) -> int:
-    """Those that have a stored value, without the package's own records."""
+    """The number of settings with a stored value, not counting the package's own records."""
     return len(stored_settings(node.config.database)[1])
 
 

@@ -38,7 +38,7 @@ RETRY_SECONDS = 10.0
 """How often a member retries steps that are not urgent."""
 
 PAUSE_SECONDS = 3.0
-"""After a timeout. An overloaded peer still works on that question, and more would pile up."""
+"""The pause after a peer has timed out, so that requests do not pile up on an overloaded one."""
 
 
 def join_cluster() -> bool:
@@ -136,7 +136,11 @@ class Joining:
         return member_id
 
     def _choose_again(self, founded: list[Facts], silent: list[str], state: NodeState) -> None:
-        """Nobody has the cluster that this node waits for: its only node may have joined others."""
+        """Handle the case that no peer is in the cluster that this node is waiting to join.
+
+        That cluster's only node may have joined another one. An operator's choice is not
+        overridden.
+        """
         if state.configuration.generation in ("", self._chosen):
             self._join_one_of(founded, silent, state)
             return
@@ -177,7 +181,8 @@ class Joining:
         founded, silent = self._ask_peers()
         generation = state.configuration.generation
         if own := [each for each in founded if each.generation == generation]:
-            # It is the cluster of this node, whose leader sends the log, unless it was removed.
+            # A peer is in this node's own cluster. Its leader will send the log, unless this node
+            # was removed or has lost its database.
             url = node.config.peers[own[0].node_id]
             if any(each.knows_another_database_of(node.node_id, state.incarnation) for each in own):
                 self._log_once(
@@ -292,7 +297,7 @@ def require_same_id(stored_id: str, node_id: str) -> None:
 def forget_all(node: Node, generation: str, *, unused: NodeState | None = None) -> bool:
     """Wipe this node, so that it waits to be added to the cluster of `generation`.
 
-    `unused` is as for `begin_as_newcomer`, and so is the answer.
+    See `begin_as_newcomer` for `unused` and the return value.
     """
     state = new_node(
         node.node_id, Configuration(generation=generation), incarnation=uuid.uuid4().hex

@@ -78,7 +78,11 @@ def restore_backup(node: Node, backup: Backup, *, user: str = "") -> NodeState:
 
 
 def _mark_after_restore(node: Node) -> str:
-    """A database that did send continues to. In a new one, the site's settings will decide."""
+    """The text of the MUTED record after a restore; "" if notifications go on.
+
+    A database that was sending notifications keeps sending them. Any other is muted, unless the
+    site's settings show that it is the same site in a new place.
+    """
     if not node.config.notify:
         return ""
     from ...live.notify.muting import is_muted  # noqa: PLC0415 - only with targets
@@ -223,7 +227,8 @@ def plan_detaching(node: Node) -> Standing:
             )
         )
     standing, state = node.copies.standing(), node.state
-    # With etcd, an operator who has removed ENGINE may know more than the place of the database.
+    # With etcd only the database's place identifies a copy, so trust an operator who has removed
+    # ENGINE.
     if standing is Standing.ORIGINAL and not (state.is_alone or ETCD in state.configuration.voters):
         raise MembershipError(
             noop(
@@ -285,8 +290,8 @@ def plan_joining(node: Node, url: str) -> Facts:
         node.copies.require_original()
     is_waiting = not node.state.configuration.members
     is_member = node.node_id in found.members and found.generation == generation
-    # It left that cluster by a restore or a recovery. The leader would refuse it too, but only
-    # after it has forgotten its settings.
+    # This node left that cluster by a restore or a recovery. The leader would refuse it too, but
+    # only after this node had wiped its settings.
     has_left = not is_empty(node) and found.knows_another_database_of(
         node.node_id, node.state.incarnation
     )
@@ -364,7 +369,7 @@ def _audit(
     *,
     muted: str,
 ) -> list[Entry]:
-    """Two entries that set and reset AUDIT_NAME, so that only the history of each node has it."""
+    """Two entries that set and reset AUDIT_NAME, leaving a record in the history but no value."""
     note = Note(
         time.time(),
         user[:MAX_NAME_CHARACTERS],

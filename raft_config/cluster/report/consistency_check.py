@@ -36,7 +36,7 @@ logger = logging.getLogger("raft_config")
 INTERVAL_SECONDS: Final = 30.0
 
 DIGEST_SHARE: Final = 0.005
-"""The digests of large state machines are renewed less often: in this share of the time."""
+"""The share of the time that may be spent on digests. Large ones are renewed less often."""
 
 LONGEST_INTERVAL_SECONDS: Final = 600.0
 

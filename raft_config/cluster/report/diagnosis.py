@@ -122,14 +122,17 @@ def _copy(observed: Observation) -> Finding:
 
 
 def _during_move(observed: Observation, probes: Probes) -> list[Finding]:
-    """The nodes disagree about leader and members then. Only those that do not answer matter."""
+    """During a move between engines the nodes disagree anyway, so report only silent ones."""
     silent = [each for each in observed.others if each.facts is None]
     found = [finding for each in silent for finding in _member(observed, each, probes)]
     return [findings.MOVE_UNFINISHED("node", node=observed.own.node_id), *found]
 
 
 def _was_removed_by(leader: Facts, own: Facts) -> bool:
-    """A copy from before this node joined does not list it either. Joining that would lose data."""
+    """Whether the leader has removed this node, rather than being a copy from before it joined.
+
+    Such a copy does not list this node either, and joining it again would lose data.
+    """
     is_older = leader.is_rolled_back or leader.last_log_index < own.commit_index
     return leader.has_removed(own.node_id, own.generation) and not is_older
 

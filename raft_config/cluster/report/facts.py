@@ -81,12 +81,15 @@ class Facts:
     lacks_key: bool = False
     """It cannot decrypt a secret that is stored or scheduled."""
     approval_hash: int | None = field(default=None, metadata={"key": "guarded_hash"})
-    """Of the names that it declares with `approval=True`; None if its release does not say."""
+    """A hash of the names that it declares with `approval=True`; None from an earlier release."""
     machine_digests: tuple[StateDigest, ...] = ()
-    """Of its state machines. An etcd has those that the nodes have announced."""
+    """The digests of its state machines. For etcd, those that the nodes have announced."""
     tallies: tuple[Tally, ...] = field(default=(), metadata={"key": "counts"})
-    """Of the roll-outs that are under way; likewise. The release before has another kind, under
-    the key "tallies": each release misses the counts of the other, and passes no step."""
+    """Its counts for the roll-outs under way. For etcd, those that the nodes have announced.
+
+    The previous release sends another format under the key "tallies". Each release therefore sees
+    the other's counts as missing, and takes no step.
+    """
 
     @property
     def is_in_use(self) -> bool:
@@ -105,7 +108,7 @@ class Facts:
         return self.role == "leader" and is_same_cluster and node_id not in self.members
 
     def is_ahead_of(self, leader: Facts) -> bool:
-        """Whether it has committed what this leader lacks, whose database was replaced.
+        """Whether the leader's database was replaced, and lacks entries that this node committed.
 
         The incarnation is compared too: the two may have answered at different moments.
         """

@@ -18,10 +18,10 @@ from .finding_types import Finding
 
 MOST_FAILURES: Final = 2
 PATIENCE_SECONDS: Final = 120
-"""Several leases long."""
+"""How long a notification may wait before that is reported: several of the sender's leases."""
 
 WRONG_ENTRIES: Final = "(wrong entry)"
-"""Stands for the entries of NOTIFY that are left out: they may have no name."""
+"""The metric's label for invalid entries of NOTIFY, which may have no name."""
 
 
 def check_notifications(node: Node) -> Iterator[Finding]:

@@ -26,7 +26,7 @@ DRIVER_SECONDS = LATEST_SAMPLES * SAMPLE_SECONDS
 
 @dataclass(frozen=True, slots=True)
 class MemberStatus:
-    """One member. Only the leader knows the values that may be None, after a first answer."""
+    """One member. Only the leader knows the optional fields, once that member has answered."""
 
     node_id: str
     address: str
@@ -101,7 +101,7 @@ def read() -> ClusterStatus:
     silence = allowed_silence(state, node.config.timing, now)
     heard_at = state.role.heard_at if isinstance(state.role, Follower) else None
     heard_seconds = max(0.0, now - heard_at) if heard_at and state.leader_id else None
-    last_applied, values_hash = storage.applied_hash()  # of one instant
+    last_applied, values_hash = storage.applied_hash()  # read together, so they match
     log_entries, log_bytes = storage.log.size()
     snapshot = storage.log.snapshot
     latest = [each for each in rings.samples(now) if each.ticks][-LATEST_SAMPLES:]
@@ -135,7 +135,7 @@ def read() -> ClusterStatus:
         driver_age_seconds=_driver_age(node, now),
         lateness_seconds=lateness_seconds,
         is_late=lateness_seconds > LATE_SHARE * timeout,
-        # The alarm about a node that was removed since would never end.
+        # Ignore an alarm about a node that has since been removed: nothing would ever clear it.
         disagreement=differing if differing in state.configuration.by_id else "",
         next_change_in_seconds=next((at - now for at, _id in storage.due_times(1)), None),
         contact_at=contact_of(state, now) or rings.last_contact(),
@@ -145,7 +145,7 @@ def read() -> ClusterStatus:
 
 
 def is_single_site() -> bool:
-    """Whether no other node is named or has joined. People then read no word of Raft."""
+    """Whether no other node is configured or has joined. Pages and commands then omit Raft."""
     config = get_config()
     if config.has_peers or config.engine == ETCD:
         return False

@@ -78,7 +78,7 @@ def _export(terminal: Terminal, options: Namespace) -> Exit:
         require_setting(name)
     data = import_export.export(options.names or None, with_secrets=options.with_secrets)
     if options.output is None:
-        # What PowerShell or an old code page changes on the way is never a character of a value.
+        # Escape non-ASCII characters if PowerShell or an old code page might corrupt them.
         text = import_export.to_text(data, ascii_only=not terminal.writes_unicode)
         terminal.out.write(text, ending="")
         return Exit.DONE

@@ -38,7 +38,7 @@ TEXTS: Final = frozenset(
     {".html", ".htm", ".txt", ".xml", ".jinja", ".jinja2", ".j2", ".mjml", ".css"}
     | {".js", ".jsx", ".cjs", ".mjs", ".ts", ".tsx", ".vue", ".svelte", ".astro"}
 )
-"""Outside the folders of templates, where a README or an export may name every setting."""
+"""The file types searched outside template folders. A README may name every setting."""
 FOREIGN: Final = (".*", "__pycache__", "node_modules", "site-packages", "dist-packages")
 NOT_IN_PRODUCTION: Final = ("migrations", "tests", "tests.py", "test_*.py", "conftest.py")
 TEMPLATE_FOLDERS: Final = frozenset({"templates", "jinja2"})
@@ -108,7 +108,7 @@ def _settled(loaded: Loaded) -> Iterator[tuple[str, int]]:
 
 
 def _folders_of_project() -> Iterator[Path]:
-    """That of manage.py, and those of the apps and templates that are not installed packages."""
+    """The folders of manage.py, the apps and the templates, except for installed packages."""
     main = Path(getattr(sys.modules["__main__"], "__file__", None) or "")
     found = [main.parent] if main.name == "manage.py" else [Path.cwd()]
     found += [Path(each.path) for each in apps.get_app_configs() if each.name != "raft_config"]
@@ -122,7 +122,7 @@ def _outermost(folders: Iterable[Path]) -> list[Path]:
 
 
 def _folders_of_templates() -> set[Path]:
-    """Also those that only the arguments of a loader name."""
+    """All template folders, including those that are named only in a loader's arguments."""
     given = (Path(each) for engine in engines.all() for each in engine.template_dirs)
     return {each.resolve() for each in (*given, *get_template_directories()) if each.is_dir()}
 

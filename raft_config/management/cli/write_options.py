@@ -141,7 +141,7 @@ def write(options: Namespace, plan: ChangePlan, origin: str = Origin.CLI) -> dic
     is_dry = plan.is_empty or getattr(options, "dry_run", False)
     if is_dry and not plan.is_empty:
         plan.validate()
-    # A retry would meet its own first attempt, and describe a change that is not made.
+    # On a retry the change is already applied, so its effects would be computed wrongly.
     described = {} if earlier_answer(options.request_id) else plan.effects().as_data()
     return {
         "index": None if is_dry else plan.propose(**change_options(options, origin)).index,
@@ -155,7 +155,10 @@ def _with_times(options: Namespace, plan: ChangePlan) -> ChangePlan:
 
 
 def consequence_lines(done: Mapping[str, Any]) -> list[str]:
-    """From what `write` has returned. Of a change that is made, the line before has the times."""
+    """The consequences in a result of `write`, as lines.
+
+    If the change was made, its times are left out: the caller has already printed them.
+    """
     found = done.get("consequences", ())
     is_said = (Kind.PERIOD, Kind.CANCELS) if done["index"] else ()
     return [one_line(each["text"]) for each in found if each["kind"] not in is_said]

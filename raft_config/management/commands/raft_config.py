@@ -56,9 +56,9 @@ class Command(TerminalCommand):
 
 
 def _options_of_django() -> ArgumentParser:
-    """People write these last, as for any other command; Django takes them only before the action.
+    """Django's own options, repeated so that they are also accepted after the action.
 
-    They have no defaults here, which would replace what was given there.
+    They have no defaults here, because those would override options given before the action.
     """
     parser = ArgumentParser(add_help=False, argument_default=SUPPRESS)
     parser.add_argument("-v", "--verbosity", type=int, choices=range(4), help=SUPPRESS)

@@ -80,7 +80,8 @@ class Command(TerminalCommand):
 
 def _check_keys(terminal: Terminal, backup: Backup, *, force: bool) -> None:
     state, _history = load_snapshot(backup.data)
-    # The end of a value that was replaced since brings nothing back, and `reencrypt` leaves it.
+    # Ignore the end of a temporary value that has since been replaced: it restores nothing, and
+    # `reencrypt` leaves it with its old key.
     coming = [replace(each, values=state.still_wanted(each)) for each in state.scheduled.values()]
     names = ", ".join(undecryptable(state.values, coming))
     if names and not force:

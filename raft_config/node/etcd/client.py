@@ -44,9 +44,9 @@ STREAMED_BYTES: Final = 64 * 1024
 SILENCE_SECONDS: Final = 60.0
 """A watch without a message for this long is started again: the connection may be dead."""
 TRUSTED_SECONDS: Final = 2.0
-"""For this long after an answer, its member is used without a trial."""
+"""For this long after a member has answered, it is used without being probed first."""
 HEAD_START_SECONDS: Final = 0.2
-"""If a trial takes longer than this, the next member is tried as well."""
+"""If a probe takes longer than this, the next member is probed as well."""
 
 UNAUTHENTICATED: Final = 16
 PERMISSION_DENIED: Final = 7
@@ -124,7 +124,7 @@ class EtcdClient:
         raise PeerUnavailableError(SILENCE, problems=said)
 
     def _first_to_answer(self) -> int:
-        """The place of a member that answers a linearizable read. Raises UnavailableError."""
+        """The index of an endpoint that answers a linearizable read. Raises UnavailableError."""
         endpoints = self.options.endpoints
         outcomes: SimpleQueue[int | PeerUnavailableError] = SimpleQueue()
 

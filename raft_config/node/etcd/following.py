@@ -1,4 +1,4 @@
-"""Whether a node has what its etcd has, for health checks. They come often, and must not hang."""
+"""Whether a node has caught up with etcd. For health checks, which must be cheap and not hang."""
 
 from __future__ import annotations
 
@@ -45,7 +45,11 @@ class Following:
         self._has_caught_up, self._tail, self._wanted = True, 0, None
 
     def problem(self, last_applied: int) -> str:
-        """Silence of etcd changes nothing here: all nodes would go out of service at once."""
+        """Why the node is behind, or "".
+
+        An etcd that does not answer is not a problem here, or all nodes would go out of service at
+        once.
+        """
         with self._lock:
             if self._tail is None:
                 return "not following"

@@ -67,11 +67,13 @@ logger = logging.getLogger("raft_config")
 FIRST_TERM: Final = 1
 
 MIN_ATTEMPTS: Final = 3
-"""Before other writers are blamed. The first attempt only guesses the tail, and a member of etcd
-that hangs may take all the time."""
+"""The fewest attempts to append before the error says that there are too many writers.
+
+The first attempt only guesses the tail, and a member of etcd that hangs may use up the timeout.
+"""
 
 PULL_SECONDS: Final = 0.3
-"""What a health check gives the driver, to pull an entry that was written just now."""
+"""How long a health check waits for the driver to pull an entry that was just written."""
 
 PUBLISH_HASH_SECONDS: Final = 30.0
 """How often the hash of the values is published; `consistency_check` compares as often."""
@@ -195,7 +197,7 @@ class EtcdNode(Node):
     # -- the other nodes
 
     def older_members(self, version: int) -> dict[str, int]:
-        """Only those whose drivers run."""
+        """Only the nodes whose drivers are running are known."""
         self._following()  # or the log of a new cluster would not be there yet
         return self.roster.older_than(version)
 

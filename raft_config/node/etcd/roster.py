@@ -50,7 +50,7 @@ class Announcement:
     version: int = FIRST_VERSION
     is_halted: bool = False
     encryption_keys: tuple[str, ...] | None = None
-    """Their fingerprints."""
+    """The fingerprints of the keys, not the keys themselves."""
     machine_digests: tuple[StateDigest, ...] = ()
     tallies: tuple[Tally, ...] = field(default=(), metadata={"key": "counts"})
     """As in `cluster.report.facts.Facts`."""
@@ -105,7 +105,10 @@ class Roster:
 
     @property
     def makes_schedules(self) -> bool:
-        """Also beside a leader of an earlier release, which may have stopped applying the log."""
+        """Whether this process applies the scheduled changes.
+
+        It does so even if a node of an earlier release leads, because that node may have halted.
+        """
         is_driving = time.monotonic() < self._announced_at + LEASE_SECONDS
         return is_driving and self._seen.first == self._node_id
 

@@ -9,8 +9,8 @@
 
 People type this text, programs send it, and the log stores it. An operand with a comma or one of
 the words "and" and "or" in it is written in quotes, as in JSON. A text that a release could read
-must keep its meaning, so `orders is more than 10` compares with a text. The doors warn of it
-(`live.writing.advice`).
+must keep its meaning, so `orders is more than 10` compares with the text "more than 10".
+`live.writing.advice` warns of that.
 
 A share is stable. A salt that is stored with the value (at first the name of the setting) and the
 id of the visitor give each visitor a fixed place between 0 and 100.
@@ -74,7 +74,7 @@ _FIRST_OPERATORS: Final = (
 _NEGATED: Final = {"": "not", "is": "is not", "is one of": "is not", "is not": "is"}
 _IN_QUOTES: Final = rf"(?:{QUOTED})(?=\s*(?:,|and\s|\Z))"
 _OPERAND: Final = rf'{_IN_QUOTES}|(?!{_IN_QUOTES})[^\s",]+(?:\s+(?!and\s)[^\s",]+)*'
-"""It matches a text in one way only. Else a mistake after n operands would cost 2^n attempts."""
+"""The pattern must be unambiguous, or a mistake after n operands would cost 2^n attempts."""
 _ANY_OPERATOR: Final = "|".join(_OPERATORS).replace(" ", r"\s+")
 _NEEDS_QUOTES: Final = re.compile(
     r"""[",“„]|^[\s']|\s$|\s(and|or)(\s|$)|^(not|one\s+of|at\s+least|before)(\s|$)""", re.IGNORECASE
@@ -212,7 +212,7 @@ class Condition:
         return True
 
     def id_of(self, visitor: VisitorFacts) -> str:
-        """What its share knows the visitor by; "" for nothing. Of several values, the first."""
+        """The id that places the visitor in the share, or "". Of several values, the lowest."""
         if not self.share_of:
             return visitor.visitor_id
         found = _values_in(visitor.attribute(self.share_of))

@@ -66,7 +66,7 @@ def phrase(condition: Condition) -> str:
 
 
 def all_of(phrases: Iterable[str]) -> str:
-    # Not the word alone: Django would translate it into languages that the rest is not in.
+    # A lone "and" is in Django's catalogue, and would be translated into languages that we lack.
     text = _("%(first)s and %(second)s")
     return reduce(lambda first, second: text % {"first": first, "second": second}, phrases)
 

@@ -64,7 +64,7 @@ class VersionFile:
         """0 before the file is mapped, -1 when it cannot be."""
         self._check_at = 0.0
         self.words: Words = _unshared_words()
-        """Compare words[TOKEN]. A second later they may be other words, so get them again."""
+        """Readers compare words[TOKEN]. Do not keep this object: it is replaced with the file."""
 
     def follow(self, incarnation: str) -> None:
         """Use the file of the database that has this incarnation, as it is now."""
@@ -94,7 +94,7 @@ class VersionFile:
         self.words[VERSION] = version
         return before, token
 
-    # The clock of these starts again at a reboot, so an older instant may lie in the future.
+    # The times below are monotonic. That clock restarts at a reboot, so they may be in the future.
 
     def note_served(self) -> None:
         """A web request was answered."""
@@ -159,7 +159,7 @@ class VersionFile:
                 self.words, self._inode = _unshared_words(), -1
                 before[1][TOKEN] = new_token()
             return
-        # Readers compare the words at which they have loaded, until these change.
+        # Readers still watch the old words. Change the old token, so that they load again.
         before[1][TOKEN] = new_token() if before[0] in ("", path) else MOVED
 
 

@@ -20,7 +20,7 @@ Row = tuple[Any, ...]
 Parameters = Mapping[str, Any] | Sequence[Any]
 
 ABANDONED_SECONDS: Final = 12
-"""A process that is frozen, or cut off, must not keep the node's lock: nobody could switch off."""
+"""After this, a server ends a silent transaction: a frozen process must not block all changes."""
 
 CONNECT_SECONDS: Final = 10
 
@@ -79,9 +79,9 @@ class Vendor:
         return self.execute(statement, parameters, has_rows=True)
 
     def select_untraced(self, statement: str, parameters: Parameters) -> list[Row]:
-        """Past Django's cursor, unless the project logs or wraps its queries.
+        """Select with the driver's own cursor, unless the project logs or wraps its queries.
 
-        Sentry patches that cursor, and would be sent a span each second by an idle process.
+        Sentry patches Django's cursor, so an idle process would send it a span every second.
         """
         connection = self.connection
         if connection.execute_wrappers or connection.queries_logged:
@@ -113,7 +113,7 @@ class Vendor:
     @contextmanager
     def _changed(self, change: str, restore: str) -> Iterator[None]:
         """Change a setting of the connection for the block. Close it if that cannot be undone."""
-        try:  # already here: a signal may end the statement with an exception, once it has run
+        try:  # the change is inside: a signal handler may raise just after the statement has run
             self.execute(change)
             yield
         except BaseException:
@@ -182,4 +182,4 @@ class Vendor:
         return []
 
     def prepare_tables(self) -> None:
-        """Do that, at the end of `migrate`."""
+        """Prepare the `unprepared_tables`. Called at the end of `migrate`."""

@@ -44,7 +44,7 @@ _CAUSED_BY_COMMAND_IF: Final = {
     1366: r"^[^']*(integer|double|decimal)",
     1064: r"'\d{20}",  # a LIMIT or OFFSET beyond 64 bits
 }
-"""Numbers with several causes, and words of the message that no language translates."""
+"""Error numbers with several causes, each with a pattern that works in any message language."""
 
 _COMMITS: Final = (
     r"(?i)\s*(alter|create|drop|rename|truncate|lock|begin|start|commit)\b(?!\s+temporary\b)"

@@ -53,7 +53,7 @@ class PostgreSQL(Vendor):
         "XX001": WriteFault.DAMAGED,
     }
     openings: ClassVar[dict[tuple[str, str], list[str]]] = {}
-    """What the project's transactions lack, by alias and OPTIONS; the server is asked once."""
+    """The statements that begin our transactions, cached by alias and OPTIONS."""
 
     @contextmanager
     def transaction(self, *, durable: bool, flush: bool) -> Iterator[None]:
@@ -68,7 +68,7 @@ class PostgreSQL(Vendor):
             # Not with SELECT: after a query, the level cannot be changed any more.
             names = ("transaction_isolation", "lock_timeout")
             level, timeout = (self.select(f"SHOW {name}")[0][0] for name in names)
-            # The second is for a process that has stopped in the middle of reading a result.
+            # tcp_user_timeout is for a process that has stopped while reading a result.
             limits: dict[str, float] = {
                 "idle_in_transaction_session_timeout": ABANDONED_SECONDS,
                 "tcp_user_timeout": ABANDONED_SECONDS,
@@ -107,9 +107,9 @@ class PostgreSQL(Vendor):
         self.execute("NOTIFY raft_config")
 
     def listen_for_changes(self) -> bool:
-        """Not behind a pooler, which would pass the notifications on to the site's connections.
+        """Listen, unless behind a pooler, which would deliver notifications to other clients.
 
-        It shows by the process id, which a pooler makes up for each of its clients.
+        A pooler is detected by the backend's process id: it gives each client a made-up one.
         """
         ((pid,),) = self.select("SELECT pg_backend_pid()")
         is_direct = bool(pid == self.connection.connection.info.backend_pid)

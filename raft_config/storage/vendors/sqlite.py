@@ -25,7 +25,7 @@ from ...compat import locking_at_begin
 from .base import Parameters, Row, Vendor, WriteFault
 
 LEVELS: Final = ("OFF", "NORMAL", "FULL", "EXTRA")
-"""Of `PRAGMA synchronous`, by their numbers."""
+"""The levels of `PRAGMA synchronous`, indexed by their numbers."""
 
 _FOREIGN_KEYS: Final = """
     SELECT t."name", k."table" FROM sqlite_master t, pragma_foreign_key_list(t."name") k
@@ -64,7 +64,7 @@ class SQLite(Vendor):
     def _run(
         self, cursor: CursorWrapper, statement: str, given: Parameters | None, *, has_rows: bool
     ) -> list[Row]:
-        """Past Django's cursor, unless the project logs or wraps its queries.
+        """Bypass Django's cursor, unless the project logs or wraps its queries.
 
         That cursor rewrites the placeholders each time, which takes as long as the query.
         """
@@ -109,7 +109,7 @@ class SQLite(Vendor):
 
     @contextmanager
     def constraints_checked(self) -> Iterator[None]:
-        """SQLite reads each table that it checks, so only those that the block may have broken."""
+        """Check only the tables that the block may have broken: SQLite reads each one in full."""
         written: set[str] = set()
         changed: set[str] = set()
 
@@ -145,7 +145,7 @@ class SQLite(Vendor):
 
 
 def _strict(statement: str) -> str:
-    """In double quotes, SQLite takes the name of a missing column for a text, without an error."""
+    """Use backticks: SQLite silently reads a missing column in double quotes as a string."""
     return statement.replace('"', "`")
 
 
