@@ -27,7 +27,7 @@ from ..live.cache import latest
 from ..live.writing import gate, proposals
 from ..live.writing.consequences import Effects
 from ..live.writing.plan import ChangePlan
-from ..schema import MASK, Conditional, declared, stored_name_of
+from ..schema import MASK, Conditional, declared
 from ..schema.text import is_doubtful_duration
 from ..state_machine import Origin
 from . import answers, etags, inputs, problems
@@ -176,8 +176,7 @@ def _validate_names(plan: ChangePlan) -> None:
 
 def _conflict(error: ConflictError, expected: Mapping[str, int], status: HTTPStatus) -> Problem:
     loaded = latest()
-    stored_names = {name: stored_name_of(name, loaded.stored) or name for name in expected}
-    names = [name for name, stored in stored_names.items() if stored in error.names]
+    names = [name for name in expected if name in error.names]
     is_precondition = status == HTTPStatus.PRECONDITION_FAILED
     return Problem(
         status,

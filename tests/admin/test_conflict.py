@@ -120,3 +120,18 @@ def test_conflict_about_a_secret_tells_neither(editor, settings, elsewhere):
     assert "my secret" not in markup_of(page)
     editor.send_again(page, choice__KEY="mine")
     assert config.KEY == "my secret"
+
+
+def test_conflict_with_the_release_before_a_rename_offers_the_choice(editor, elsewhere, settings):
+    elsewhere(LIMIT=11)
+    before = settings.RAFT_CONFIG
+    renamed = before | {"SETTINGS": {"CAP": Setting(10, renamed_from="LIMIT")}}
+    settings.RAFT_CONFIG, url = renamed, f"{EDIT}?name=CAP"
+    data = editor.form(url)
+    settings.RAFT_CONFIG = before
+    elsewhere(LIMIT=12)
+    settings.RAFT_CONFIG = renamed
+    page = editor.post(url, changed(data, value__CAP="13"), status=409)
+    assert "Somebody else has changed CAP in the meantime." in text_of(page)
+    editor.send_again(page, choice__CAP="mine")
+    assert config.CAP == 13

@@ -36,6 +36,7 @@ from ...exceptions import (
 )
 from ...node.node import Node, get_node
 from ...process.apart import query_in_thread
+from ...schema import present_names
 from ...state_machine import (
     SEAL,
     Answer,
@@ -154,7 +155,9 @@ def make(plan: ChangePlan, author: Author) -> Answer:
                 return submit(plan.command(author, made), seconds, summary=plan.summary)
         except ConflictError as error:
             if not {*error.names} <= only_kept:
-                raise
+                # A value may still be stored under a former name, which the caller does not know.
+                changed = {present_names().get(name, name): None for name in error.names}
+                raise ConflictError(tuple(changed)) from None
             # The conditions that we meant to keep have changed. Try again with the new ones.
             author = author.after_conflict()
 
