@@ -74,7 +74,10 @@ class GoBackView(WritingView):
     def go_back(self) -> Response:
         if not self.body.get("dry_run"):
             return self.once(self._propose)
-        seen = self.plan().only(permissions.viewable(self.request.user))
+        plan, user = self.plan(), self.request.user
+        if not plan.is_empty and permissions.may_change_all(user, plan.names):
+            plan.validate()  # for others, its errors could tell about values that they may not see
+        seen = plan.only(permissions.viewable(user))
         return self.preview(seen, overtaken=list(seen.changed_since))
 
     def _propose(self) -> Response:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+from django.core.exceptions import ValidationError
 
 from raft_config.live import config
 from raft_config.models import StoredValue
@@ -153,6 +154,19 @@ def test_dry_run_shows_what_a_revert_would_change(api):
         "overtaken": [],
     }
     assert config.MAX_ITEMS == 40
+
+
+def test_dry_run_is_refused_like_the_revert_itself(api, settings):
+    index = change({"MAX_ITEMS": 40})
+
+    def clean(values):
+        if values["MAX_ITEMS"] < 30:
+            raise ValidationError({"MAX_ITEMS": "Too few."})
+
+    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"CLEAN": clean}
+    for is_dry in (True, False):
+        refusal = problem(api.post("revert/", {"index": index, "dry_run": is_dry}), 400, "invalid")
+        assert refusal["errors"] == {"MAX_ITEMS": ["Too few."]}
 
 
 def test_later_change_is_reverted_only_with_force(api):
