@@ -151,7 +151,10 @@ class EvaluationView(VisitorView):
 
     @cached_property
     def _caller(self) -> Visitor:
-        return ClaimingVisitor(self.targeting_key, self.claimed, self._of_request)
+        """A service asks for its visitors, so its own account must not decide for them."""
+        is_service = self.trusted and not self.is_browser
+        around = Visitor() if is_service else self._of_request
+        return ClaimingVisitor(self.targeting_key, self.claimed, around)
 
     @cached_property
     def _named(self) -> Visitor | None:

@@ -111,6 +111,14 @@ def test_share_goes_by_the_targeting_key_or_else_by_the_cookie():
     assert "raft_config_visitor" in ask().cookies
 
 
+@pytest.mark.usefixtures("service")
+def test_account_of_a_service_does_not_decide_a_public_setting_for_its_visitors():
+    config.CHECKOUT = on("staff", "50 %")
+    found = [value("CHECKOUT", {"targetingKey": key}, headers=SERVICE) for key in "abcdefgh"]
+    assert found == [config.context(user=key).CHECKOUT for key in "abcdefgh"]
+    assert set(found) == {True, False}
+
+
 def test_service_names_any_visitor_for_the_settings_that_it_may_view(service):
     User.objects.create_user("ada").groups.add(Group.objects.create(name="testers"))
     config.BANNER = Conditional("Hello", {"staff": "Hoi", "group is testers": "Test"})
