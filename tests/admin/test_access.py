@@ -196,7 +196,7 @@ def test_columns_of_the_engine_are_translated(rf, admin_user, model):
 
 
 def test_log_tells_what_an_entry_does_by_names_alone(editor):
-    command = Command("r", {"SITE_NAME": "unseen"}, reset=("LIMIT",))
+    command = Command("r", {"SITE_NAME": "unseen"}, reset=("LIMIT",), switch={"OPEN": True})
     LogEntry.objects.create(index=1, term=1)
     LogEntry.objects.create(index=2, term=1, command=encode_command(command))
     members = '{"members":[{"node_id":"a"},{"node_id":"b"}]}'
@@ -204,7 +204,7 @@ def test_log_tells_what_an_entry_does_by_names_alone(editor):
     LogEntry.objects.create(index=4, term=1, command=b'{"kind":"of the future"}')
     page = editor.text("/admin/raft_config/logentry/")
     assert "opens a term" in page
-    assert "sets SITE_NAME; resets LIMIT" in page
+    assert "sets SITE_NAME; resets LIMIT; Switched off: OPEN" in page
     assert "members: a, b" in page
     assert "of the future" in page
     assert "unseen" not in page

@@ -68,7 +68,13 @@ def _command_summary(data: bytes, visible: Collection[str] | None) -> str:
     elif isinstance(command, Rewrite):
         parts = [_("maintenance")]
     else:
-        said = ((_("sets %s"), command.values), (_("resets %s"), command.reset))
+        switched_off = {name for name, is_off in command.switch.items() if is_off}
+        said = (
+            (_("sets %s"), command.values),
+            (_("resets %s"), command.reset),
+            (_("Switched off: %s"), switched_off),
+            (_("Resumed: %s"), command.switch.keys() - switched_off),
+        )
         parts = [sentence % _names(names, visible) for sentence, names in said if names]
     return "; ".join(parts) or _("changes nothing")
 
