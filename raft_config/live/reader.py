@@ -11,7 +11,9 @@ import inspect
 import threading
 import time
 from collections.abc import Callable, Iterator, Mapping
-from typing import TYPE_CHECKING, Any, Final, cast
+from contextlib import AbstractContextManager
+from contextvars import ContextVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
 
 from django.core.signals import setting_changed
 from django.dispatch import receiver
@@ -24,6 +26,8 @@ from .cache import ProcessValues, latest, state
 from .loaded import Loaded
 from .pins import Pin, current, pin, pinned
 from .visitors import Visitor, value_for_visitor, visiting
+
+T = TypeVar("T")
 
 _offering: Final = threading.Lock()
 
@@ -172,7 +176,29 @@ class Reader:
         return _Pinned()
 
 
-class ContextReader:
+_open_blocks: Final[ContextVar[tuple[tuple[object, AbstractContextManager[Any]], ...]]] = (
+    ContextVar("raft_config_open_blocks", default=())
+)
+
+
+class _Reusable:
+    """A context manager that may be nested in itself, and shared by threads and tasks."""
+
+    def _enter(self, block: AbstractContextManager[T]) -> T:
+        found = block.__enter__()
+        _open_blocks.set((*_open_blocks.get(), (self, block)))
+        return found
+
+    def __exit__(self, *error: object) -> None:
+        blocks = list(_open_blocks.get())
+        # Usually the last one, but a generator may have been suspended within a later block.
+        last = max(number for number, (owner, _) in enumerate(blocks) if owner is self)
+        _, block = blocks.pop(last)
+        _open_blocks.set(tuple(blocks))
+        block.__exit__(*cast("Any", error))
+
+
+class ContextReader(_Reusable):
     """The settings for one visitor; as a context manager, for all reads within."""
 
     def __init__(self, reader: Reader, visitor: Visitor) -> None:
@@ -183,27 +209,19 @@ class ContextReader:
             return self._reader[name]
 
     def __getattr__(self, name: str) -> Any:
-        if name not in self._reader:
+        if name.startswith("_") or name not in self._reader:  # `copy` asks before there is a reader
             raise unknown_attribute(name)
         return self[name]
 
     def __enter__(self) -> None:
-        self._visiting = visiting(self._visitor)
-        self._visiting.__enter__()
-
-    def __exit__(self, *error: object) -> None:
-        self._visiting.__exit__(*cast("Any", error))
+        self._enter(visiting(self._visitor))
 
 
-class _Pinned:
+class _Pinned(_Reusable):
     """`pinned` as a decorator too. contextlib's decorator does not await coroutine functions."""
 
     def __enter__(self) -> Loaded:
-        self._entered = pinned()
-        return self._entered.__enter__()
-
-    def __exit__(self, *error: object) -> None:
-        self._entered.__exit__(*cast("Any", error))
+        return self._enter(pinned())
 
     def __call__(self, function: Callable[..., Any]) -> Callable[..., Any]:
         if not inspect.iscoroutinefunction(function):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import datetime as dt
 from contextlib import closing
+from copy import copy
 
 import pytest
 from django.contrib.auth.models import AnonymousUser, Group, User
@@ -101,6 +102,28 @@ def test_context_gives_the_value_of_a_user_outside_a_request():
         config.TAGS.append("of its own")
         assert config.TAGS == ["b"]
     assert config.CHECKOUT is False
+
+
+@pytest.mark.usefixtures("site")
+def test_one_context_may_be_nested_copied_and_shared_by_tasks():
+    config.CHECKOUT = Conditional(value=False, when={"user is ada": True})
+    ada, pinned = config.context(user="ada"), config.pinned()
+    with pinned, ada:
+        with pinned, ada:
+            pass
+        assert config.CHECKOUT is True
+    assert (config.CHECKOUT, copy(ada).CHECKOUT) == (False, True)
+
+    async def read():
+        with ada:
+            await asyncio.sleep(0)
+            return config.CHECKOUT
+
+    async def read_twice():
+        return await asyncio.gather(read(), read())
+
+    with pinned:
+        assert asyncio.run(read_twice()) == [True, True]
 
 
 @pytest.mark.usefixtures("site")
