@@ -52,7 +52,7 @@ def failover(nodes: Nodes, when: str) -> float:
     nodes.kill(leader)
     begun_at = time.perf_counter()
     if when == "unasked":
-        wait_for(lambda: survivor.ask().get("leader") not in (None, leader))
+        wait_for(lambda: survivor.ask().get("leader") not in (None, leader), is_timed=True)
     elif error := survivor.ask(set="after the kill").get("error"):
         raise RuntimeError(error)
     seconds = time.perf_counter() - begun_at

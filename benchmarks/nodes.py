@@ -199,13 +199,19 @@ class Nodes:
         processes.stop([child for pair in self.children.values() for child in pair])
 
 
-def wait_for(condition: Callable[[], T | None], seconds: float = START_SECONDS) -> T:
-    """Poll until it is so, or there; what it is then. Raises TimeoutError."""
-    deadline = time.monotonic() + seconds
+def wait_for(
+    condition: Callable[[], T | None], seconds: float = START_SECONDS, *, is_timed: bool = False
+) -> T:
+    """Poll until the condition returns something, and return that. Raises TimeoutError.
+
+    The pauses grow, so that the nodes have the processors, unless the wait is being timed.
+    """
+    begun = time.monotonic()
     while not (found := condition()):
-        if time.monotonic() > deadline:
+        waited = time.monotonic() - begun
+        if waited > seconds:
             raise TimeoutError(f"Not so within {seconds:g} s.")
-        time.sleep(0.02)
+        time.sleep(0.02 if is_timed else min(0.02 + waited / 10, 0.25))
     return found
 
 
