@@ -1,7 +1,9 @@
 """What every test shares."""
 
 import gc
+import re
 import sys
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
@@ -9,6 +11,10 @@ from hypothesis import settings
 
 from raft_config import compat
 from raft_config.process import connections, refresher
+
+from .quick_starts import quick_starts
+
+IS_MISSING = re.compile("not installed|could not import|has no commit|no Chromium|C compiler")
 
 compat.notices_tests = False
 connections.is_under_test = lambda: True  # a kept one would outlive the test's database
@@ -20,6 +26,21 @@ settings.register_profile(
     "quick", settings.get_profile("raft_config"), max_examples=25, derandomize=True
 )
 settings.load_profile("raft_config")
+
+
+def pytest_addoption(parser):
+    text = "fail a test that would be skipped because a program or a package is not installed"
+    parser.addoption("--no-missing", action="store_true", help=text)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item):
+    report = yield
+    if report.skipped and item.config.getoption("--no-missing"):
+        reason = report.longrepr[-1]
+        if not hasattr(report, "wasxfail") and IS_MISSING.search(reason):
+            report.outcome, report.longrepr = "failed", reason
+    return report
 
 
 def pytest_collection_finish():
@@ -56,6 +77,12 @@ def _permissions_are_kept():
     from .quick_flush import kept_permissions  # noqa: PLC0415 - a test may have to set Django up
 
     with kept_permissions():
+        yield
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _real_nodes_start_quickly(request):
+    with quick_starts() if request.node.get_closest_marker("e2e") else nullcontext():
         yield
 
 

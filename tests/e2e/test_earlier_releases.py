@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import time
 from contextlib import AbstractContextManager, ExitStack
 from itertools import cycle
@@ -30,13 +31,9 @@ NEW_FORMS = {
     ("set", "SALE_PERCENT", "15", "--when", "node is b", "25"): 0,
     (WITH_APPROVAL, "set", "CURRENCY", "$", "--user=admin", "--comment=Why"): 7,
 }
-"""What no earlier release can apply, each with the exit code of its success."""
+"""What the first two releases cannot apply, each with the exit code of its success."""
 
-
-@pytest.fixture(params=["5bdf925", "c26f1b8"])
-def release(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
-    """A folder with its code."""
-    return code_of(request.param, tmp_path)
+LAST_RELEASE = "16947b0"
 
 
 def code_in(folder: Path) -> AbstractContextManager[object]:
@@ -65,6 +62,15 @@ def value_everywhere(nodes: Cluster, name: str) -> str | None:
     return found.pop() if len(found) == 1 else None
 
 
+def flags(nodes: Cluster, node_id: str) -> dict[str, str]:
+    """The state of each roll-out, and "off" for each setting that is switched off."""
+    rollouts, settings = (
+        json.loads(nodes.do(node_id, "raft_config", each, "--json")) for each in ("rollout", "list")
+    )
+    off = {each["name"]: "off" for each in settings if each.get("switched_off")}
+    return {each["name"]: each["state"] for each in rollouts} | off
+
+
 def check_new_forms_are_refused(nodes: Cluster, older: str) -> None:
     """Without waiting for the timeout, and on both upgraded nodes."""
     for node_id, words in zip(cycle("bc"), NEW_FORMS):
@@ -80,9 +86,40 @@ def check_new_forms_are_accepted(nodes: Cluster) -> None:
         assert ended.returncode == code, ended
 
 
-def test_cluster_of_an_earlier_release_is_upgraded_without_a_failed_write(
-    release: Path,
+def test_cluster_of_the_last_release_is_upgraded_with_its_rollout_and_switch_off(
+    tmp_path: Path,
 ) -> None:
+    release = code_of(LAST_RELEASE, tmp_path)
+    with ExitStack() as stack:
+        with code_in(release):
+            nodes = stack.enter_context(growing(3, room=3, settings_module="demo_site.settings"))
+            for words in list(NEW_FORMS)[:2]:
+                manage(nodes, "b", "raft_config", *words)
+            older = stack.enter_context(Writer(nodes, "a"))
+        deploy(nodes, "b")
+        assert flags(nodes, "b") == {"GOODS_SHOWN": "running", "SALE": "off"}
+        if nodes.wait_for_leader() != "b":  # this release must also lead the earlier one
+            nodes.do("b", "raft_transfer", "b", "--yes")
+        older.goes_on()
+        deploy(nodes, "c")
+        with Writer(nodes, "b") as newer:
+            older.ends()
+            deploy(nodes, "a")
+            newer.goes_on()
+        older.acknowledged += newer.acknowledged
+        older.failures += newer.failures
+        check_all(nodes, older)
+        assert flags(nodes, "a") == {"GOODS_SHOWN": "running", "SALE": "off"}
+        nodes.do("c", "raft_config", "resume", "SALE")
+        wait_for(lambda: flags(nodes, "a") == {"GOODS_SHOWN": "running"})
+        assert [rows(nodes, each, HALTED) for each in "abc"] == [[("",)]] * 3
+
+
+@pytest.mark.parametrize("commit", ["5bdf925", "c26f1b8"])
+def test_cluster_of_an_earlier_release_is_upgraded_without_a_failed_write(
+    commit: str, tmp_path: Path
+) -> None:
+    release = code_of(commit, tmp_path)
     with ExitStack() as stack:
         with code_in(release):
             nodes = stack.enter_context(growing(3, room=3, settings_module="demo_site.settings"))

@@ -1,4 +1,4 @@
-"""The harness is worth what it sees. `python -m tests.faults --mutants` plants all of them."""
+"""Each planted bug must be caught, by a run with a fault or by the test that it names."""
 
 from __future__ import annotations
 
@@ -10,13 +10,8 @@ from .mutants import MUTANTS
 pytestmark = [pytest.mark.e2e, pytest.mark.long]
 
 
-@pytest.mark.parametrize("name", ["local read served as linearizable", "retry applied twice"])
-def test_harness_sees_the_planted_bug(name: str) -> None:
-    assert evidence(name)
-
-
-@pytest.mark.parametrize("name", [name for name, each in MUTANTS.items() if each.test])
-def test_named_test_sees_the_planted_bug(name: str) -> None:
+@pytest.mark.parametrize("name", MUTANTS)
+def test_planted_bug_is_caught(name: str) -> None:
     assert evidence(name)
 
 

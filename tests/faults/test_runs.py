@@ -1,41 +1,48 @@
-"""The fixed part of `make faults`: a few faults on real nodes, each with its whole verdict."""
+"""Each fault once, on real nodes. `make faults` repeats them for as long as you like."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from contextlib import ExitStack
+from functools import cache
 
 import pytest
 
+from tests import servers
 from tests.power.recording import COMPILER, WHY_NOT
 
 from .catalogue import FAULTS
-from .cluster import FaultyCluster, running
+from .cluster import running
+from .proxied import POSTGRES, SQLITE
 from .run import make_run
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long]
 
 
 @pytest.fixture(scope="module")
-def cluster() -> Iterator[FaultyCluster]:
-    with running(3, flushes=COMPILER is not None) as found:
-        yield found
+def cluster_with():
+    """Faults that need the same kind of cluster share one."""
+    settings_module = POSTGRES if servers.HAS_POSTGRES else SQLITE
+    with ExitStack() as stack:
+        yield cache(
+            lambda nodes, **needs: stack.enter_context(
+                running(nodes, settings_module=settings_module, **needs)
+            )
+        )
 
 
-@pytest.mark.parametrize(
-    "name",
-    [
-        "leader alone",
-        "leader killed",
-        "web workers killed, one after the other",
-        "killed at each durable write",
-        "a copy of the leader runs beside it",
-        "everything at once",
-        "commands that fail in awkward ways",
-        "a command stops every node, and is skipped",
-    ],
-)
-def test_nothing_is_lost_and_all_agree_after(cluster: FaultyCluster, name: str) -> None:
-    if FAULTS[name].flushes and COMPILER is None:
-        pytest.skip(WHY_NOT)
-    run = make_run(cluster, FAULTS[name])
+def case(fault):
+    """Its id begins with the module that has the fault, such as `networks`."""
+    subject = fault.hold.__module__.rpartition(".")[2]
+    skipped = {
+        "needs tests/postgres.sh": fault.postgres and not servers.HAS_POSTGRES,
+        "only SQLite is flushed by the node": fault.flushes and servers.HAS_POSTGRES,
+        WHY_NOT: fault.flushes and COMPILER is None,
+    }
+    marks = [pytest.mark.skip(reason=reason) for reason, applies in skipped.items() if applies]
+    return pytest.param(fault, id=f"{subject}: {fault.name}", marks=marks)
+
+
+@pytest.mark.parametrize("fault", [case(each) for each in FAULTS.values()])
+def test_nothing_is_lost_and_all_agree_after(cluster_with, fault):
+    run = make_run(cluster_with(fault.nodes, **fault.needs), fault)
     assert not run.violations, run.as_json()

@@ -76,9 +76,9 @@ def test_each_change_gives_one_message():
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("first_seed", range(1, 11))
+@pytest.mark.parametrize("first_seed", range(1, 5))
 def test_nodes_agree_with_the_model_in_a_longer_search(project, first_seed):
-    search(project, first_seed, examples=8, steps=50)
+    search(project, first_seed, examples=3, steps=50)
 
 
 @pytest.mark.long

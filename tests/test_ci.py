@@ -1,0 +1,96 @@
+"""Each test runs in `.ci/run` or in a part of `.ci/more`. A test that is only skipped does not."""
+
+import json
+import os
+import re
+import shlex
+import subprocess
+import sys
+from collections import defaultdict
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from .conftest import IS_MISSING
+
+pytestmark = pytest.mark.long
+
+ROOT = Path(__file__).resolve().parent.parent
+PYTEST = '"${pytest[@]}"'
+ASKED_FOR = {f"RAFT_CONFIG_TEST_{each}": "1" for each in ("BROWSER", "ETCD", "NPM", "REDIS")}
+SERVERS = {
+    "tests/postgres.sh": {"RAFT_CONFIG_TEST_DB": "postgres", "PGHOST": "raft_config_"},
+    "tests/mysql.sh": {"RAFT_CONFIG_TEST_DB": "mysql", "MYSQL_UNIX_PORT": "raft_config_"},
+}
+"""What these scripts export. No server has to run while tests are collected."""
+
+
+def calls_of_pytest():
+    """The arguments of each call, by its environment."""
+    quick = re.search("^QUICK := (.*)", (ROOT / "Makefile").read_text(), re.MULTILINE)[1]
+    calls = defaultdict(list, {(): [shlex.split(quick)]})
+    scripts = "".join((ROOT / ".ci" / each).read_text() for each in ("run", "more"))
+    for line in scripts.replace("\\\n", "").splitlines():
+        before, found, arguments = line.partition(PYTEST)
+        # With a plugin, tests run a second time, on another engine.
+        if found and not before.lstrip().startswith("#") and " -p " not in arguments:
+            environment = dict(ASKED_FOR)
+            for word in before.split():
+                environment |= SERVERS.get(word, {})
+            words = output_of("bash", "-c", f"printf '%s\\n' {arguments}").splitlines()
+            calls[tuple(environment.items())].append(words)
+    return calls
+
+
+def output_of(*command, **options):
+    ended = subprocess.run(  # noqa: S603 - our own
+        command, cwd=ROOT, capture_output=True, text=True, check=False, **options
+    )
+    assert ended.returncode == 0, ended.stdout[-3000:] + ended.stderr
+    return ended.stdout
+
+
+def collected(environment, calls):
+    """Ask pytest, in a process with this environment, which tests there are and which would run."""
+    own = {name: value for name, value in os.environ.items() if "RAFT_CONFIG_TEST_" not in name}
+    command = (sys.executable, "-m", __name__, json.dumps(calls))
+    return json.loads(output_of(*command, env=own | dict(environment)).splitlines()[-1])
+
+
+def test_each_test_runs_somewhere():
+    calls = calls_of_pytest()
+    with ThreadPoolExecutor(2) as pool:
+        found = list(pool.map(collected, calls, calls.values()))
+    seen, run = ({test for each in found for test in each[key]} for key in ("seen", "run"))
+    assert any(test.startswith("tests/remedies/") for test in seen)
+    assert not seen - run, "Add these to .ci/more:\n" + "\n".join(sorted(seen - run))
+
+
+class Collection:
+    """A plugin of pytest."""
+
+    def __init__(self):
+        self.seen, self.run = [], []
+
+    def pytest_itemcollected(self, item):
+        self.seen.append(item.nodeid)
+
+    def pytest_collection_finish(self, session):
+        self.run += [item.nodeid for item in session.items if not is_skipped(item)]
+
+
+def is_skipped(item):
+    """Not for something that this machine lacks: with `--no-missing`, that is a failure."""
+    conditional = (mark for mark in item.iter_markers("skipif") if mark.args[0])
+    marks = (*item.iter_markers("skip"), *conditional)
+    return any(not IS_MISSING.search(mark.kwargs["reason"]) for mark in marks)
+
+
+if __name__ == "__main__":
+    plugin = Collection()
+    quiet = ("--collect-only", "-qq", "--assert=plain", "-p", "no:cacheprovider")
+    for call in json.loads(sys.argv[1]):
+        if pytest.main([*call, *quiet], [plugin]):
+            sys.exit(f"This selects no test, or cannot be collected: pytest {shlex.join(call)}")
+    print(json.dumps(vars(plugin)))  # noqa: T201 - the answer
