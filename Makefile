@@ -4,7 +4,6 @@
 # make bench: the measurements             make docs:  the pages as a site, in build/site
 # make clean: remove what the tools made   make faults: half an hour of faults on real nodes
 # make power: a thousand power cuts        make pictures: the screenshots in the docs
-# make long: the tests of whole clusters   make remedies: follow each remedy of the manual
 
 # The tests start thousands of processes, and each would compile the package again.
 unexport PYTHONDONTWRITEBYTECODE
@@ -21,7 +20,7 @@ COVERED_BY := tests/core tests/simulation tests/storage tests/cluster/test_consi
 # One order, so that a run can be repeated; pytest by itself draws a new one each time.
 QUICK := -m "not long" --hypothesis-profile quick --randomly-seed=1
 
-.PHONY: remedies demo test check fix messages bench docs pictures faults power long clean
+.PHONY: demo test check fix messages bench docs pictures faults power clean
 
 demo: $(RUNS)
 	@$(PYTHON) -m demo_site
@@ -62,7 +61,6 @@ messages: $(INSTALLED)
 	$(PYTHON) -m tools.messages
 
 bench: $(INSTALLED)
-	@test -d benchmarks || { echo "make bench: there is no benchmarks package yet." >&2; exit 1; }
 	$(PYTHON) -m benchmarks
 
 docs: $(INSTALLED)
@@ -84,14 +82,6 @@ power: $(INSTALLED)
 	$(PYTHON) -m tests.power --runs 4 --cuts 100 --failing 0.3
 	if ls -d /usr/lib/postgresql/*/bin >/dev/null 2>&1; then \
 		$(PYTHON) -m tests.power --database postgres --runs 4 --cuts 30; fi
-
-# An hour of whole clusters that grow, move, fail and are upgraded; .ci/run runs some of them.
-long: $(INSTALLED)
-	$(PYTHON) -m pytest -m long
-
-remedies: $(INSTALLED)
-	RAFT_CONFIG_TEST_ETCD=1 RAFT_CONFIG_TEST_REDIS=1 RAFT_CONFIG_TEST_BROWSER=1 \
-		$(PYTHON) -m pytest -n 2 --dist loadfile tests/remedies
 
 clean:
 	rm -rf $(VENV) build dist htmlcov .coverage .coverage.* .hypothesis \

@@ -1,23 +1,20 @@
-"""All measurements, one after the other, each in a process of its own."""
+"""All measurements of docs/benchmarks.md, one after the other, each in a process of its own.
+
+They need etcd, Redis and PostgreSQL, which `.ci/run` installs.
+"""
 
 import subprocess
 import sys
 
-for module in (
-    "read",
-    "conditions",
-    "start",
-    "request",
-    "admin",
-    "one_node",
-    "many_settings",
-    "writes",
-    "beside",
-    "failover",
-    "idle",
-    "growth",
-    "catch_up",
-):
-    command = [sys.executable, "-m", f"benchmarks.{module}"]
-    print(f"-- {' '.join(command[1:])}", flush=True)
-    subprocess.run(command, check=True)  # noqa: S603 - our own command
+MEASUREMENTS = (
+    *("read", "conditions", "start", "request", "admin", "many_settings"),
+    *("one_node", "reach", "writes", "beside", "beside.engine"),
+    *("failover --when resting --kills 3", "failover --when unasked --kills 2"),
+    *("idle", "growth", "catch_up", "regions"),
+)
+
+for measurement in MEASUREMENTS:
+    server = ["tests/postgres.sh"] if measurement == "reach" else []
+    words = ["-m", *f"benchmarks.{measurement}".split()]
+    print("--", *server, "python", *words, flush=True)
+    subprocess.run([*server, sys.executable, *words], check=True)  # noqa: S603 - our own command

@@ -22,7 +22,7 @@ HOST = "127.0.0.1"
 START_SECONDS = 30.0
 
 needs_etcd = pytest.mark.skipif(
-    os.environ.get("RAFT_CONFIG_TEST_ETCD") != "1", reason="needs etcd-server: see .ci/run"
+    os.environ.get("RAFT_CONFIG_TEST_ETCD") != "1", reason="needs etcd-server: see .ci/setup"
 )
 
 

@@ -28,7 +28,7 @@ def run(*command, **options):
 
 def program(name, *folders):
     found = shutil.which(name, path=os.pathsep.join([*map(str, folders), os.environ["PATH"]]))
-    assert found, f"{name} is not installed; .ci/run names the packages"
+    assert found, f"{name} is not installed; .ci/setup names the packages"
     return found
 
 

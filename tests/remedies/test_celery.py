@@ -27,7 +27,7 @@ from .with_etcd import is_healthy
 pytestmark = [
     *REAL_NODES,
     pytest.mark.skipif(
-        os.environ.get("RAFT_CONFIG_TEST_REDIS") != "1", reason="needs redis-server: see .ci/run"
+        os.environ.get("RAFT_CONFIG_TEST_REDIS") != "1", reason="needs redis-server: see .ci/setup"
     ),
 ]
 
