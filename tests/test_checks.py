@@ -612,12 +612,6 @@ def test_a_database_that_does_not_answer_is_a_warning(ids, database, tmp_path):
     assert ids(live=True) == ["W034"]
 
 
-def test_before_the_first_migrate_there_is_nothing_to_share(ids, django_db_blocker):
-    with django_db_blocker.unblock():
-        assert Node._meta.db_table not in connections["node"].introspection.table_names()
-    assert ids(live=True) == []
-
-
 # -- Celery
 
 

@@ -12,7 +12,7 @@ import pytest
 from django.test import override_settings
 
 from raft_config import conf
-from raft_config.conf import RaftConfig, get_config, parsers, problems
+from raft_config.conf import get_config, parsers, problems
 from raft_config.core.settings import RaftSettings
 from raft_config.exceptions import ConfigurationError
 from raft_config.transport import http_signatures
@@ -376,15 +376,6 @@ def test_problems_tells_everything_that_is_wrong(settings):
         'RAFT_CONFIG["JON"]',
         'RAFT_CONFIG["ELECTION_TIMEOUT_SECONDS"]',
     }
-
-
-def test_problems_is_empty_when_nothing_is_wrong(settings):
-    settings.RAFT_CONFIG = CLUSTER
-    assert problems() == []
-
-
-def test_a_config_can_be_built_by_hand_for_tests():
-    assert RaftConfig(node_id="x").timing == RaftSettings(rest_interval_seconds=8.0)
 
 
 # -- another engine

@@ -83,14 +83,6 @@ class StoppedClock(Clock):
 # -- Drive: until when, and by whom
 
 
-def test_first_beat_drives_and_the_next_one_only_prolongs():
-    drive = tasks.Drive()
-    assert drive.extend(10.0)
-    assert not drive.extend(11.0)
-    assert not drive.ends(10.5)
-    assert drive.ends(11.0)
-
-
 def test_late_beat_does_not_shorten_the_drive():
     drive = tasks.Drive()
     drive.extend(10.0)

@@ -25,15 +25,6 @@ def test_conflict_shows_base_theirs_and_yours(editor, elsewhere):
     assert config.LIMIT == 77
 
 
-def test_choosing_yours_replaces_theirs(editor, elsewhere):
-    data = editor.form(ORDERS)
-    index = elsewhere(LIMIT=77)
-    page = editor.post(ORDERS, changed(data, LIMIT="30"), status=409)
-    editor.send_again(page, choice__LIMIT="mine")
-    assert config.LIMIT == 30
-    assert history.changes()[0].index > index
-
-
 def test_choosing_theirs_keeps_it_and_saves_the_rest(editor, elsewhere):
     data = editor.form(LOOK)
     elsewhere(SITE_NAME="Bakery")

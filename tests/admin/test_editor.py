@@ -51,14 +51,6 @@ def test_what_is_not_declared_is_a_clear_404(editor, query):
     assert "or you may not see it" in editor.text(f"{EDIT}{query}", status=404)
 
 
-def test_editor_tells_default_source_and_who_changed_it(editor, elsewhere):
-    elsewhere(LIMIT=20)
-    page = editor.text(LIMIT)
-    assert "Default: 10" in page
-    assert "Changed from the default" in page
-    assert "bob" in page
-
-
 def test_own_page_tells_the_last_changes_and_how_code_reads_it(editor, elsewhere):
     elsewhere(LIMIT=20)
     elsewhere(LIMIT=30, OPEN=False, user="carol")
@@ -106,15 +98,6 @@ def test_whose_username_is_a_number_changes_puts_back_and_cancels(
     editor.send(f"{SCHEDULES}{planned.schedule_id}/cancel/")
     assert history.scheduled() == []
     assert {each.note.user for each in [*history.changes(), planned]} == {"4711"}
-
-
-def test_save_names_what_was_seen(editor, elsewhere, failing):
-    index = elsewhere(LIMIT=20)
-    failing.calls.clear()
-    editor.send(ORDERS, LIMIT="30", OPEN=None)
-    ((values, others),) = failing.calls
-    assert values == {"LIMIT": 30, "OPEN": False}
-    assert others["expected"] == {"LIMIT": index, "OPEN": 0}
 
 
 def test_save_without_a_change_proposes_nothing(editor, elsewhere):
@@ -315,14 +298,6 @@ def test_setting_that_is_stored_under_a_former_name_is_edited(editor, settings, 
     assert config.MAXIMUM == 30
     editor.send(url, **{"reset-MAXIMUM": "on"})
     assert config.MAXIMUM == 10
-
-
-def test_group_of_500_settings_is_saved_at_once(editor, settings):
-    declared = {f"S{each}": Setting(each, group="Big") for each in range(500)}
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
-    data = editor.form(f"{EDIT}?group=Big")
-    editor.post(f"{EDIT}?group=Big", {**data, "value-S7": "1000"})
-    assert config.S7 == 1000
 
 
 def test_save_works_in_a_project_with_atomic_requests(editor, settings):

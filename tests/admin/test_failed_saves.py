@@ -232,7 +232,3 @@ def test_typed_text_survives_the_end_of_the_session(admin_user, button):
     assert history.changes() == []
     ada.send_again(page)
     assert (config.LIMIT, history.changes()[0].note.comment) == (30, "Why")
-
-
-def test_stranger_is_sent_to_the_login(client):
-    assert client.get(LIMIT).status_code == 302

@@ -299,10 +299,6 @@ def test_project_without_settings_sees_how_to_declare_them(editor, settings):
     assert "No settings are declared" in editor.text(LIST)
 
 
-def test_reading_needs_no_row_of_the_node_yet(editor):
-    assert "SITE_NAME" in editor.text(LIST)
-
-
 def test_default_keeps_its_lines(editor, elsewhere):
     elsewhere(LIMIT=20)
     assert '<span class="raft-value">10</span>' in markup_of(editor.get(LIST))

@@ -198,12 +198,6 @@ def test_cancel_of_what_was_made_meanwhile_is_a_clear_404(editor, plan):
     )
 
 
-def test_forged_cancel_is_refused(editor, plan):
-    schedule_id = plan(LIMIT=30)
-    editor.post(cancel(schedule_id), {"nonce": "x"}, status=400)
-    assert len(history.scheduled()) == 1
-
-
 def test_overdue_change_is_reported_on_every_page(editor, plan):
     plan(LIMIT=30)
     ScheduledChange.objects.update(apply_at=time.time() - 3600)

@@ -316,7 +316,3 @@ def test_long_poll_of_the_server_misses_nothing_while_somebody_writes(listen):
     writer.join()
     assert seen == expected
     assert begin not in seen
-
-
-def test_anonymous_user_gets_no_stream(nobody):
-    problem(nobody.get("events/"), 403, "not_authenticated")

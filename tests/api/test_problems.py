@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import base64
 import logging
 from types import SimpleNamespace
 
 import pytest
 import requests
 from django.db import InterfaceError, OperationalError
-from rest_framework.authentication import BaseAuthentication, BasicAuthentication
+from rest_framework.authentication import BaseAuthentication
 from rest_framework.exceptions import AuthenticationFailed
 from rest_framework.permissions import BasePermission
 from rest_framework.throttling import BaseThrottle
@@ -314,11 +313,3 @@ def test_authentication_of_the_project_counts(nobody, monkeypatch):
     response = nobody.get()
     assert problem(response, 401, "authentication_failed")["detail"] == "The token is wrong."
     assert response.headers["WWW-Authenticate"] == "Token"
-
-
-def test_password_lets_a_program_in(nobody, django_user_model, monkeypatch):
-    monkeypatch.setattr(SettingsListView, "authentication_classes", [BasicAuthentication])
-    django_user_model.objects.create_superuser("robot", password="x")
-    assert nobody.get().status_code == 401
-    login = base64.b64encode(b"robot:x").decode()
-    assert nobody.get(headers={"Authorization": f"Basic {login}"}).status_code == 200

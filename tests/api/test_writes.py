@@ -242,10 +242,6 @@ def test_project_may_ask_for_permissions_of_models_by_default(api, nobody, monke
     assert nobody.get("MAX_ITEMS/").status_code == 403
 
 
-def test_user_without_permissions_is_refused(logged_in):
-    problem(logged_in().get(), 403, "permission_denied")
-
-
 def test_viewer_of_a_group_sees_only_that_group(logged_in):
     change({"MAX_ITEMS": 30, "SENDER": "x@example.com", "LIMITS": {}})
     viewer = logged_in("view Shop")

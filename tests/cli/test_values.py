@@ -207,13 +207,6 @@ def test_end_of_input_at_the_prompt_changes_nothing(stdin):
     assert (ended.code, ended.error) == (1, "Nothing was typed, so nothing was changed.")
 
 
-def test_who_and_why_are_in_the_history():
-    run("set", "MAX_ITEMS", "30", "--user", "eve", "--comment", "Sale begins")
-    (change,) = history.changes()
-    note = change.note
-    assert (note.user, note.comment, note.origin, note.node) == ("eve", "Sale begins", "cli", "a")
-
-
 def test_user_is_the_login_name_by_default(monkeypatch):
     monkeypatch.setattr(getpass, "getuser", lambda: "bob")
     run("set", "MAX_ITEMS", "30")

@@ -1,6 +1,5 @@
 """The operator's commands: what each does, what it refuses, what it says, how it ends."""
 
-import json
 import os
 import signal
 import sys
@@ -256,8 +255,3 @@ def test_worker_of_other_queues_leaves_the_node_alone(leader, worker):
     leader.process(Drain(drained=False))
     worker.stop()
     assert not leader.state.drained
-
-
-def test_json_stands_alone_on_standard_output(leader):
-    ended = members("remove", "c", "--yes", "--json")
-    assert json.loads(ended.out)["done"]

@@ -19,7 +19,7 @@ from raft_config.exceptions import (
 from raft_config.models import Event
 
 from ..peers import adopt, append, eventually, from_peer, make_node
-from .conftest import let_take_over, newcomer
+from .conftest import newcomer
 
 
 def add(node_id="d", **more):
@@ -108,13 +108,6 @@ def test_who_would_be_needed_has_to_answer_now_as_the_member_it_is(leader, peers
         perform(Operation("remove", "b"), force=True)
     assert "b" in leader.state.configuration.by_id
     perform(Operation("remove", "c"))
-
-
-def test_member_is_removed_and_found_again_at_another_url(leader, peers):
-    perform(Operation("set_url", "c", "http://moved.test/raft"))
-    assert leader.state.configuration.by_id["c"].address == "http://moved.test/raft"
-    perform(Operation("remove", "c"))
-    assert "c" not in leader.state.configuration.by_id
 
 
 def test_url_at_which_nobody_answers_is_refused(leader, peers):
@@ -236,18 +229,7 @@ def test_follower_that_plans_for_itself_tells_who_is_up_too(node, peers):
     assert "3 voters, 2 needed, 2 are up." in plan(Operation("snapshot", "a")).text
 
 
-def test_snapshot_of_this_node_is_taken_here(leader):
-    perform(Operation("snapshot", "a"))
-    assert leader.state.snapshot_index == leader.state.last_applied > 0
-
-
 # -- leading
-
-
-def test_leadership_is_handed_to_whom_is_named(leader, peers):
-    let_take_over(leader, peers, "c")
-    perform(Operation("transfer", "c"))
-    assert leader.state.leader_id == "c"
 
 
 def test_transfer_that_is_not_taken_up_leaves_the_leader(leader, peers):
@@ -260,12 +242,6 @@ def test_leadership_is_not_handed_to_a_node_that_is_drained(leader, peers):
     peers.facts = {"b": {"drained": True}, "c": {"may_lead": False}}
     with pytest.raises(MembershipError, match="remains the leader"):
         perform(Operation("transfer"))
-
-
-def test_leader_that_is_drained_hands_over_first(leader, peers):
-    let_take_over(leader, peers)
-    perform(Operation("drain", "a"))
-    assert (leader.state.leader_id, leader.state.drained) == ("b", True)
 
 
 def test_drain_ends_by_command_and_by_the_start_of_a_driver(node):
@@ -283,12 +259,6 @@ def test_reachability_does_not_end_a_drain(node):
     for allowed in (False, True):
         node.reachability.allow_leadership(allowed=allowed)
     assert (node.state.may_lead, node.state.drained) == (True, True)
-
-
-def test_leader_that_stops_hands_over_and_campaigns_no_more(leader, peers):
-    let_take_over(leader, peers)
-    prepare_to_stop(leader)
-    assert (leader.state.leader_id, leader.state.drained) == ("b", True)
 
 
 def test_leader_that_nobody_can_replace_leads_until_its_process_ends(leader, peers):

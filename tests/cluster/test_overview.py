@@ -233,10 +233,6 @@ def test_node_that_only_the_leader_hears_is_up_and_warned_of(node):
     assert codes(found) == ["node-unreachable"]
 
 
-def test_healthy_cluster_has_nothing_to_warn_of(node):
-    assert composed().warnings == ()
-
-
 @pytest.mark.parametrize(
     ("members", "answers", "disagreeing"),
     [

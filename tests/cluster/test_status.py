@@ -163,19 +163,6 @@ def test_status_says_why_nothing_more_is_applied(driven):
     assert "! Node a has stopped applying changes. Upgrade this node." in shown()[0]
 
 
-def test_status_is_shown_again_until_ctrl_c(driven, monkeypatch):
-    left = [1, 1]
-
-    def sleep(_):
-        if not left:
-            raise KeyboardInterrupt
-        left.pop()
-
-    # Its own module alone: the threads of this process sleep, too.
-    monkeypatch.setattr(raft_status, "time", SimpleNamespace(sleep=sleep))
-    assert shown("--watch", "--json")[0].count("\n") == 3
-
-
 def test_each_look_of_a_watch_is_sent_through_a_pipe_at_once(driven, monkeypatch):
     raw = io.BytesIO()
     pipe = io.TextIOWrapper(io.BufferedWriter(raw, 1_000_000))

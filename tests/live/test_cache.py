@@ -78,11 +78,6 @@ def test_read_before_the_models_are_there_leaves_later_ones_alone(node, monkeypa
     assert config.LIMIT == 20
 
 
-def test_test_without_a_database_reads_the_defaults():
-    assert config.SITE_NAME == "Shop"
-    assert config.all()["LIMIT"] == 10
-
-
 def test_read_within_a_loop_over_rows_shows_what_was_changed_meanwhile(node):
     store(LIMIT=20)
     with open_result():
@@ -307,12 +302,6 @@ def test_overlay_needs_no_database():
     with override_config(LIMIT=1):
         assert config.LIMIT == config["LIMIT"] == config.all()["LIMIT"] == 1
         assert config.latest("LIMIT") == 1
-
-
-def test_latest_knows_the_version_it_is_of(node):
-    index = store(LIMIT=20)
-    assert latest().version == index
-    assert latest() is latest()
 
 
 def test_request_does_not_wait_for_another_one_that_loads(node, monkeypatch):

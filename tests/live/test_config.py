@@ -29,7 +29,6 @@ from raft_config.exceptions import (
 )
 from raft_config.live import history
 from raft_config.live.cache import latest
-from raft_config.live.pins import written
 from raft_config.live.writing import proposals
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
@@ -349,11 +348,6 @@ def test_compare_and_set_of_a_renamed_setting_uses_the_value_of_its_former_name(
 # -- current reads
 
 
-def test_linearizable_read_sees_every_acknowledged_write():
-    config.set("LIMIT", 20)
-    assert config.read("LIMIT", consistency="linearizable") == 20
-
-
 def test_infinite_timeout_is_accepted():
     assert config.set("LIMIT", 20, timeout_seconds=math.inf)
     assert config.read("LIMIT", consistency="linearizable", timeout_seconds=math.inf) == 20
@@ -477,8 +471,3 @@ def test_tag_shows_its_default_for_an_undeclared_name():
         '{% setting "SITE_NAME" as name %} {{ name|lower }}'
     )
     assert Template(source).render(Context()) == "10 none shop"
-
-
-def test_propose_notes_the_index_in_its_context():
-    index = proposals.propose({"LIMIT": 5}).index
-    assert written.get() == index

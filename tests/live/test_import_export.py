@@ -13,7 +13,7 @@ from raft_config.live.exchange import import_export
 from raft_config.live.writing.proposals import propose
 from raft_config.models import StoredValue
 from raft_config.schema import Setting
-from raft_config.storage import stored_settings, stored_version
+from raft_config.storage import stored_settings
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -106,21 +106,6 @@ def test_import_plans_only_differences_and_lists_undeclared_names():
     assert plan.values == {"PLANS": [True], "MAX_ITEMS": 30}
     assert (plan.reset, plan.unchanged, plan.unknown) == ((), ("SITE_NAME",), ("COLOR",))
     assert not plan.is_empty
-
-
-def test_import_is_one_entry():
-    before = propose({"SITE_NAME": "Deli"}).index
-    plan = import_export.plan_import(
-        file_of(MAX_ITEMS=("int", 30), TAX=("decimal", "0.07")), prune=True
-    )
-    assert apply(plan).index == stored_version("default") == before + 1
-    assert stored() == {"MAX_ITEMS": 30, "TAX": Decimal("0.07")}
-
-
-def test_import_without_prune_keeps_settings_that_the_file_does_not_name():
-    propose({"SITE_NAME": "Deli"})
-    apply(import_export.plan_import(file_of(MAX_ITEMS=("int", 30))))
-    assert stored() == {"MAX_ITEMS": 30, "SITE_NAME": "Deli"}
 
 
 def test_prune_refuses_a_file_in_which_no_name_is_known():

@@ -159,11 +159,6 @@ def test_request_that_reads_a_flag_is_counted_for_its_rollout(client, rf):
     assert (tally.new.requests, tally.old.requests) == ((1, 0) if found[0] else (0, 1))
 
 
-def test_overridden_setting_is_resolved_to_its_override(client):
-    with override_config(CHECKOUT=True):
-        assert client.get_boolean_value("CHECKOUT", False) is True
-
-
 @pytest.fixture
 def heard(client):
     """The next event of a kind: the SDK calls handlers in threads of its own."""

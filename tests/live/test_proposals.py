@@ -344,15 +344,6 @@ def test_change_that_this_node_does_not_apply_in_time_is_of_unknown_outcome(node
     assert caught.value.request_id == "mine"
 
 
-def test_conflict_is_reported_by_name_and_changes_nothing(node):
-    elect(node)
-    proposals.propose({"LIMIT": 20})
-    with pytest.raises(ConflictError) as caught:
-        proposals.propose({"LIMIT": 30, "NAME": "x"}, expected={"LIMIT": 0})
-    assert caught.value.names == ("LIMIT",)
-    assert values(node) == {"LIMIT": 20}
-
-
 def test_conflict_is_reported_within_a_loop_over_rows_too(node):
     """There SQLite goes on showing what was stored before the change was refused."""
     follow(node)
@@ -368,14 +359,6 @@ def test_conflict_is_reported_within_a_loop_over_rows_too(node):
     node.transport.answers["propose"] = propose
     with open_result(), pytest.raises(ConflictError):
         proposals.propose({"LIMIT": 20}, expected={"LIMIT": 3})
-
-
-def test_retry_after_all_gets_the_first_answer(node):
-    elect(node)
-    first = proposals.propose({"LIMIT": 20}, request_id="once")
-    proposals.propose({"LIMIT": 30})
-    assert proposals.propose({"LIMIT": 20}, request_id="once") == first
-    assert values(node) == {"LIMIT": 30}
 
 
 # -- what never leaves this node

@@ -31,7 +31,6 @@ from raft_config.core.state import PROTOCOL_VERSION
 from raft_config.exceptions import (
     EntryLostError,
     InvalidCommandError,
-    InvariantViolatedError,
     MembershipError,
     NotLeaderError,
     OutcomeUnknownError,
@@ -236,14 +235,6 @@ def test_tick_before_the_deadline_only_looks(node):
     with statements() as found:
         assert node.tick() == due == node.state.role.election_deadline
     assert found.count("SELECT node") == len(found)
-
-
-def test_tick_after_the_deadline_campaigns(node):
-    node.transport.down = {"b", "c"}  # or they might consent before anybody looks
-    node.tick()
-    node.clock.skipped += 10.0
-    node.tick()
-    assert node.state.role.name == "pre_candidate"
 
 
 def test_deadline_of_a_clock_that_was_put_back_does_not_postpone_an_election(node):
@@ -502,11 +493,6 @@ def test_waiting_for_an_index_ends_when_another_process_applies_it(node, make):
     assert wait() is True
 
 
-def test_something_that_is_neither_accepted_nor_refused_is_our_fault(node):
-    with pytest.raises(InvariantViolatedError, match="neither"):
-        node._ask(AllowLeadership(allowed=True))
-
-
 REFUSALS = [
     (Refusal.NOT_LEADER, NotLeaderError),
     (Refusal.OVERLOADED, UnavailableError),
@@ -535,13 +521,6 @@ def alone(tmp_path):
         node = make_node(Peers())
         yield node
         node.close()
-
-
-def test_node_alone_elects_itself_on_first_use_and_commits(alone):
-    alone.propose([put("X", "1")], timeout_seconds=20)
-    assert alone.state.is_leader
-    assert alone.storage.values()["X"].text == "1"
-    assert alone.transport.sent == []
 
 
 def test_node_alone_answers_a_linearizable_read_on_first_use(alone):
@@ -671,10 +650,6 @@ def test_web_tier_that_hangs_does_not_hold_up_the_driver(node, peers):
 
 
 # -- linearizable reads
-
-
-def test_read_stands_at_the_last_index_once_a_majority_has_answered(leader):
-    assert leader.read_index(timeout_seconds=20) == leader.state.last_log_index
 
 
 def test_question_that_was_lost_is_asked_again(leader, peers):

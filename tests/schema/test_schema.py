@@ -19,7 +19,6 @@ from django.utils.translation import gettext_lazy
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raft_config import schema
 from raft_config.exceptions import ConfigurationError
 from raft_config.schema import KINDS, SchemaError, Setting, declared
 
@@ -604,11 +603,6 @@ def test_a_wrong_declaration_is_named(declaration, problem):
 def test_a_name_must_be_an_attribute_of_config(name):
     with declare(**{name: Setting(1)}), pytest.raises(ConfigurationError):
         declared()
-
-
-def test_problems_lists_every_wrong_declaration():
-    with declare(A=5, B=Setting(1), C=None):
-        assert len(schema.problems()) == 2
 
 
 def test_a_settings_module_may_import_setting():

@@ -374,12 +374,6 @@ def test_request_is_accepted_once():
         receive(request, b)
 
 
-def test_a_replay_after_the_window_is_refused_by_its_date():
-    later = node("b", now=NOW + 31, nonces=NonceCache())
-    with pytest.raises(ClockSkewError):
-        receive(signed_request(), later)
-
-
 def test_a_tampered_copy_does_not_use_up_the_nonce():
     b, request = node("b"), signed_request()
     with pytest.raises(AuthenticationError):

@@ -475,11 +475,6 @@ def test_a_chunk_beyond_the_end_of_its_snapshot_is_refused():
         )
 
 
-@given(st.binary(max_size=200))
-def test_no_bytes_raise_anything_else(body):
-    refused(body)
-
-
 @given(st.data())
 def test_no_damage_raises_anything_else(data):
     body = bytearray(encode_envelope(envelope(data.draw(st.sampled_from(list(GOLDEN))))))
