@@ -87,12 +87,6 @@ def test_waiting_client_gets_a_change_at_once(watch, threads):
     assert WAITERS.count == 0
 
 
-def test_timeout_is_an_answer_without_changes_at_the_same_index(api):
-    index = change({"MAX_ITEMS": 30})
-    response = api.get(f"watch/?index={index}&timeout=1")
-    assert (response.status_code, response.data) == (200, {"index": index, "changes": []})
-
-
 def test_timeout_of_0_answers_at_once(api):
     begin = change({"MAX_ITEMS": 30})
     assert api.get(f"watch/?index={begin}&timeout=0").data == {"index": begin, "changes": []}
@@ -103,7 +97,7 @@ def test_timeout_of_0_answers_at_once(api):
 def test_change_of_what_was_not_asked_for_moves_the_index_alone(api):
     begin = change({"MAX_ITEMS": 30})
     index = change({"SENDER": "x@example.com"})
-    response = api.get(f"watch/?index={begin}&timeout=1&group=Shop")
+    response = api.get(f"watch/?index={begin}&timeout=0&group=Shop")
     assert response.data == {"index": index, "changes": []}
 
 
@@ -218,18 +212,12 @@ def test_further_clients_get_503_when_all_places_are_taken(watch, api, threads, 
     assert WAITERS.count == 0
 
 
-def test_waiting_makes_no_query_until_something_changes(watch, threads, monkeypatch):
+def test_quiet_wait_asks_once_holds_no_connection_and_ends_at_the_same_index(
+    watch, threads, monkeypatch
+):
+    """It lasts longer than the second after which a process checks its version."""
     begin = change({"MAX_ITEMS": 30})
     asked, ask = [], long_polling.changes_after
-    monkeypatch.setattr(
-        long_polling, "changes_after", lambda *args: asked.append(args) or ask(*args)
-    )
-    assert changes_in(threads(watch, f"index={begin}&timeout=3").result(30)) == []
-    assert len(asked) == 1
-
-
-def test_waiting_holds_no_connection_to_a_database(watch, threads, monkeypatch):
-    begin = change({"MAX_ITEMS": 30})
     held, wait = [], long_polling.wait_for_change
 
     async def look_then_wait(since, deadline):
@@ -237,16 +225,18 @@ def test_waiting_holds_no_connection_to_a_database(watch, threads, monkeypatch):
         return await wait(since, deadline)
 
     monkeypatch.setattr(watching, "wait_for_change", look_then_wait)
-    threads(watch, f"index={begin}&timeout=1").result(30)
-    assert held == [[]]
+    monkeypatch.setattr(
+        long_polling, "changes_after", lambda *args: asked.append(args) or ask(*args)
+    )
+    response = threads(watch, f"index={begin}&timeout=2").result(30)
+    assert (response.status_code, response.data) == (200, {"index": begin, "changes": []})
+    assert (len(asked), held) == (1, [[]])
 
 
 def _open_connections():
     return [each.alias for each in connections.all(initialized_only=True) if each.connection]
 
 
-@pytest.mark.parametrize(
-    "query", ["index=-1", "index=x", "index=1&timeout=61", "timeout=1.5", "at_least=1"]
-)
-def test_wrong_parameter_of_watch_is_400(api, query):
-    problem(api.get(f"watch/?{query}"), 400, "invalid")
+def test_wrong_parameter_of_watch_is_400(api):
+    for query in ["index=-1", "index=x", "index=1&timeout=61", "timeout=1.5", "at_least=1"]:
+        problem(api.get(f"watch/?{query}"), 400, "invalid")

@@ -28,7 +28,9 @@ def raft_settings(tmp_path, transactional_db):
 
 
 @pytest.fixture
-def peers():
+def peers(monkeypatch):
+    # Their logs never grow, so the doctor would wait in vain for one that is behind.
+    monkeypatch.setattr("raft_config.cluster.report.doctor.STUCK_SECONDS", 0.05)
     return Peers()
 
 

@@ -135,20 +135,19 @@ def leave_logging_alone(**_):
     """What other tests of this process look for in the log is still to be found."""
 
 
-def test_worker_that_consumes_the_queue_is_found_and_another_is_not(app):
-    assert inspect_queue("raft.a").consumers == ()
-    for queue, expected in (("raft.b", False), ("raft.a", True)):
-        app.amqp.queues.select_add(queue)
-        with start_worker(app, perform_ping_check=False, queues=[queue], pool="solo"):
-            eventually(
-                lambda expected=expected: bool(inspect_queue("raft.a").consumers) is expected
-            )
+def test_worker_is_found_for_its_queue_and_for_no_other(app):
+    app.amqp.queues.select_add("raft.b")
+    with start_worker(app, perform_ping_check=False, queues=["raft.b"], pool="solo"):
+        eventually(lambda: inspect_queue("raft.b").consumers)
+        assert inspect_queue("raft.a").consumers == ()
 
 
-def test_ticks_that_nobody_takes_are_counted(app):
+def test_ticks_that_nobody_takes_are_counted(app, monkeypatch):
+    monkeypatch.setattr("raft_config.cluster.report.driver_check.ANSWER_SECONDS", 0.05)
+    assert inspect_queue("raft.a") == Queue("raft.a")
     for _ in range(3):
         app.send_task("raft_config.tick", queue="raft.a")
-    assert inspect_queue("raft.a").waiting == 3
+    assert inspect_queue("raft.a") == Queue("raft.a", waiting=3)
 
 
 def test_broker_that_does_not_answer_holds_nobody_up(app):

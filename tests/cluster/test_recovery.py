@@ -1,8 +1,10 @@
 """Backup, restore, recovery and joining again: what is kept, and what never comes back."""
 
 import errno
+import hashlib
 import os
 import sys
+from dataclasses import replace
 from io import StringIO
 
 import pytest
@@ -12,6 +14,7 @@ from django.utils import translation
 from raft_config.cluster.operate.backup import decode_backup, encode_backup, take_backup
 from raft_config.cluster.operate.recovery import AUDIT_NAME
 from raft_config.core import messages
+from raft_config.core.encoding import dump_json
 from raft_config.core.messages import Rejected, Rejection
 from raft_config.core.state import Follower
 from raft_config.exceptions import InvalidBackupError
@@ -61,12 +64,12 @@ def test_backup_comes_back_as_it_went(written):
     assert (backup.index, backup.settings) == (written.state.last_applied, 1)
 
 
-@pytest.mark.parametrize("place", [5, 40, -80, -5])
-def test_backup_that_was_changed_anywhere_is_refused(written, place):
-    content = bytearray(encode_backup(take_backup(written)))
-    content[place] ^= 1
-    with pytest.raises(InvalidBackupError):
-        decode_backup(bytes(content))
+def test_backup_that_was_changed_anywhere_is_refused(written):
+    for place in [5, 40, -80, -5]:
+        content = bytearray(encode_backup(take_backup(written)))
+        content[place] ^= 1
+        with pytest.raises(InvalidBackupError):
+            decode_backup(bytes(content))
 
 
 @pytest.mark.parametrize("content", [b"", b"{}", b"\n\n\n", b'{"raft_config_backup":1}'])
@@ -83,7 +86,6 @@ def test_backup_that_was_cut_off_is_refused(written):
 def test_backup_of_another_format_is_refused(written):
     content = encode_backup(take_backup(written)).rsplit(b"sha256", 1)[0]
     content = content.replace(b'backup":1', b'backup":2')
-    import hashlib  # noqa: PLC0415
 
     signed = content + b"sha256 " + hashlib.sha256(content).hexdigest().encode() + b"\n"
     with pytest.raises(InvalidBackupError, match="Upgrade this node"):
@@ -122,6 +124,7 @@ def test_backup_is_written_where_a_file_has_one_name_only(written, tmp_path, mon
 
 def test_backup_asks_the_leader_by_default(written, peers, tmp_path):
     written.receive(from_peer(written, append(written.state.current_term + 1)))
+    written.config = replace(written.config, write_timeout_seconds=0.1)
     peers.answers["read_index"] = lambda **_: {"index": written.state.last_applied + 1}
     ended = run(tmp_path / "b", command="raft_backup")
     assert (ended.code, "--local" in ended.error) == (3, True)
@@ -260,13 +263,11 @@ def test_wiped_node_that_answers_is_no_survivor(written, peers):
 def test_recovery_is_refused_where_another_survivor_has_the_longer_log(
     written, peers, raft_settings, settings
 ):
-    from dataclasses import replace  # noqa: PLC0415
 
     configuration = written.state.configuration
     for name in "de":
         member = replace(configuration.by_id["b"], node_id=name, incarnation="", address=URL)
         configuration = configuration.with_member(member)
-    from raft_config.core.encoding import dump_json  # noqa: PLC0415
 
     written.receive(from_peer(written, append(written.state.current_term + 1)))
     written.storage._row.update({"configuration": dump_json(configuration)})
