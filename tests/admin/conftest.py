@@ -79,7 +79,8 @@ class Browser:
         return self.post(response.wsgi_request.get_full_path(), data, status, follow=status == 302)
 
     def _checked(self, response, status):
-        assert response.status_code == status, text_of(response)
+        url = response.wsgi_request.get_full_path()
+        assert response.status_code == status, f"{url}: {text_of(response)}"
         return response
 
 

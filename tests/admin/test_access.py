@@ -95,8 +95,7 @@ def test_hidden_settings_are_not_spoken_of_on_any_page(staff, changes):
     viewer = staff("change_group_look")
     first, both, last = changes
     urls = [
-        *(page for page in every_page(last)),
-        *(page for page in every_page(both)),
+        *dict.fromkeys(every_page(last) + every_page(both)),
         f"{HISTORY}{first}/restore/",
         f"{LIST}?q=imit",
         f"{HISTORY}?q=imit",

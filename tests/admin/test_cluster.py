@@ -113,26 +113,23 @@ def test_only_node_is_neither_called_undriven_nor_offered_to_be_replaced(editor,
     assert [each for each in ("not driven", *actions) if each not in text] == []
 
 
-@pytest.mark.parametrize("slug", SLUGS)
-def test_only_an_operator_may_act(staff, plans, slug):
+def test_only_an_operator_may_act(staff, plans):
     reader = staff("view_node", "change_storedvalue")
-    address = f"{CLUSTER}{slug}/?node_id=b&address=http://b/raft"
-    reader.get(address, 403)
-    reader.post(address, {}, 403)
-    assert plans.done == ()
-    staff("view_node", "operate_cluster", name="op").get(address)
-
-
-@pytest.mark.parametrize("slug", SLUGS)
-def test_looking_shows_the_plan_and_changes_nothing(editor, plans, slug):
-    text = editor.text(f"{CLUSTER}{slug}/?node_id=b&address=http://b/raft")
-    assert "The quorum stays." in text
+    operator = staff("view_node", "operate_cluster", name="op")
+    for slug in SLUGS:
+        address = f"{CLUSTER}{slug}/?node_id=b&address=http://b/raft"
+        reader.get(address, 403)
+        reader.post(address, {}, 403)
+        operator.get(address)
     assert plans.done == ()
 
 
 @pytest.mark.parametrize("slug", SLUGS)
-def test_confirming_does_it_in_the_name_of_who_asked(editor, plans, slug):
-    response = editor.send(f"{CLUSTER}{slug}/?node_id=b&address=http://b/raft/")
+def test_plan_is_shown_first_and_confirming_does_it_in_the_name_of_who_asked(editor, plans, slug):
+    page = editor.get(f"{CLUSTER}{slug}/?node_id=b&address=http://b/raft/")
+    assert "The quorum stays." in text_of(page)
+    assert plans.done == ()
+    response = editor.send_again(page)
     (done,) = plans.done
     assert (done.name, done.node_id) == (slug.replace("-", "_"), "b")
     assert done.address == "http://b/raft"

@@ -114,9 +114,9 @@ def test_filters_stay_on_the_next_page(editor, elsewhere, monkeypatch):
     assert f"?name=LIMIT&amp;user=bob&amp;before={index}" in page
 
 
-@pytest.mark.parametrize(
-    "query",
-    [
+def test_filter_that_makes_no_sense_is_a_clear_400(editor, elsewhere):
+    elsewhere(LIMIT=20)
+    for query in [
         "?name=NO_SUCH",
         "?group=None",
         "?since=yesterday",
@@ -128,13 +128,10 @@ def test_filters_stay_on_the_next_page(editor, elsewhere, monkeypatch):
         "?origin=mars",
         "?name=LIMIT&group=Look",
         "?since=2026-02-01&until=2026-01-31",
-    ],
-)
-def test_filter_that_makes_no_sense_is_a_clear_400(editor, elsewhere, query):
-    elsewhere(LIMIT=20)
-    page = editor.get(f"{HISTORY}{query}", status=400)
-    assert "Please correct the filter." in text_of(page)
-    assert '<tr id="index-' not in markup_of(page)
+    ]:
+        page = editor.get(f"{HISTORY}{query}", status=400)
+        assert "Please correct the filter." in text_of(page), query
+        assert '<tr id="index-' not in markup_of(page), query
 
 
 def test_setting_that_is_not_declared_any_more_is_shown_to_full_viewers(
@@ -194,11 +191,9 @@ def test_settings_are_compared_with_how_they_were_at_a_time(editor, elsewhere, s
     assert "LIMIT default 20" in between
 
 
-@pytest.mark.parametrize(
-    "query", ["?from=-1&to=2", "?from=x&to=", f"?from={2**63}&to=1", "?to=1", "?then=Friday"]
-)
-def test_difference_between_no_points_is_a_clear_400(editor, query):
-    assert "Choose two points to compare." in editor.text(f"{DIFF}{query}", status=400)
+def test_difference_between_no_points_is_a_clear_400(editor):
+    for query in ["?from=-1&to=2", "?from=x&to=", f"?from={2**63}&to=1", "?to=1", "?then=Friday"]:
+        assert "Choose two points to compare." in editor.text(f"{DIFF}{query}", status=400), query
 
 
 # -- what was planned
@@ -371,12 +366,11 @@ def test_what_can_only_be_left_as_it_is_is_not_called_done(editor, settings, els
     assert "the settings already have these values" not in page
 
 
-@pytest.mark.parametrize("index", [0, 1, 999, 2**63, 10**40])
-def test_revert_of_no_change_is_a_clear_404(editor, elsewhere, index):
+def test_revert_of_no_change_is_a_clear_404(editor, elsewhere):
     elsewhere(LIMIT=20)
-    page = editor.text(revert(index), status=404)
-    assert "Back to the history" in page
-    editor.post(revert(index), {}, status=404)
+    for index in [0, 1, 999, 2**63, 10**40]:
+        assert "Back to the history" in editor.text(revert(index), status=404), index
+        editor.post(revert(index), {}, status=404)
 
 
 # -- restore

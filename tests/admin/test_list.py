@@ -185,9 +185,9 @@ def test_long_value_is_edited_on_its_own_page(editor, elsewhere):
     assert editor.form(f"{EDIT}?name=NOTE")["value-NOTE"] == "x" * 5000
 
 
-@pytest.mark.parametrize(
-    ("query", "found"),
-    [
+def test_filters_find(editor, elsewhere):
+    elsewhere(LIMIT=20)
+    for query, found in [
         ("?q=limit", ["LIMIT"]),
         ("?q=orders", ["OPEN", "LIMIT"]),
         ("?q=ORDERS+hour", ["LIMIT"]),
@@ -200,11 +200,8 @@ def test_long_value_is_edited_on_its_own_page(editor, elsewhere):
         ("?changed=1", ["LIMIT"]),
         ("?changed=1&group=Look", []),
         ("?page=x", list(SETTINGS)),
-    ],
-)
-def test_filters_find(editor, elsewhere, query, found):
-    elsewhere(LIMIT=20)
-    assert names(editor, query) == found
+    ]:
+        assert names(editor, query) == found, query
 
 
 def test_unknown_group_is_refused_and_not_taken_for_an_empty_one(editor):
@@ -269,21 +266,21 @@ def with_a_nonce(request):
     return {"csp_nonce": "n0nce"}
 
 
-@pytest.mark.parametrize("url", PAGES)
-def test_styles_and_scripts_carry_the_nonce_of_the_policy(editor, settings, url):
+def test_styles_and_scripts_carry_the_nonce_of_the_policy(editor, settings):
     [engine] = settings.TEMPLATES
     processors = [*engine["OPTIONS"]["context_processors"], f"{__name__}.with_a_nonce"]
     settings.TEMPLATES = [{**engine, "OPTIONS": {"context_processors": processors}}]
-    tags = re.findall(r"<(?:link|script)[^>]*/raft_config/[^>]*>", markup_of(editor.get(url)))
-    assert len(tags) >= 2
-    assert [tag for tag in tags if 'nonce="n0nce"' not in tag] == []
+    for url in PAGES:
+        tags = re.findall(r"<(?:link|script)[^>]*/raft_config/[^>]*>", markup_of(editor.get(url)))
+        assert len(tags) >= 2, url
+        assert [tag for tag in tags if 'nonce="n0nce"' not in tag] == [], url
 
 
-@pytest.mark.parametrize("url", PAGES)
-def test_breadcrumbs_have_the_markup_of_the_admin(editor, url):
+def test_breadcrumbs_have_the_markup_of_the_admin(editor):
     found = r'<(\w+) class="breadcrumbs"'
-    [ours] = re.findall(found, markup_of(editor.get(url)))
-    assert [ours] == re.findall(found, markup_of(editor.get("/admin/auth/group/")))
+    [theirs] = re.findall(found, markup_of(editor.get("/admin/auth/group/")))
+    for url in PAGES:
+        assert re.findall(found, markup_of(editor.get(url))) == [theirs], url
 
 
 def test_no_page_has_inline_script_or_style(editor):

@@ -68,7 +68,7 @@ def problem_on(response):
 @pytest.mark.parametrize(
     ("action", "error"),
     [
-        *(("remove", each) for each in FAILURES),
+        *(("remove", each) for each in FAILURES[1:]),
         *((each, FAILURES[0]) for each in ACTIONS),
     ],
     ids=lambda each: each if isinstance(each, str) else type(each).__name__,

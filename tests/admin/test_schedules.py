@@ -55,9 +55,9 @@ def test_temporary_change_applies_now_and_plans_its_end(editor):
     assert planned.values == {"LIMIT": None}
 
 
-@pytest.mark.parametrize(
-    ("moments", "expected"),
-    [
+def test_moments_that_make_no_sense_are_refused(editor):
+    form = editor.get(LIMIT)
+    for moments, expected in [
         ({"apply_at": "2001-01-01T00:00:00"}, "in the past"),
         ({"expires_at": "2001-01-01T00:00:00"}, "after the start"),
         (
@@ -69,11 +69,9 @@ def test_temporary_change_applies_now_and_plans_its_end(editor):
         ({"when": "temporarily"}, "Enter the time when the change ends."),
         ({"when": "now", "apply_at": "9998-01-01T00:00:00"}, "does not match the time below"),
         ({"when": "later", "expires_at": "9998-01-01T00:00:00"}, "does not match the time below"),
-    ],
-)
-def test_moments_that_make_no_sense_are_refused(editor, moments, expected):
-    page = editor.send(LIMIT, status=200, LIMIT="30", **moments)
-    assert expected in text_of(page)
+    ]:
+        page = editor.send_again(form, status=200, LIMIT="30", **moments)
+        assert expected in text_of(page), moments
     assert history.scheduled() == []
     assert config.LIMIT == 10
 

@@ -59,6 +59,7 @@ class Api:
         extra = {} if data is None else {"data": data, "content_type": "application/json"}
         response = self.client.generic(method, PREFIX + path, **extra | options)
         self.answers.append((dict(response.headers), response.content))
+        response.asked = method, path, data and data[:200]
         response.data = json.loads(response.content) if response.content else None
         return response
 
@@ -168,7 +169,8 @@ def change(values=(), reset=(), **options):
 
 def problem(response, status, code):
     """The body of a problem, after a look at its shape."""
-    assert (response.status_code, response.data["code"]) == (status, code), response.data
+    found = response.status_code, response.data.get("code")
+    assert found == (status, code), (response.asked, response.data)
     assert response.headers["Content-Type"] == "application/problem+json"
     assert response.data["status"] == status
     assert response.data["detail"]

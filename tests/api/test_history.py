@@ -76,11 +76,9 @@ def test_history_has_pages_and_never_splits_an_entry(api):
     assert [each for page in pages for each in page] == names(api.get("history/"))
 
 
-@pytest.mark.parametrize(
-    "query", ["limit=0", "limit=501", "limit=x", "since=today", "before=-1", "page=2"]
-)
-def test_wrong_parameter_of_watch_is_400(api, query):
-    problem(api.get(f"history/?{query}"), 400, "invalid")
+def test_wrong_parameter_of_the_history_is_400(api):
+    for query in ["limit=0", "limit=501", "limit=x", "since=today", "before=-1", "page=2"]:
+        problem(api.get(f"history/?{query}"), 400, "invalid")
 
 
 def test_undeclared_name_is_shown_to_users_who_may_see_everything(api, logged_in, site):
@@ -302,6 +300,6 @@ def test_secret_of_a_former_name_stays_masked(api, site):
 
 
 @pytest.mark.parametrize("path", ["revert/", "restore/"])
-@pytest.mark.parametrize("body", [{}, {"index": -1}, {"index": "1"}, {"index": 1, "forced": True}])
-def test_wrong_request_to_revert_or_restore_is_400(api, path, body):
-    problem(api.post(path, body), 400, "invalid")
+def test_wrong_request_to_revert_or_restore_is_400(api, path):
+    for body in [{}, {"index": -1}, {"index": "1"}, {"index": 1, "forced": True}]:
+        problem(api.post(path, body), 400, "invalid")

@@ -150,9 +150,8 @@ def test_own_fault_is_logged_and_not_shown(api, failing, site, caplog, error):
 # -- bodies
 
 
-@pytest.mark.parametrize(
-    "body",
-    [
+def test_json_that_not_every_library_reads_alike_is_400(api):
+    for body in [
         b"{",
         b"\xff",
         b'{"values": {"MAX_ITEMS": NaN}}',
@@ -166,21 +165,17 @@ def test_own_fault_is_logged_and_not_shown(api, failing, site, caplog, error):
         b'{"values": {"BANNER": "\\ud800"}}',
         b'{"values": {"BANNER": "\\u0000"}}',
         b"\xef\xbb\xbf{}",
-    ],
-    ids=lambda body: repr(body[:40]),
-)
-def test_json_that_not_every_library_reads_alike_is_400(api, body):
-    problem(api("PATCH", "", body), 400, "parse_error")
+    ]:
+        problem(api("PATCH", "", body), 400, "parse_error")
 
 
-@pytest.mark.parametrize("body", [b"[]", b"null", b"1", b'"x"', b"true"])
-def test_body_that_is_no_object_is_400(api, body):
-    problem(api("PATCH", "", body), 400, "invalid")
+def test_body_that_is_no_object_is_400(api):
+    for body in [b"[]", b"null", b"1", b'"x"', b"true"]:
+        problem(api("PATCH", "", body), 400, "invalid")
 
 
-@pytest.mark.parametrize(
-    "field",
-    [
+def test_wrong_field_is_400_and_named(api):
+    for field in [
         {"values": []},
         {"values": None},
         {"reset": "MAX_ITEMS"},
@@ -194,12 +189,9 @@ def test_body_that_is_no_object_is_400(api, body):
         {"request_id": ""},
         {"request_id": "x" * 256},
         {"comments": "x"},
-    ],
-    ids=lambda field: repr(field)[:40],
-)
-def test_wrong_field_is_400_and_named(api, field):
-    errors = problem(api.patch("", {**BODY, **field}), 400, "invalid")["errors"]
-    assert list(errors) == list(field)
+    ]:
+        errors = problem(api.patch("", {**BODY, **field}), 400, "invalid")["errors"]
+        assert list(errors) == list(field)
     assert config.MAX_ITEMS == 20
 
 

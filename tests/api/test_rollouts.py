@@ -74,9 +74,8 @@ def test_viewer_sees_it_but_cannot_change_it_and_others_do_not_see_it(api, logge
     assert other.get(PATH).status_code == other.patch(PATH, {"action": "next"}).status_code == 404
 
 
-@pytest.mark.parametrize(
-    "body",
-    [
+def test_mistake_is_a_400(api):
+    for body in [
         {"value": 30},
         {**START, "value": "many"},
         {**START, "steps": []},
@@ -85,8 +84,6 @@ def test_viewer_sees_it_but_cannot_change_it_and_others_do_not_see_it(api, logge
         {**START, "steps": [{"if": "staff", "duration": "9" * 400}]},
         {**START, "steps": [{"if": "what ever", "duration": "1h"}]},
         {**START, "min_requests": 0},
-    ],
-)
-def test_mistake_is_a_400(api, body):
-    assert api.post(PATH, body).status_code == 400
+    ]:
+        assert api.post(PATH, body).status_code == 400, body
     assert api.patch(PATH, {"action": "pause"}).status_code == 400

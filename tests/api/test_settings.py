@@ -69,9 +69,9 @@ def test_setting_that_is_not_set_has_its_default_and_index_0(api):
     assert row["last_change"] is None
 
 
-@pytest.mark.parametrize(
-    ("query", "names"),
-    [
+def test_list_is_filtered(api):
+    change({"MAX_ITEMS": 30})
+    for query, names in [
         ("group=Mail", {"SENDER", "API_KEY"}),
         ("group=", {"LIMITS"}),
         ("group=Mail&group=", {"SENDER", "API_KEY", "LIMITS"}),
@@ -79,11 +79,8 @@ def test_setting_that_is_not_set_has_its_default_and_index_0(api):
         ("changed=true", {"MAX_ITEMS"}),
         ("changed=false&group=Shop", {"BANNER", "THEME"}),
         ("group=None", set()),
-    ],
-)
-def test_list_is_filtered(api, query, names):
-    change({"MAX_ITEMS": 30})
-    assert rows(api.get(f"?{query}")).keys() == names
+    ]:
+        assert rows(api.get(f"?{query}")).keys() == names, query
 
 
 def test_detail_is_the_same_as_in_the_list(api):
@@ -91,9 +88,9 @@ def test_detail_is_the_same_as_in_the_list(api):
     assert api.get("MAX_ITEMS/").data == rows(api.get())["MAX_ITEMS"]
 
 
-@pytest.mark.parametrize("name", ["NONE", "max_items", "a%20b", "%00", "_", "__class__"])
-def test_unknown_setting_is_404(api, name):
-    problem(api.get(f"{name}/"), 404, "not_found")
+def test_unknown_setting_is_404(api):
+    for name in ["NONE", "max_items", "a%20b", "%00", "_", "__class__"]:
+        problem(api.get(f"{name}/"), 404, "not_found")
 
 
 def test_value_of_override_config_is_shown(api):

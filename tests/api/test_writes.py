@@ -163,13 +163,11 @@ def test_temporary_value_is_set_now_and_its_end_is_listed(api):
 
 
 @pytest.mark.parametrize("field", ["apply_at", "expires_at"])
-@pytest.mark.parametrize(
-    "value",
-    ["2099-01-31T08:00:00", "tomorrow", "2099-02-31T08:00:00Z", 4073500800, None, True, "2099-01"],
-)
-def test_instant_without_an_offset_or_form_is_refused(api, field, value):
-    errors = problem(api.put("MAX_ITEMS/", {"value": 1, field: value}), 400, "invalid")["errors"]
-    assert list(errors) == [field]
+def test_instant_without_an_offset_or_form_is_refused(api, field):
+    texts = ["2099-01-31T08:00:00", "tomorrow", "2099-02-31T08:00:00Z", "2099-01"]
+    for value in [*texts, 4073500800, None, True]:
+        response = api.put("MAX_ITEMS/", {"value": 1, field: value})
+        assert list(problem(response, 400, "invalid")["errors"]) == [field], value
 
 
 @pytest.mark.parametrize("field", ["apply_at", "expires_at"])

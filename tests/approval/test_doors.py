@@ -53,13 +53,13 @@ def test_admin_shows_the_review_and_asks_for_a_reason(ada):
     assert "Saved:" in text_of(browser.send(LIST, LIMIT="7"))
 
 
-@pytest.mark.parametrize("page", [LIST, REQUESTS, HISTORY, "/api/settings/change-requests/"])
-def test_more_open_requests_take_no_more_queries(bob, client, page):
+def test_more_open_requests_take_no_more_queries(bob, client):
     def queries():
         """Some are only made now and then, to fill a cache."""
-        return min(queries_once() for _ in range(3))
+        pages = [LIST, REQUESTS, HISTORY, "/api/settings/change-requests/"]
+        return {page: min(queries_once(page) for _ in range(3)) for page in pages}
 
-    def queries_once():
+    def queries_once(page):
         stop_periodic_check()
         with CaptureQueriesContext(connection) as captured:
             assert client.get(page).status_code == 200

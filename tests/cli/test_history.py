@@ -60,22 +60,19 @@ def test_history_of_a_misspelt_name_is_refused_and_that_of_a_former_setting_show
     assert len(run("history", "MAX_ITEMS").lines) == 1
 
 
-@pytest.mark.parametrize(
-    ("words", "names"),
-    [
+def test_history_may_be_limited():
+    put("MAX_ITEMS=30", "--user", "eve")
+    put("NOTE=x", "--user", "bob")
+    put("TAX=0.07", "--user", "bob")
+    for words, names in [
         (["NOTE"], ["NOTE"]),
         (["--by", "eve"], ["MAX_ITEMS"]),
         (["--origin", "admin"], []),
         (["--limit", "1"], ["TAX"]),
         (["--since", "2999-01-01"], []),
         (["--until", "2999-01-01", "NOTE", "TAX"], ["TAX", "NOTE"]),
-    ],
-)
-def test_history_may_be_limited(words, names):
-    put("MAX_ITEMS=30", "--user", "eve")
-    put("NOTE=x", "--user", "bob")
-    put("TAX=0.07", "--user", "bob")
-    assert [each["name"] for each in run("history", *words, "--json").json] == names
+    ]:
+        assert [each["name"] for each in run("history", *words, "--json").json] == names, words
 
 
 def test_changes_until_a_day_include_those_of_that_day():

@@ -117,7 +117,7 @@ def test_url_at_which_nobody_answers_is_refused(leader, peers):
 
 
 @pytest.mark.parametrize("url", ["", "ftp://c", "http://c/?x", "http://user:pw@c"])
-def test_url_that_no_node_can_have_is_refused_before_anybody_is_asked(leader, url):
+def test_url_that_no_node_can_have_is_refused_before_anybody_is_asked(node, url):
     with pytest.raises(InvalidCommandError, match="The URL"):
         perform(Operation("set_url", "c", url))
 

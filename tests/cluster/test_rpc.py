@@ -57,10 +57,9 @@ def test_member_has_an_operation_planned(leader):
     assert leader.state.snapshot_index == 0
 
 
-@pytest.mark.parametrize("name", ["operate", "probe", "digest"])
-def test_stranger_is_refused(leader, name):
-    body = OPERATION if name == "operate" else {}
-    assert post(name, body, "x").status_code == 404
+def test_stranger_is_refused(leader):
+    for name, body in {"operate": OPERATION, "probe": {}, "digest": {}}.items():
+        assert post(name, body, "x").status_code == 404, name
     assert leader.state.snapshot_index == 0
 
 
@@ -70,9 +69,8 @@ def test_refused_operation_is_a_conflict_that_says_why():
     assert "There is no member x" in response.json()["detail"]
 
 
-@pytest.mark.parametrize(
-    ("change", "status"),
-    [
+def test_malformed_operation_is_refused(leader):
+    for change, status in [
         ({"name": "erase"}, 422),
         ({"name": "set_url", "node_id": "c", "address": "ftp://c"}, 422),
         ({"node_id": "c"}, 400),
@@ -81,17 +79,14 @@ def test_refused_operation_is_a_conflict_that_says_why():
         ({"promote": "yes"}, 400),
         ({"more": 1}, 400),
         ({"name": None}, 400),
-    ],
-    ids=str,
-)
-def test_malformed_operation_is_refused(leader, change, status):
-    assert post("operate", {**OPERATION, **change}).status_code == status
+    ]:
+        assert post("operate", {**OPERATION, **change}).status_code == status, change
     assert leader.state.snapshot_index == 0
 
 
-@pytest.mark.parametrize("name", ["describe", "probe", "digest"])
-def test_question_with_more_in_it_is_refused(name):
-    assert post(name, {"more": 1}).status_code == 400
+def test_question_with_more_in_it_is_refused():
+    for name in ["describe", "probe", "digest"]:
+        assert post(name, {"more": 1}).status_code == 400, name
 
 
 def test_node_describes_itself_to_any_node_with_the_secret(leader):

@@ -15,7 +15,7 @@ from raft_config.exceptions import InvalidImportError
 from raft_config.live.exchange import file_formats, import_export
 from raft_config.schema import Setting
 
-pytestmark = pytest.mark.django_db(transaction=True)
+pytestmark = pytest.mark.django_db
 
 SETTINGS = {
     "SITE_NAME": Setting("Shop"),

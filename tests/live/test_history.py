@@ -87,9 +87,8 @@ def several(do):
     )
 
 
-@pytest.mark.parametrize(
-    ("asked", "indexes"),
-    [
+def test_history_is_filtered(several):
+    for asked, indexes in [
         ({}, [3, 2, 1]),
         ({"names": ["X"]}, [3, 1]),
         ({"names": []}, []),
@@ -104,10 +103,8 @@ def several(do):
         ({"after_index": 1}, [3, 2]),
         ({"limit": 2}, [3, 2]),
         ({"limit": 1, "before_index": 3, "names": ["X"]}, [1]),
-    ],
-)
-def test_history_is_filtered(several, asked, indexes):
-    assert [each.index for each in history.changes(**asked)] == indexes
+    ]:
+        assert [each.index for each in history.changes(**asked)] == indexes, asked
 
 
 def test_page_does_not_end_within_an_entry(do):

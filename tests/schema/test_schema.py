@@ -115,19 +115,20 @@ def test_default_decides_the_type_and_the_stored_text_names_it(default, kind, te
         ),
     ],
 )
-@pytest.mark.parametrize("secret", [False, True])
-def test_every_value_of_a_type_comes_back_the_same(kind, values, secret):
-    setting = Setting(None, type=kind, secret=secret, choices=A_OR_B if kind == "choices" else ())
+def test_every_value_of_a_type_comes_back_the_same(kind, values):
+    choices = A_OR_B if kind == "choices" else ()
+    both = [Setting(None, type=kind, secret=each, choices=choices) for each in (False, True)]
 
     @given(values)
     def check(value):
         # Where clocks change, Python finds a local time unequal to the same instant in UTC.
         expected = value.astimezone(UTC) if kind == "datetime" else value
-        assert setting.decode(setting.encode(value)) == expected
-        text = setting.encode_plain(value)
-        assert setting.decode(text) == expected
-        assert setting.encode_plain(setting.decode(text)) == text
-        assert setting.from_json(setting.to_json(value)) == setting.clean(value)
+        for setting in both:
+            assert setting.decode(setting.encode(value)) == expected
+            text = setting.encode_plain(value)
+            assert setting.decode(text) == expected
+            assert setting.encode_plain(setting.decode(text)) == text
+            assert setting.from_json(setting.to_json(value)) == setting.clean(value)
 
     with override_settings(RAFT_CONFIG={"ENCRYPTION_KEYS": ["k" * 32]}):
         check()
