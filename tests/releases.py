@@ -19,5 +19,6 @@ def code_of(commit: str, folder: Path) -> Path:
     if archive.returncode:
         pytest.skip(f"this checkout has no commit {commit}")
     with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
-        files.extractall(folder, filter="data")
+        files.extraction_filter = getattr(tarfile, "data_filter", None)  # Debian 12's lacks it
+        files.extractall(folder)  # noqa: S202 - our own history
     return folder
