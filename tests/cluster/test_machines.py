@@ -116,6 +116,13 @@ def test_doctor_names_the_command_first_and_blames_no_url(halted):
     assert not {"no-leader", "not-at-own-url", "halted"} & {each["code"] for each in others}
 
 
+@pytest.mark.parametrize(("missed", "code"), [(1, "halted"), (0, "no-leader")])
+def test_doctor_waits_for_a_healthy_node_only_if_it_can_be_elected(halted, peers, missed, code):
+    peers.facts["b"] |= {"last_log_index": halted}
+    peers.facts["c"] |= {"halted_by": "", "may_lead": True, "last_log_index": halted - missed}
+    assert findings("raft_doctor")[0]["code"] == code
+
+
 @pytest.mark.parametrize(
     ("facts", "refusal"),
     [

@@ -166,10 +166,17 @@ def _all_halted(observed: Observation) -> list[Facts]:
     if ETCD in observed.configuration.voters:
         return [observed.own] if observed.own.halted_by else []
     up = [each.facts for each in observed.voters if each.is_up and each.facts]
-    if len(up) < observed.configuration.majority or not all(each.halted_by for each in up):
+    halted, majority = [each for each in up if each.halted_by], observed.configuration.majority
+    # Halted nodes still vote, but not for a node that has missed the entry at which they stopped.
+    can_lead = any(
+        each.node_id == observed.leader_id or sum(other.log <= each.log for other in up) >= majority
+        for each in up
+        if not each.halted_by
+    )
+    if len(up) < majority or not halted or can_lead:
         return []
-    furthest = max(up, key=lambda each: each.last_applied)
-    return [each for each in up if each.halted_by == furthest.halted_by]
+    furthest = max(halted, key=lambda each: each.last_applied)
+    return [each for each in halted if each.halted_by == furthest.halted_by]
 
 
 def _quorum(observed: Observation) -> Finding:
