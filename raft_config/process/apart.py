@@ -52,9 +52,14 @@ def query_in_thread(
     """Run a query in a thread with a connection of its own, which sees every committed change.
 
     Raises what it raises, or TimeoutError; without `seconds` only the database's limits apply.
+    If no thread can be started, the query runs here, on another connection, with no time limit.
     """
     call = Call(own_connections(alias)(query))
-    start_thread("raft-load", call)
+    try:
+        start_thread("raft-load", call)
+    except RuntimeError:  # the process is ending, or has reached its limit of threads
+        with refresher_of(get_config()).connections.lent(alias):
+            return query()
     wait(call.done, math.inf if seconds is None else seconds)
     if not call.done.is_set():
         raise TimeoutError(f"The database {alias!r} did not answer within {seconds:g} s.")
