@@ -75,7 +75,8 @@ class GoBackView(WritingView):
         if not self.body.get("dry_run"):
             return self.once(self._propose)
         plan, user = self.plan(), self.request.user
-        if not plan.is_empty and permissions.may_change_all(user, plan.names):
+        is_refused_anyway = plan.changed_since or plan.unreadable
+        if plan.names and not is_refused_anyway and permissions.may_change_all(user, plan.names):
             plan.validate()  # for others, its errors could tell about values that they may not see
         seen = plan.only(permissions.viewable(user))
         return self.preview(seen, overtaken=list(seen.changed_since))
