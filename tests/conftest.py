@@ -14,7 +14,7 @@ from raft_config.process import connections, refresher
 
 from .quick_starts import quick_starts
 
-IS_MISSING = re.compile("not installed|could not import|has no commit|no Chromium|C compiler")
+IS_MISSING = re.compile("not installed|could not import|has no commit|Chromium|C compiler")
 
 compat.notices_tests = False
 connections.is_under_test = lambda: True  # a kept one would outlive the test's database
@@ -34,12 +34,19 @@ def pytest_addoption(parser):
 
 
 @pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report(collector):
+    return _failed_if_missing((yield), collector.config)
+
+
+@pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item):
-    report = yield
-    if report.skipped and item.config.getoption("--no-missing"):
-        reason = report.longrepr[-1]
-        if not hasattr(report, "wasxfail") and IS_MISSING.search(reason):
-            report.outcome, report.longrepr = "failed", reason
+    return _failed_if_missing((yield), item.config)
+
+
+def _failed_if_missing(report, config):
+    is_skipped = report.skipped and not hasattr(report, "wasxfail")
+    if is_skipped and config.getoption("--no-missing") and IS_MISSING.search(report.longrepr[-1]):
+        report.outcome, report.longrepr = "failed", report.longrepr[-1]
     return report
 
 

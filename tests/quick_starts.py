@@ -48,7 +48,8 @@ class Forked(subprocess.Popen):
         execute = super()._execute_child
         given = SimpleNamespace(**inspect.signature(execute).bind(*arguments).arguments)
         environment = dict(os.environ if given.env is None else given.env)
-        if not (_is_of_a_node(given) and _server().has_started_like(environment)):
+        server = _is_of_a_node(given) and _server_of(environment.get("NODE_ID"))
+        if not (server and server.has_started_like(environment)):
             execute(*arguments)
             return
         order = {
@@ -58,7 +59,7 @@ class Forked(subprocess.Popen):
             "start_new_session": given.start_new_session,
         }
         ends = (given.p2cread, given.c2pwrite, given.errwrite)
-        self.pid = _server().fork(order, [own if end < 0 else end for own, end in enumerate(ends)])
+        self.pid = server.fork(order, [own if end < 0 else end for own, end in enumerate(ends)])
         self._child_created = True
         self._close_pipe_fds(
             *(given.p2cread, given.p2cwrite, given.c2pread, given.c2pwrite),
@@ -108,7 +109,10 @@ class _Server:
         self._process.wait()
 
 
-_server = cache(_Server)
+@cache
+def _server_of(_node_id):
+    """Forks share the seed of `hash`. Nodes must not, or they would all order their sets alike."""
+    return _Server()
 
 
 def _read_at_start(environment):
