@@ -93,9 +93,18 @@ def _captured(cluster: FaultyCluster) -> list[tuple[str, bytes]]:
         follower = cluster.followers()[0]
         cluster.manage(cluster.wait_for_leader(), "raft_transfer", "--yes", follower)
         wait_for(lambda: team.succeeded() >= 50)
+        wait_for(lambda: {"propose", "read_index"} <= _calls_to(cluster, follower))
     cluster.links.captures = False
     wait_for(lambda: cluster.leader() is not None and _are_level(cluster))
     return cluster.links.captured
+
+
+def _calls_to(cluster: FaultyCluster, node_id: str) -> set[str]:
+    return {_name_of(request) for to, request in list(cluster.links.captured) if to == node_id}
+
+
+def _name_of(request: bytes) -> str:
+    return request.split(b" ", 2)[1].decode().split("/")[-2]
 
 
 def _forget_nonces(cluster: FaultyCluster) -> None:
@@ -136,10 +145,9 @@ def _send_again(
 
 
 def _send(cluster: FaultyCluster, node_id: str, request: bytes) -> tuple[str, int]:
-    name = request.split(b" ", 2)[1].decode().split("/")[-2]
     with socket.create_connection((HOST, cluster.cluster.node(node_id).port), 30) as connection:
         connection.sendall(request)
-        return name, int(connection.recv(100).split(b" ", 2)[1])
+        return _name_of(request), int(connection.recv(100).split(b" ", 2)[1])
 
 
 def _are_level(cluster: FaultyCluster) -> bool:
