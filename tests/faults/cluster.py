@@ -92,9 +92,11 @@ class FaultyCluster:
         """A machine that is dead, and was removed: another one joins in its place."""
         self.cluster = replace(self.cluster, anew=self.cluster.anew | {node_id})
         node = self.cluster.node(node_id)
+        # The main file first: without its write-ahead log, `Watch` would read an old state from it.
+        (node.folder / "db.sqlite3").unlink(missing_ok=True)
+        self.lives[node_id] += 1
         for path in node.folder.glob("db.sqlite3*"):
             path.unlink()
-        self.lives[node_id] += 1
         self._begin_one(node)
 
     def start(self, node_id: str, *kinds: str) -> None:

@@ -43,7 +43,8 @@ class ProxiedCluster(MeasuredCluster):
     def environment(self, node: Node) -> dict[str, str]:
         founders = self.nodes[: self.founders]
         joins = bool(node.join) or node.node_id in self.anew
-        at = next(each for each in founders if each.node_id not in {node.node_id, *self.anew})
+        others = (each for each in founders if each.node_id != node.node_id)
+        at = min(others, key=lambda each: each.node_id in self.anew)
         found = {
             **super().environment(node),
             "RAFT_URL": self.proxied(node),
