@@ -57,9 +57,9 @@ class FaultyCluster:
 
     def begin(self) -> None:
         """Make the databases, start the founders, and wait for a leader."""
-        make_databases(self.cluster)
         for node in self.cluster.nodes:
             self._admit(node)
+        make_databases(self.cluster)
         processes.prepare(self.cluster)
         for node in self.cluster.nodes:
             self.start(node.node_id)
