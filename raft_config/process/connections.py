@@ -26,7 +26,7 @@ from django.db.backends.base.base import BaseDatabaseWrapper
 
 from ..compat import driver_of, has_failed, is_under_test
 from ..storage.vendors import vendor_class
-from .forks import is_about_to_fork
+from .forks import fork_gate, is_about_to_fork
 from .listening import Listener, listen
 from .threads import run_blocking
 
@@ -105,6 +105,7 @@ class Connections:
     def __bool__(self) -> bool:
         return bool(self._kept)
 
+    @fork_gate.passing()
     def run(self, query: Callable[[], Found], is_current: Callable[[Found], bool]) -> Found:
         """Make a short query of the node's database, and return what it finds.
 
@@ -127,6 +128,7 @@ class Connections:
         with self._borrowed(alias) as own, own.in_place():
             yield
 
+    @fork_gate.passing()
     def renew_if_old(self) -> None:
         """Open the next connection to the node's database while reads still have the old one."""
         old = self._kept.get(self._alias)

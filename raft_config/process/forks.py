@@ -5,13 +5,18 @@ from __future__ import annotations
 import logging
 import os
 import sys
-from collections.abc import Callable
-from contextlib import suppress
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from functools import cache
 from importlib import import_module
 from typing import Any, Final
 
 logger = logging.getLogger("raft_config")
+
+FORK_SECONDS = 2.0
+"""How long a fork waits for a query. One that takes longer is probably waiting for the network."""
 
 _in_child: Final[list[Callable[[], None]]] = []
 _pid = os.getpid()
@@ -27,6 +32,45 @@ def on_fork(
     _in_child.append(in_child)
     if hasattr(os, "register_at_fork"):  # not on Windows
         os.register_at_fork(before=before or int, after_in_parent=in_parent or int)
+
+
+class ForkGate:
+    """Makes a fork wait until no other thread is inside a database driver.
+
+    The child would inherit the locks that such a thread holds, such as OpenSSL's, but not the
+    thread. Its own first connection would then hang, and it would never see another change.
+    """
+
+    def __init__(self) -> None:
+        self.reset()
+
+    def reset(self) -> None:
+        self._lock = threading.RLock()
+        self._inside: set[object] = set()
+
+    @contextmanager
+    def passing(self) -> Iterator[None]:
+        """Let no fork happen during the block, unless it takes longer than `FORK_SECONDS`."""
+        mine = object()
+        with self._lock:
+            self._inside.add(mine)
+        try:
+            yield
+        finally:
+            self._inside.discard(mine)
+
+    def close(self) -> None:
+        """Let nobody in until `open`, and wait for those who are inside."""
+        self._lock.acquire()
+        deadline = time.monotonic() + FORK_SECONDS
+        while self._inside and time.monotonic() < deadline:
+            time.sleep(0.002)
+
+    def open(self) -> None:
+        self._lock.release()
+
+
+fork_gate: Final = ForkGate()
 
 
 def notice_fork() -> None:

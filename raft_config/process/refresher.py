@@ -50,7 +50,7 @@ from ..storage.local.version_file import (
 from ..storage.queries import Outlook
 from .asking import Ask, NeedsThreadError, any_result, ask_here_if_harmless
 from .connections import Connections
-from .forks import notice_fork, on_fork
+from .forks import fork_gate, notice_fork, on_fork
 from .loader import Keep, Loader, Stored
 from .outages import OutageLog
 from .threads import Call, run_in_thread, wait
@@ -361,10 +361,16 @@ def _close_connections() -> None:
         refresher.connections.close_unused(0.0)
 
 
+def _prepare_fork() -> None:
+    fork_gate.close()
+    _close_connections()
+
+
 def _start_again() -> None:
+    fork_gate.reset()
     for refresher in refreshers.values():
         refresher.start_again()
 
 
-on_fork(before=_close_connections, in_child=_start_again)
+on_fork(before=_prepare_fork, in_parent=fork_gate.open, in_child=_start_again)
 atexit.register(_close_connections)

@@ -5,6 +5,7 @@ import math
 import os
 import sys
 import threading
+import time
 from contextvars import ContextVar
 from types import SimpleNamespace
 
@@ -16,6 +17,7 @@ from raft_config import config
 from raft_config.conf import get_config
 from raft_config.models import Node, StoredValue
 from raft_config.process import connections as own
+from raft_config.process import forks
 from raft_config.process import refresher as module
 from raft_config.process.apart import query_apart, query_in_thread
 from raft_config.process.refresher import refresher_of
@@ -305,3 +307,28 @@ def test_pool_of_any_database_is_left_to_the_site(monkeypatch):
     monkeypatch.setitem(connections.settings, "replica", entry)
     found = query_in_thread("default", lambda: connections["replica"].settings_dict, None)
     assert ("pool" in found["OPTIONS"], entry["OPTIONS"]) == (False, {"pool": True})
+
+
+@pytest.mark.filterwarnings("ignore:.*is multi-threaded, use of fork:DeprecationWarning")
+def test_fork_waits_until_no_thread_is_inside_the_driver(database, monkeypatch):
+    """The child would inherit the lock, which stands for one of OpenSSL, but not its holder."""
+    monkeypatch.setattr(forks, "FORK_SECONDS", PATIENCE_SECONDS)
+    lock, is_forking = threading.Lock(), threading.Event()
+
+    def query():
+        with lock:
+            assert is_forking.wait(PATIENCE_SECONDS)
+
+    def pause(_seconds):
+        is_forking.set()
+
+    thread = start_thread("raft-load", refresher().connections.run, query, lambda _: True)
+    eventually(lock.locked)
+    monkeypatch.setattr(forks, "time", SimpleNamespace(monotonic=time.monotonic, sleep=pause))
+    if not (child := os.fork()):
+        os._exit(lock.locked())
+    is_forking.set()
+    thread.join()
+    assert os.waitpid(child, 0)[1] == 0
+    refresher().expire()
+    assert (config.LIMIT, refresher().problem) == (20, None)  # the parent may ask again
