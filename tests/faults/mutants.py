@@ -129,16 +129,16 @@ MUTANTS: dict[str, Mutant] = {
         edit(transition._conflicts, "!= expected_index", "!= expected_index and False"),
         "duplicates",
     ),
-    "processes are not told of what was applied": Mutant(
-        edit(version_file.VersionFile.publish, "token = new_token()", "token = self.words[TOKEN]"),
-        "delays and reordering",
-    ),
     "applied again after a restart": Mutant(forget_what_was_applied, "leader killed"),
     "answered before it is applied here": Mutant(
         edit(proposals._answer_when_applied, "if not node.wait_until_applied(", "if False and ("),
         "delays and reordering",
     ),
     # seen by a test
+    "processes are not told of what was applied": Mutant(
+        edit(version_file.VersionFile.publish, "token = new_token()", "token = self.words[TOKEN]"),
+        test="tests/live/test_cache.py::test_pinned_reads_see_one_version",
+    ),
     "linearizable read without a round": Mutant(
         read_without_a_round,
         test="tests/node/test_node.py::test_read_without_a_majority_is_unavailable",
