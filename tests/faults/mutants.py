@@ -130,11 +130,14 @@ MUTANTS: dict[str, Mutant] = {
         "duplicates",
     ),
     "applied again after a restart": Mutant(forget_what_was_applied, "leader killed"),
+    # seen by a test
     "answered before it is applied here": Mutant(
         edit(proposals._answer_when_applied, "if not node.wait_until_applied(", "if False and ("),
-        "delays and reordering",
+        test=(
+            "tests/live/test_proposals.py"
+            "::test_change_that_this_node_does_not_apply_in_time_is_of_unknown_outcome"
+        ),
     ),
-    # seen by a test
     "processes are not told of what was applied": Mutant(
         edit(version_file.VersionFile.publish, "token = new_token()", "token = self.words[TOKEN]"),
         test="tests/live/test_cache.py::test_pinned_reads_see_one_version",

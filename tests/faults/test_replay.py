@@ -93,13 +93,13 @@ def _captured(cluster: FaultyCluster) -> list[tuple[str, bytes]]:
         follower = cluster.followers()[0]
         cluster.manage(cluster.wait_for_leader(), "raft_transfer", "--yes", follower)
         wait_for(lambda: team.succeeded() >= 50)
-        wait_for(lambda: {"propose", "read_index"} <= _calls_to(cluster, follower))
+        wait_for(lambda: {"propose", "read_index"} <= _calls_to(cluster, cluster.leader()))
     cluster.links.captures = False
     wait_for(lambda: cluster.leader() is not None and _are_level(cluster))
     return cluster.links.captured
 
 
-def _calls_to(cluster: FaultyCluster, node_id: str) -> set[str]:
+def _calls_to(cluster: FaultyCluster, node_id: str | None) -> set[str]:
     return {_name_of(request) for to, request in list(cluster.links.captured) if to == node_id}
 
 

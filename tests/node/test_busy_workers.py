@@ -102,3 +102,5 @@ def test_nodes_whose_workers_have_stopped_elect_a_leader(nodes):
     nodes.kill(leader)
     survivor = next(each for each in "abc" if each != leader)
     assert "error" not in nodes.agents[survivor].ask(set="after an election", timeout=60)
+    nodes.start(leader)  # the other tests need all three
+    wait_for(nodes.are_level)
