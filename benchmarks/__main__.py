@@ -1,4 +1,4 @@
-"""All measurements of docs/benchmarks.md, one after the other, each in a process of its own.
+"""The tables of docs/benchmarks.md, one after the other, each in a process of its own.
 
 They need etcd, Redis and PostgreSQL, which `.ci/run` installs.
 """
@@ -7,14 +7,14 @@ import subprocess
 import sys
 
 MEASUREMENTS = (
-    *("read", "conditions", "start", "request", "admin", "many_settings"),
-    *("one_node", "reach", "writes", "beside", "beside.engine"),
-    *("failover --when resting --kills 3", "failover --when unasked --kills 2"),
-    *("idle", "growth", "catch_up", "regions"),
+    *("read", "conditions", "writes --rounds 8", "beside --rounds 3", "one_node"),
+    *("request --rounds 50", "start --starts 20", "admin --saves 5", "reach --changes 9"),
+    *("beside.engine --rounds 2", "many_settings --repeat 3"),
+    *("failover --when resting --kills 2", "failover --when unasked --kills 1", "idle"),
 )
 
 for measurement in MEASUREMENTS:
-    server = ["tests/postgres.sh"] if measurement == "reach" else []
+    server = ["tests/postgres.sh"] if measurement.startswith("reach") else []
     words = ["-m", *f"benchmarks.{measurement}".split()]
     print("--", *server, "python", *words, flush=True)
     subprocess.run([*server, sys.executable, *words], check=True)  # noqa: S603 - our own command

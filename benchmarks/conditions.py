@@ -12,7 +12,6 @@ import statistics
 import tempfile
 import timeit
 from collections.abc import Callable, Mapping
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -20,20 +19,17 @@ from .both import set_up
 from .read import Repeated, nanoseconds
 
 PLAIN, FLAG = "PLAIN", "NEW_CHECKOUT"
-MANY = {f"MANY_{number}": (f"value {number}", "") for number in range(1000)}
-CONDITIONS = 10
 
 
 def main() -> None:
-    """Print the cost of a read, and of loading many settings after a change."""
+    """Print the cost of a read."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=7)
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="raft-config-bench-") as folder:
-        declarations = {PLAIN: (False, ""), FLAG: (False, ""), **MANY}
+        declarations = {PLAIN: (False, ""), FLAG: (False, "")}
         set_up(Path(folder), declarations, apps=["waffle"])
         print_reads(options.rounds)
-        print_loads(options.rounds)
 
 
 def print_reads(rounds: int) -> None:
@@ -130,41 +126,6 @@ def openfeature_client() -> Callable[[Any], bool]:
         return client.get_boolean_value(FLAG, False, context)  # noqa: FBT003 - its API
 
     return ask
-
-
-def print_loads(rounds: int) -> None:
-    """What a process does after a change, with 1,000 values set, without and with conditions."""
-    from raft_config import Conditional, config  # noqa: PLC0415 - Django is set up by now
-
-    config.update(dict.fromkeys(MANY, "plain"))
-    print(f"loading 1,000 values after a change: {milliseconds(reload, rounds):.1f} ms")
-    cases = {f"user is user{number}": f"value {number}" for number in range(CONDITIONS)}
-    config.update({name: Conditional("plain", cases) for name in MANY})
-    print(f"the same with {CONDITIONS} conditions each: {milliseconds(reload, rounds):.1f} ms")
-    print(f"the same in a new process: {milliseconds(load, rounds):.1f} ms")
-
-
-def reload() -> None:
-    """As a process does that sees the change of one setting."""
-    from raft_config.live.cache import NO_TOKEN, latest, state  # noqa: PLC0415 - Django is set up
-
-    if state.loaded is not None:
-        state.loaded = replace(state.loaded, token=NO_TOKEN)
-    latest()
-
-
-def load() -> None:
-    """As a process does that has read nothing yet."""
-    from raft_config.live.cache import latest, state  # noqa: PLC0415 - Django is set up by now
-
-    state.forget()
-    latest()
-
-
-def milliseconds(call: Callable[[], None], rounds: int) -> float:
-    """The median, after a first call that does not count."""
-    call()
-    return statistics.median(1000 * timeit.timeit(call, number=1) for _ in range(3 * rounds))
 
 
 if __name__ == "__main__":
