@@ -56,7 +56,7 @@ class ClaimingVisitor(FlagVisitor):
 
     @property
     def visitor_id(self) -> str:
-        # A logged-in user is in the same share as on the site's pages, whatever the targeting key.
+        # A logged-in user is in the same share as on the site's pages, with any targeting key.
         return str(self.attribute("user") or self._claimed_key or super().visitor_id)
 
     def attribute(self, name: str) -> Any:

@@ -41,7 +41,7 @@ class Watcher:
         self._refresher: Refresher | None = None
         """The refresher whose worker calls the listeners; None while not listening."""
         self._announced: Loaded | None = None
-        """The values that the listeners were last told about."""
+        """The values that were last announced to the listeners."""
         self._failures = 0
 
     def listen(self, **_: Any) -> None:
