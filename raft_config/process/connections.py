@@ -205,6 +205,7 @@ class Connections:
 def _connection_to(alias: str) -> BaseDatabaseWrapper:
     connection = connections.create_connection(alias)
     connection.inc_thread_sharing()
+    connection.connect = fork_gate.passing()(connection.connect)  # type: ignore[method-assign]
     entry = connection.settings_dict
     options = {**vendor_class(connection)(connection).limits_for_silence(), **entry["OPTIONS"]}
     options.pop("pool", None)

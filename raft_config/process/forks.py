@@ -16,7 +16,7 @@ from typing import Any, Final
 logger = logging.getLogger("raft_config")
 
 FORK_SECONDS = 2.0
-"""How long a fork waits for a query. One that takes longer is probably waiting for the network."""
+"""How long a fork waits for a thread. One that takes longer is probably waiting for the network."""
 
 _in_child: Final[list[Callable[[], None]]] = []
 _pid = os.getpid()
@@ -35,7 +35,7 @@ def on_fork(
 
 
 class ForkGate:
-    """Makes a fork wait until no other thread is inside a database driver.
+    """Makes a fork wait while a thread of ours reads settings, connects or sends a notification.
 
     The child would inherit the locks that such a thread holds, such as OpenSSL's, but not the
     thread. Its own first connection would then hang, and it would never see another change.
@@ -60,11 +60,16 @@ class ForkGate:
             self._inside.discard(mine)
 
     def close(self) -> None:
-        """Let nobody in until `open`, and wait for those who are inside."""
-        self._lock.acquire()
+        """Wait until nobody is inside, and then let nobody in until `open`.
+
+        The gate stays open during the wait, so that a slow receiver holds up no read.
+        """
         deadline = time.monotonic() + FORK_SECONDS
+        self._lock.acquire()
         while self._inside and time.monotonic() < deadline:
+            self._lock.release()
             time.sleep(0.002)
+            self._lock.acquire()
 
     def open(self) -> None:
         self._lock.release()

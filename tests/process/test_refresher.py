@@ -15,11 +15,12 @@ from django.test import Client
 
 from raft_config import config
 from raft_config.conf import get_config
+from raft_config.live.notify import channels
 from raft_config.models import Node, StoredValue
 from raft_config.process import connections as own
 from raft_config.process import forks
 from raft_config.process import refresher as module
-from raft_config.process.apart import query_apart, query_in_thread
+from raft_config.process.apart import own_connections, query_apart, query_in_thread
 from raft_config.process.refresher import refresher_of
 from raft_config.process.threads import start_thread, wait
 from raft_config.schema import Setting, declared
@@ -309,26 +310,46 @@ def test_pool_of_any_database_is_left_to_the_site(monkeypatch):
     assert ("pool" in found["OPTIONS"], entry["OPTIONS"]) == (False, {"pool": True})
 
 
+def read_with(work, _monkeypatch):
+    refresher().connections.run(work, lambda _: True)
+
+
+def connect_with(work, monkeypatch):
+    refresher().connections.close_unused(0.0)
+    monkeypatch.setattr(type(connections["default"]), "connect", lambda _: work())
+    with own_connections("default"):
+        connections["default"].connect()
+
+
+def notify_with(work, monkeypatch):
+    monkeypatch.setitem(channels.CHANNELS, "CALL", lambda *_: work())
+    channels.deliver(SimpleNamespace(kind="CALL"), None)
+
+
 @pytest.mark.filterwarnings("ignore:.*is multi-threaded, use of fork:DeprecationWarning")
-def test_fork_waits_until_no_thread_is_inside_the_driver(database, monkeypatch):
+@pytest.mark.parametrize("job", [read_with, connect_with, notify_with])
+def test_fork_waits_until_no_thread_is_inside_a_library(database, monkeypatch, job):
     """The child would inherit the lock, which stands for one of OpenSSL, but not its holder."""
     monkeypatch.setattr(forks, "FORK_SECONDS", PATIENCE_SECONDS)
     lock, is_forking = threading.Lock(), threading.Event()
 
-    def query():
+    def work():
         with lock:
             assert is_forking.wait(PATIENCE_SECONDS)
+            with forks.fork_gate.passing():  # the waiting fork holds up nobody
+                pass
 
     def pause(_seconds):
         is_forking.set()
 
-    thread = start_thread("raft-load", refresher().connections.run, query, lambda _: True)
-    eventually(lock.locked)
-    monkeypatch.setattr(forks, "time", SimpleNamespace(monotonic=time.monotonic, sleep=pause))
-    if not (child := os.fork()):
-        os._exit(lock.locked())
-    is_forking.set()
-    thread.join()
+    with monkeypatch.context() as patches:
+        thread = start_thread("raft-load", job, work, patches)
+        eventually(lock.locked)
+        patches.setattr(forks, "time", SimpleNamespace(monotonic=time.monotonic, sleep=pause))
+        if not (child := os.fork()):
+            os._exit(lock.locked())
+        is_forking.set()
+        thread.join()
     assert os.waitpid(child, 0)[1] == 0
     refresher().expire()
     assert (config.LIMIT, refresher().problem) == (20, None)  # the parent may ask again

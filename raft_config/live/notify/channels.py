@@ -29,6 +29,7 @@ from ...compat import send_noting_refusals
 from ...conf import get_config, name_of
 from ...conf.options import Target
 from ...process.apart import query_in_thread
+from ...process.forks import fork_gate
 from ...schema.callables import load_callable
 from .messages import Message
 
@@ -75,7 +76,7 @@ def deliver(target: Target, message: Message, reached: Sequence[str] = ()) -> Ou
 
     Only the type of an error is reported, because its message may contain the URL.
     """
-    channel = CHANNELS[target.kind]
+    channel = fork_gate.passing()(CHANNELS[target.kind])
     try:
         # In a thread, because nothing else limits a callable, or a server that answers slowly.
         return query_in_thread(
