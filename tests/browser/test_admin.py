@@ -270,7 +270,7 @@ def test_editor_is_used_with_the_keyboard_alone(person):
     field.focus()
     ada.page.keyboard.press("Control+A")
     ada.page.keyboard.type(name)
-    with ada.page.expect_navigation():
+    with ada.page.expect_event("load"):
         ada.page.keyboard.press("Enter")
     assert "Saved:" in ada.text()
 
@@ -313,7 +313,7 @@ def pages(ada):
         other = ada.context.new_page()
         other.goto(f"{ada.admin}{LIST}edit/?name=SHOP_NAME")
         other.fill("[name='value-SHOP_NAME']", fresh("Other"))
-        with other.expect_navigation():
+        with other.expect_event("load"):
             other.click("[name=_save]")
         other.close()
         ada.press("Save")

@@ -108,7 +108,7 @@ def row(person, node_id):
 def act(person, action, node_id=""):
     """Open an action from the page, and confirm it."""
     suffix = f"-{node_id}" if node_id else ""
-    with person.page.expect_navigation():
+    with person.page.expect_event("load"):
         person.page.locator(f"#raft-{action}{suffix}").click()
 
 
