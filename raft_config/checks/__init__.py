@@ -23,7 +23,7 @@ and a warning for a single node, which has no votes to lose. An id always means 
                     W039 state machines in another database   W041 no fullfsync on macOS
     online          E/W011 not WAL   E/W012 no flushes   E/W013 synchronous_commit off
                     E/W014 a server that does not flush
-                    E/W018 another node's tables   E029 another engine's
+                    E/W018 another node's tables   E029 tables of another engine
                     W034 a database that does not answer
                     W036 PEERS and the members differ   W040 a state machine without its tables
                     E042 not utf8mb4   E043 READ UNCOMMITTED   E/W044 max_allowed_packet

@@ -145,7 +145,8 @@ class RaftConfig:
     default it comes from CSRF_TRUSTED_ORIGINS and ALLOWED_HOSTS."""
     timing: RaftSettings = field(default_factory=lambda: DEFAULT_TIMING)
     tick_interval_seconds: float = 1.0
-    """How often beat starts the task that drives the node; in `raft_node`, a tenth as often."""
+    """The time between two starts of the Celery task that drives the node. `raft_node` takes ten
+    times this."""
     rpc_timeout_seconds: float = RaftSettings().election_timeout_seconds
     """How long a node waits for the answer of a peer; by default the election timeout."""
     write_timeout_seconds: float = 5.0

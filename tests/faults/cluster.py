@@ -90,7 +90,7 @@ class FaultyCluster:
 
     def renew(self, node_id: str) -> None:
         """A machine that is dead, and was removed: another one joins in its place."""
-        self.cluster = replace(self.cluster, anew=self.cluster.anew | {node_id})
+        self.cluster = replace(self.cluster, emptied=self.cluster.emptied | {node_id})
         node = self.cluster.node(node_id)
         # The main file first: without its write-ahead log, `Watch` would read an old state from it.
         (node.folder / "db.sqlite3").unlink(missing_ok=True)

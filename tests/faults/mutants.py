@@ -138,7 +138,7 @@ MUTANTS: dict[str, Mutant] = {
             "::test_change_that_this_node_does_not_apply_in_time_is_of_unknown_outcome"
         ),
     ),
-    "processes are not told of what was applied": Mutant(
+    "processes do not learn of an applied entry": Mutant(
         edit(version_file.VersionFile.publish, "token = new_token()", "token = self.words[TOKEN]"),
         test="tests/live/test_cache.py::test_pinned_reads_see_one_version",
     ),

@@ -37,14 +37,14 @@ class ProxiedCluster(MeasuredCluster):
     """Whether each node has a clock of its own, which can be set."""
     dying_library: str = ""
     """What is preloaded so that a process dies in a flush."""
-    anew: frozenset[str] = frozenset()
+    emptied: frozenset[str] = frozenset()
     """Members that were replaced: they have joined again, with another database."""
 
     def environment(self, node: Node) -> dict[str, str]:
         founders = self.nodes[: self.founders]
-        joins = bool(node.join) or node.node_id in self.anew
+        joins = bool(node.join) or node.node_id in self.emptied
         others = (each for each in founders if each.node_id != node.node_id)
-        at = min(others, key=lambda each: each.node_id in self.anew)
+        at = min(others, key=lambda each: each.node_id in self.emptied)
         found = {
             **super().environment(node),
             "RAFT_URL": self.proxied(node),
