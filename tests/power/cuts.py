@@ -51,13 +51,14 @@ class Promises:
     refusals: int = 0
     """... and an event with it."""
     has_failed: bool = False
-    """The last event that would have changed something: it may stand on the disk all the same."""
+    """Whether a commit has failed since the last flushed one. It may be on the disk anyway."""
 
     def take(self, line: str) -> None:
         found = json.loads(line)
         if "event" in found:
             picture = Picture(found["hard"], found["whole"])
-            self.has_failed = self.has_failed and picture in self.events[-1:]
+            is_flushed = not self.events or picture.hard != self.events[-1].hard
+            self.has_failed = self.has_failed and not is_flushed
             self.events.append(picture)
             return
         if "fault" in found:
