@@ -9,6 +9,7 @@ import socket
 import subprocess
 import sys
 import sysconfig
+import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -67,6 +68,11 @@ class Container:
 
     def log(self):
         return (self.folder / "log").read_text()
+
+    def log_with_stacks(self):
+        self.send(signal.SIGURG)
+        time.sleep(1)
+        return self.log()
 
     def said(self, kind, words=""):
         """The process of each line of this kind that has these words."""
@@ -130,7 +136,10 @@ class WebServer(Container):
     def get(self, path):
         with requests.Session() as session:
             session.trust_env = False
-            return session.get(self.url + path, timeout=PATIENCE_SECONDS)
+            try:
+                return session.get(self.url + path, timeout=PATIENCE_SECONDS)
+            except requests.Timeout as error:
+                raise AssertionError(f"No answer. The log:\n{self.log_with_stacks()}") from error
 
     def probe(self):
         response = self.get(self.path)

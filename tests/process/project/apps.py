@@ -1,5 +1,7 @@
+import faulthandler
 import json
 import os
+import signal
 import time
 import warnings
 from importlib import import_module
@@ -33,6 +35,7 @@ class Shop(AppConfig):
     name = "project"
 
     def ready(self):
+        faulthandler.register(signal.SIGURG)  # other processes ignore this signal
         for path, seconds in json.loads(os.environ.get("SITE_TIMES", "{}")).items():
             module, name = path.split(".")
             setattr(import_module(f"raft_config.process.{module}"), name, seconds)
