@@ -20,12 +20,12 @@ from ..core.log import Entry, SnapshotMeta
 from ..core.state import NodeState
 from ..exceptions import InvariantViolatedError
 from ..models import NODE_ROW, AnsweredRequest, Change, Member, Node, ScheduledChange, StoredValue
-from ..state_machine import EMPTY_SNAPSHOT, digest_of
+from ..state_machine import EMPTY_SNAPSHOT, MUTED, Value, digest_of, dump_snapshot, load_snapshot
 from .durability import node_transaction
 from .home import place_of
 from .log import STORED_CHUNK_BYTES, DatabaseLog
 from .node_row import Columns, NodeRow, decode_configuration, decode_state, encode_state
-from .state_machine import HASHES, DatabaseMachine, hash_of
+from .state_machine import HASHES, VALUES, DatabaseMachine, hash_of
 from .transaction import mirror_members
 
 ProgressListener = Callable[[int, int], None]
@@ -65,26 +65,29 @@ def _is_unused(alias: str, state: NodeState) -> bool:
 
 
 def begin_from_backup(
-    alias: str, state: NodeState, data: bytes, entries: Sequence[Entry] = ()
+    alias: str, state: NodeState, data: bytes, entries: Sequence[Entry] = (), *, muted: str = ""
 ) -> None:
     """Forget everything, and begin with this state machine, as of the state's snapshot_index.
 
-    `entries` follow it, and are not committed yet.
+    `entries` follow it, and are not committed yet. `muted` is the text of the record MUTED, if any.
     """
     with node_transaction(alias, durable=True):
         NodeRow(alias).lock()
         DatabaseMachine(alias).restore(data)
-        _begin(alias, state, data, entries)
+        _begin(alias, state, data, entries, muted)
 
 
 def begin_as_survivor(
     alias: str,
     make_state: Callable[[NodeState], tuple[NodeState, Sequence[Entry]]],
     on_progress: ProgressListener = ignore_progress,
+    *,
+    muted: str = "",
 ) -> NodeState:
     """Keep all that the log holds, committed or not, as the state machine of a new cluster.
 
     `make_state` returns the new state for the present one, and the entries that follow it.
+    `muted` is as for `begin_from_backup`.
     """
     with node_transaction(alias, durable=True):
         row = NodeRow(alias).lock()
@@ -95,7 +98,7 @@ def begin_as_survivor(
             )
         before, data = _apply_whole_log(alias, row, on_progress)
         state, entries = make_state(before)
-        _begin(alias, state, data, entries)
+        _begin(alias, state, data, entries, muted)
     return state
 
 
@@ -150,8 +153,10 @@ def _apply_whole_log(
     return state, machine.snapshot()
 
 
-def _begin(alias: str, state: NodeState, data: bytes, entries: Sequence[Entry]) -> None:
+def _begin(alias: str, state: NodeState, data: bytes, entries: Sequence[Entry], muted: str) -> None:
     index, term = state.snapshot_index, state.last_log_term
+    if muted:
+        data = _mute(alias, data, Value(muted, index))
     meta = SnapshotMeta(index, term, state.configuration, len(data), digest_of(data))
     log = DatabaseLog(alias, base=(index, term))
     log.erase()
@@ -163,6 +168,18 @@ def _begin(alias: str, state: NodeState, data: bytes, entries: Sequence[Entry]) 
         last = entries[-1]
         state = replace(state, last_log_index=last.index, last_log_term=last.term)
     _store(alias, state, base)
+
+
+def _mute(alias: str, data: bytes, mark: Value) -> bytes:
+    """Store the record MUTED, and return the snapshot with it.
+
+    It cannot be an entry of the new log: until that is applied, a running process would take this
+    copy for the original, and register it as a site that sends.
+    """
+    VALUES.upsert(alias, [(MUTED, mark.text, mark.index)])
+    state, history = load_snapshot(data)
+    state.values[MUTED] = mark
+    return dump_snapshot(state, history)
 
 
 def _store(alias: str, state: NodeState, base: tuple[int, int]) -> None:

@@ -11,6 +11,7 @@ from django.core.management import call_command
 from django.test import Client
 
 from raft_config import config, metrics, status
+from raft_config.cluster.operate import recovery
 from raft_config.live.notify import muting
 from raft_config.models import Node, StoredValue
 from raft_config.node import copies
@@ -227,6 +228,32 @@ def test_backup_that_production_restores_on_a_new_machine_keeps_sending(
     config.set("LIMIT", 3)
     look()
     assert hook.values == [1, 2, 3]
+
+
+@pytest.mark.parametrize("way", ["restore", "detach"])
+def test_copy_is_muted_before_its_new_log_is_applied(
+    *, hook, backup, move, settings, monkeypatch, way
+):
+    """A running process of the site may look between the command's commit and its first tick."""
+    announce = recovery._announce
+
+    def look_first(*arguments):
+        assert muting.is_muted(get_node())
+        look()
+        announce(*arguments)
+
+    monkeypatch.setattr(recovery, "_announce", look_first)
+    move()
+    if way == "restore":
+        call_command("flush", interactive=False)
+        settings.SECRET_KEY = "of staging"
+        assert run(backup, "--yes", command="raft_restore").code == 0
+    else:
+        assert run("--detach", "--confirm=detach", command="raft_recover").code == 0
+    config.set("LIMIT", 3)
+    look()
+    assert (hook.values, codes()) == ([1], ["notify-muted"])
+    assert run(command="raft_verify").code == 0
 
 
 def test_backup_that_staging_restores_waits_for_an_operator(hook, backup, move, settings):

@@ -68,10 +68,10 @@ def restore_backup(node: Node, backup: Backup, *, user: str = "") -> NodeState:
     state = _founder(node, backup.index + 1, backup.term + 1, removed=())
     comment = f"Restored from the backup of node {backup.node_id}, index {backup.index}."
     facts = {"event": "restored", "cluster": backup.cluster_id, "index": backup.index}
-    entries = _audit(node, state, facts, comment, user, muted=_mark_after_restore(node))
+    entries, muted = _audit(node, state, facts, comment, user), _mark_after_restore(node)
     watcher.listen()  # before the change, so that the listeners of this process hear it too
     # A backup taken during a move to another engine would otherwise refuse every change.
-    begin_from_backup(node.config.database, state, without_seal(backup.data), entries)
+    begin_from_backup(node.config.database, state, without_seal(backup.data), entries, muted=muted)
     _announce(node, state, comment, user)
     watcher.announce()
     return state
@@ -209,9 +209,9 @@ def _continue_alone(
         index, term = before.last_log_index + 1, before.current_term + 1
         state = _founder(node, index, term, removed=removed)
         facts = {"event": event, "without": removed, "index": before.last_log_index}
-        return state, _audit(node, state, facts, comment, user, muted=muted)
+        return state, _audit(node, state, facts, comment, user)
 
-    return begin_as_survivor(node.config.database, make_state, on_progress)
+    return begin_as_survivor(node.config.database, make_state, on_progress, muted=muted)
 
 
 # -- from a copy
@@ -361,13 +361,7 @@ def _founder(node: Node, index: int, term: int, *, removed: Sequence[str]) -> No
 
 
 def _audit(
-    node: Node,
-    state: NodeState,
-    facts: Mapping[str, object],
-    comment: str,
-    user: str,
-    *,
-    muted: str,
+    node: Node, state: NodeState, facts: Mapping[str, object], comment: str, user: str
 ) -> list[Entry]:
     """Two entries that set and reset AUDIT_NAME, leaving a record in the history but no value."""
     note = Note(
@@ -378,9 +372,8 @@ def _audit(
         comment[:MAX_COMMENT_CHARACTERS],
     )
     text = json.dumps({**facts, "generation": state.configuration.generation})
-    marks = {MUTED: muted} if muted else {}
     commands = [
-        Command(uuid.uuid4().hex, values={AUDIT_NAME: text, **marks}, note=note),
+        Command(uuid.uuid4().hex, values={AUDIT_NAME: text}, note=note),
         Command(uuid.uuid4().hex, reset=(AUDIT_NAME,), note=note),
     ]
     return [
