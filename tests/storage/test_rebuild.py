@@ -12,7 +12,7 @@ from raft_config.core.state import Follower
 from raft_config.exceptions import InvariantViolatedError, UnknownCommandError
 from raft_config.models import LogEntry, SnapshotChunk
 from raft_config.models import Member as MemberRow
-from raft_config.state_machine import EMPTY_SNAPSHOT, digest_of
+from raft_config.state_machine import EMPTY_SNAPSHOT, MUTED, Value, digest_of, load_snapshot
 from raft_config.storage import DatabaseStorage, rebuild
 from raft_config.storage.rebuild import (
     begin_as_newcomer,
@@ -112,6 +112,13 @@ def test_backup_is_a_snapshot_of_a_cluster_of_one(monkeypatch, chunk_bytes):
 def test_backup_without_more_to_add_stands_at_its_founding():
     begin_from_backup("default", founder(), EMPTY_SNAPSHOT)
     assert DatabaseStorage("default", state_of).load() == founder()
+
+
+def test_muted_copy_has_its_mark_in_the_tables_and_in_the_snapshot():
+    begin_from_backup("default", founder(), EMPTY_SNAPSHOT, muted="true")
+    storage = DatabaseStorage("default", state_of)
+    state, _history = load_snapshot(storage.log.snapshot_chunk(0, 1 << 20))
+    assert storage.values() == state.values == {MUTED: Value("true", 9)}
 
 
 def test_survivor_keeps_all_of_its_log_committed_or_not():
