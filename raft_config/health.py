@@ -26,7 +26,7 @@ from django.views.decorators.cache import never_cache
 from django.views.decorators.http import require_safe
 
 from .exceptions import RaftConfigError
-from .live.cache import latest
+from .live.cache import latest, shows
 from .live.keys import lacks_key
 from .node.copies import Standing
 from .node.node import Node, get_node
@@ -137,7 +137,11 @@ def _fitness_for_visitors() -> tuple[str, list[str]]:
         return _last_problems.get(node, "" if loaded.version else "database"), ["database"]
     # An empty database cannot know whether the cluster is new, until it hears a leader.
     is_empty = not (state.last_applied or state.is_only_voter)
-    problem = _last_problems[node] = "nothing applied" if is_empty else node.why_behind(state)
+    problem = "nothing applied" if is_empty else node.why_behind(state)
+    # The entries are committed a moment before this process learns of them.
+    if not problem and _last_problems.get(node) != "" and not shows(state.last_applied):
+        problem = "catching up"
+    _last_problems[node] = problem
     found = {"database": loaded.refresher.problem is not None, "halted": bool(halted_by)}
     return problem, [name for name, is_so in found.items() if is_so]
 

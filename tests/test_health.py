@@ -12,9 +12,12 @@ from raft_config import health
 from raft_config.core.log import Entry
 from raft_config.core.state import node_with_snapshot
 from raft_config.health_check import RaftConfigReady
+from raft_config.live.cache import latest
 from raft_config.models import Event
+from raft_config.process.refresher import Refresher
 from raft_config.state_machine import Command, encode_command
 
+from .lone import stop_periodic_check
 from .peers import append, elect, from_peer
 from .storage.helpers import statements
 
@@ -207,6 +210,21 @@ def test_node_serves_visitors_once_it_has_caught_up_and_then_also_without_a_lead
     node.clock.skipped += 60
     node.tick()
     assert (ready(), values()) == ((503, ["no leader"]), (200, None))
+
+
+def test_first_good_answer_means_that_reads_show_what_was_applied(node, monkeypatch):
+    """The process that applies the entries tells the others only after its commit."""
+    first = node.state.configuration
+    named = first.with_member(replace(first.by_id["a"], incarnation=node.state.incarnation))
+    entries = Entry(1, 1), Entry(2, 1, configuration=replace(named, index=2))
+    node.receive(from_peer(node, append(1, *entries, commit=1)))
+    assert Client().get("/raft/health/values").status_code == 503
+    stop_periodic_check()
+    monkeypatch.setattr(Refresher, "publish", lambda *_: (0, 0))
+    node.receive(from_peer(node, append(1, *entries, commit=2)))
+    assert latest().version == 1
+    assert Client().get("/raft/health/values").status_code == 200
+    assert latest().version == 2
 
 
 def test_member_that_has_moved_from_etcd_serves_visitors_before_the_first_election(node):
