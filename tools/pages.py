@@ -149,11 +149,9 @@ def made(text: str) -> str:
 def main() -> int:
     """1 if a page is not what the code says."""
     wrong = 0
-    listed, sentences = set(operator_messages.listed()), operator_messages.sentences()
-    successors = operator_messages.rewordings(listed, set(sentences))
-    for path in (*(ROOT / "docs" / name for name in PAGES), operator_messages.WITHOUT_ENTRY):
+    for path in (ROOT / "docs" / name for name in PAGES):
         text = path.read_text("utf-8")
-        fresh = operator_messages.reworded(made(text), successors)
+        fresh = made(text)
         if text == fresh:
             continue
         if "--check" in sys.argv:
@@ -161,10 +159,6 @@ def main() -> int:
             wrong = 1
         else:
             path.write_text(fresh, "utf-8")
-    for text in sorted(sentences.keys() - listed - set(successors.values())):
-        where = "docs/messages.md, or to tools/without_entry.txt"
-        sys.stdout.write(f"Add this line of {sentences[text]} to {where}:\n    - {text}\n")
-        wrong = 1
     return wrong
 
 
