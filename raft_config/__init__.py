@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from .live.rollouts.counting import report_failure
     from .schema import Conditional, Setting, Settings
 
-__version__ = "0.1.0"
+__version__ = "0.2.0"
 
 __all__ = [
     "Conditional",
