@@ -29,6 +29,7 @@ from ..rollouts.shares import unwatched_steps
 from ..setting_state import SettingState, state_in
 from .advice import warnings_about, warnings_about_steps
 from .differences import Difference
+from .rule_warnings import redundancy_warnings, rules_matter
 from .trial import Present, is_node_muted, tried
 
 MAX_QUOTED: Final = 120
@@ -58,6 +59,8 @@ class Kind(StrEnum):
     """Nothing would take the roll-out back, or some of its steps."""
     CONDITIONS_KEPT = "conditions_kept"
     DOUBTFUL_CONDITION = "doubtful_condition"
+    REDUNDANT_RULE = "redundant_rule"
+    """A rule makes no difference to any visitor."""
     NOT_ON_TIME = "not_on_time"
     """No driver runs on this node, so a scheduled change would be late."""
     MUTED = "muted"
@@ -273,6 +276,9 @@ class _Change:
         """Why not every visitor gets the value that is set."""
         if not self.sets_value or (self.after.rollout and not self.after.is_off):
             return
+        for text in redundancy_warnings(self.name, self.after.conditional):
+            yield Consequence(Kind.REDUNDANT_RULE, self.name, text)
+        keeps_conditions = keeps_conditions and rules_matter(self.after.conditional)
         if self.after.is_off and self.name not in self.command.switch:
             text = _("%(name)s stays switched off for everybody until it is resumed.")
             yield self._say(Kind.HIDDEN, text)

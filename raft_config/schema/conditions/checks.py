@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from itertools import permutations
+from itertools import permutations, product
 from operator import ge, gt, le, lt
 from typing import Final
 
@@ -117,10 +117,7 @@ def _check_after(earlier: Sequence[Condition], condition: Condition) -> None:
     """Refuse it if earlier conditions take all of its visitors, or leave less than its share."""
     taken: defaultdict[str, float] = defaultdict(float)  # by what the shares are of
     for before in earlier:
-        if not all(
-            any(_implies(each, clause.operator, clause) for each in condition.comparisons)
-            for clause in before.comparisons
-        ):
+        if not is_within(condition, before):
             continue
         share = ALL if before.share is None else before.share
         taken[before.share_of] = round(taken[before.share_of] + share, 9)
@@ -134,6 +131,20 @@ def _check_after(earlier: Sequence[Condition], condition: Condition) -> None:
     total = round(taken[condition.share_of] + (condition.share or 0), 9)
     if condition.share not in {None, ALL} and total > ALL:
         raise SchemaError(noop("has a condition for more than %(all)d %% of the visitors"), all=ALL)
+
+
+def is_within(narrow: Condition, wide: Condition) -> bool:
+    """Whether every visitor who matches `narrow` surely matches `wide`. Shares are ignored."""
+    return all(
+        any(_implies(own, clause.operator, clause) for own in narrow.comparisons)
+        for clause in wide.comparisons
+    )
+
+
+def is_disjoint(first: Condition, second: Condition) -> bool:
+    """Whether surely no visitor matches both. Shares are ignored."""
+    pairs = product(first.comparisons, second.comparisons)
+    return any(_excludes(one, other) or _excludes(other, one) for one, other in pairs)
 
 
 def _implies(clause: Clause, operator: str, other: Clause) -> bool:

@@ -1,0 +1,38 @@
+"""Finds the rules that make no difference: without them, every visitor gets the same as now."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from .checks import is_disjoint, is_within
+from .conditional import ALL, Condition, Conditional
+
+MAX_COMPARED: Final = 50
+"""A rule is compared with this many later ones at most, which keeps the time linear."""
+
+
+def redundant_rules(conditional: Conditional) -> dict[Condition, Condition | None]:
+    """Each such rule, with the later rule that gives the same value; None for the base value.
+
+    A rule that is not listed may still be redundant: only what is certain is reported.
+    """
+    # Values are compared as strings, because True == 1 in Python.
+    base = repr(conditional.value)
+    rules = [(condition, repr(value)) for _text, condition, value in conditional.rules]
+    found: dict[Condition, Condition | None] = {}
+    needed: list[tuple[Condition, str]] = []
+    for condition, value in reversed(rules):
+        for later, later_value in needed[:MAX_COMPARED]:
+            if is_disjoint(condition, later):
+                continue
+            if later_value != value:
+                break
+            if later.share in (None, ALL) and not later.share_of and is_within(condition, later):
+                found[condition] = later
+                break
+        else:
+            if value == base and len(needed) <= MAX_COMPARED:
+                found[condition] = None
+        if condition not in found:
+            needed.insert(0, (condition, value))
+    return dict(reversed(found.items()))
