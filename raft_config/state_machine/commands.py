@@ -26,6 +26,11 @@ SALTED_UPDATE = "salted update"
 SWITCH = "switch"
 """An update that switches settings off, or resumes them."""
 
+REPLACE = "replace"
+"""An update that takes the place of scheduled changes."""
+
+REPLACE_VERSION = 4
+
 BOOKMARK = "bookmark"
 
 REWRITE = "rewrite"
@@ -35,7 +40,12 @@ FILE, CLOSE = "request", "answer"
 REWRITE_VERSION = 3
 """The protocol version that added `Rewrite`, and each other command that `_VERSIONS` omits."""
 
-_UPDATES = {1: UPDATE, 2: CONDITIONAL_UPDATE, REWRITE_VERSION: SALTED_UPDATE}
+_UPDATES = {
+    1: UPDATE,
+    2: CONDITIONAL_UPDATE,
+    REWRITE_VERSION: SALTED_UPDATE,
+    REPLACE_VERSION: REPLACE,
+}
 _OTHER_KINDS = (SWITCH, FIRE, CANCEL, COMBINE, REWRITE, REPLICATE, SKIP, FILE, CLOSE, BOOKMARK)
 _SALTED = '{"hash_salt":'
 
@@ -51,6 +61,9 @@ class Command:
     (seconds since the epoch) the change is made then; `expected` is checked now. With `expires_at`
     the previous values return at that time. Last, each name in `switch` is switched off for
     everybody (True) or resumed (False); see `switching`.
+
+    The scheduled changes in `replaces` are removed by the same entry. If one of them is no longer
+    pending, nothing is changed.
     """
 
     request_id: str
@@ -61,6 +74,7 @@ class Command:
     apply_at: float | None = None
     expires_at: float | None = None
     switch: Mapping[str, bool] = field(default_factory=dict)
+    replaces: tuple[int, ...] = ()
 
     @property
     def makes_schedule(self) -> bool:
@@ -202,6 +216,8 @@ def version_needed(command: AnyCommand) -> int:
     """The protocol version that every member must speak before this command may be in the log."""
     if not isinstance(command, Command):
         return _VERSIONS.get(type(command), REWRITE_VERSION)
+    if command.replaces:
+        return REPLACE_VERSION
     if not (command.switch or command.has_conditions):
         return 1
     has_salt = any(str(text).startswith(_SALTED) for text in command.values.values())
@@ -267,6 +283,7 @@ def _content_of(command: AnyCommand) -> dict[str, Any]:  # noqa: PLR0911 - one f
     return {
         "kind": SWITCH if command.switch else _UPDATES[version_needed(command)],
         **({"switch": dict(command.switch)} if command.switch else {}),
+        **({"replaces": list(command.replaces)} if command.replaces else {}),
         "values": dict(command.values),
         "reset": list(command.reset),
         "expected": dict(command.expected),
@@ -333,6 +350,7 @@ def _decode(kind: str, found: Mapping[str, Any]) -> AnyCommand:  # noqa: PLR0911
         apply_at=_instant_or_none(found.get("apply_at")),
         expires_at=_instant_or_none(found.get("expires_at")),
         switch=found["switch"] if kind == SWITCH else {},
+        replaces=tuple(found["replaces"]) if kind == REPLACE else (),
     )
 
 

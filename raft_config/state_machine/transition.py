@@ -70,6 +70,17 @@ def _passes_seal(command: AnyCommand) -> bool:
     return lifts_it or isinstance(command, SkipCommand)
 
 
+def _change(state: State, command: Command, index: int) -> Changes:
+    """Make an update, and remove the scheduled changes that it replaces: both, or neither."""
+    replaced = map(state.scheduled.get, command.replaces)
+    if any(planned is None or planned.is_request for planned in replaced):
+        return Changes(Answer(index, (NOT_PENDING,)))
+    changes = _update(state, command, index)
+    if changes.answer.conflicts or not command.replaces:
+        return changes
+    return replace(changes, scheduled={**dict.fromkeys(command.replaces), **changes.scheduled})
+
+
 def _update(state: State, command: Command, index: int) -> Changes:
     conflicts = _conflicts(state, command.expected)
     if ROLLOUTS in command.values:  # A switch-off keeps the index, so `expected` does not see it.
@@ -270,7 +281,7 @@ def _set(
 
 
 _TRANSITIONS: dict[type[AnyCommand], Callable[[State, Any, int], Changes]] = {
-    Command: _update,
+    Command: _change,
     Bookmark: _bookmark,
     FireSchedule: _fire,
     CancelSchedule: _cancel,

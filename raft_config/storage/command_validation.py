@@ -98,6 +98,8 @@ def _check_update(command: Command) -> None:
     if "" in values:
         raise InvalidCommandError("A setting must have a name.")
     _check_values(values.values())
+    for schedule_id in command.replaces:
+        _check_index(schedule_id)
     if command.switch != {}:
         _check_switch(command)
     if command.apply_at is not None:

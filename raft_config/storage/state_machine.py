@@ -254,6 +254,7 @@ class DatabaseMachine:
         for command in commands:
             if isinstance(command, Command):
                 is_temporary |= command.expires_at is not None
+                named.update(command.replaces)
             elif isinstance(command, CombineParts):
                 named.update(command.parts)
             elif isinstance(command, FireSchedule | CancelSchedule):

@@ -24,6 +24,7 @@ from raft_config.state_machine import (
     Value,
     encode_command,
     read_scheduled,
+    version_needed,
 )
 
 NOTE = Note(5.0, "ann", "admin", "a", "why")
@@ -323,3 +324,37 @@ def test_only_a_temporary_value_from_before_the_switch_off_is_in_force(machine, 
     state = State(machine.values, scheduled=machine.scheduled)
 
     assert state.is_temporary_while_off("X") is not is_off_first
+
+
+def test_a_replacement_removes_the_old_plan_and_makes_the_new_one_in_one_entry():
+    machine = Machine()
+    old = machine.put(A="20", apply_at=50.0).index
+    command = Command("edit", {"A": "35"}, apply_at=60.0, replaces=(old,))
+
+    new = machine.do(command).index
+
+    assert machine.state.scheduled == {new: Scheduled(new, 60.0, {"A": "35"}, Note())}
+    assert version_needed(command) == 4
+
+
+@pytest.mark.parametrize(
+    ("replaces", "expected", "conflict"), [((1, 9), {}, NOT_PENDING), ((1,), {"A": 7}, "A")]
+)
+def test_a_refused_replacement_keeps_the_old_plan(replaces, expected, conflict):
+    machine = Machine()
+    machine.put(A="20", apply_at=50.0)
+
+    answer = machine.do(Command("edit", {"A": "35"}, expected=expected, replaces=replaces))
+
+    assert answer.conflicts == (conflict,)
+    assert ([*machine.state.scheduled], machine.state.values) == ([1], {})
+
+
+def test_a_replaced_end_passes_on_the_value_that_returns():
+    machine = Machine()
+    machine.put(A="5")
+    sale = machine.put(A="0", expires_at=50.0).index
+
+    new = machine.do(Command("edit", {"A": "1"}, expires_at=60.0, replaces=(sale,))).index
+
+    assert machine.state.scheduled == {new: Scheduled(new, 60.0, {"A": "5"}, Note(), end_of=new)}

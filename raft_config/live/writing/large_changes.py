@@ -68,7 +68,7 @@ def parts_of(command: Command, max_bytes: int) -> list[Command]:
             ),
             names=", ".join(sorted(command.switch)),
         )
-    if command.makes_schedule:
+    if command.makes_schedule or command.replaces:
         raise InvalidCommandError(
             noop(
                 "The scheduled change is too large: it takes %(size)s bytes in the log, and an "
