@@ -9,7 +9,7 @@ from __future__ import annotations
 import signal
 import sys
 import threading
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from functools import cache
 from importlib import import_module
@@ -18,13 +18,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 from django.conf import settings  # noqa: TID251 - before tests change them
 from django.db import connections
-from django.utils.functional import SimpleLazyObject
 
 if TYPE_CHECKING:
-    from django.contrib.admin import AdminSite
     from django.core.mail import EmailMessage
     from django.db.backends.base.base import BaseDatabaseWrapper
-    from django.db.models import Model
     from django.dispatch import Signal
     from django.http import HttpRequest
     from rest_framework.request import Request
@@ -126,15 +123,6 @@ def is_mariadb(connection: Any) -> bool:
 def has_receivers(sent: Signal) -> bool:
     """Whether anything was connected to the signal. Unlike `has_listeners`, it takes no lock."""
     return bool(sent.receivers)
-
-
-def register_lazily(site: AdminSite, model: type[Model], load: Callable[[], Any]) -> None:
-    """Register a model whose ModelAdmin class `load` returns when it is first used."""
-
-    def make(*arguments: Any) -> Any:
-        return SimpleLazyObject(lambda: load()(*arguments))
-
-    site.register(model, make)  # type: ignore[arg-type]  # Django only calls it
 
 
 def django_request(request: Request) -> HttpRequest:

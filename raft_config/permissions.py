@@ -20,7 +20,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Collection, Iterable
 from functools import cache
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from django.apps import AppConfig
 from django.apps import apps as installed_apps
@@ -29,7 +29,10 @@ from django.contrib.auth import get_permission_codename, get_user_model
 from django.db import DEFAULT_DB_ALIAS, router
 from django.utils.text import slugify
 
-from .schema import Setting, declared
+from . import schema  # its modules load on first use: the admin imports this one at startup
+
+if TYPE_CHECKING:
+    from .schema import Setting
 
 APP: Final = "raft_config"
 VIEW: Final = "view"
@@ -92,7 +95,7 @@ def visible_names(user: Any) -> Collection[str] | None:
 
 def may_see(user: Any, name: str) -> bool:
     """Like `may_view`, for a name that may not be declared here."""
-    return may_view(user, declared()[name]) if name in declared() else views_all(user)
+    return may_view(user, schema.declared()[name]) if name in schema.declared() else views_all(user)
 
 
 def may_change_all(user: Any, names: Iterable[str]) -> bool:
@@ -100,7 +103,7 @@ def may_change_all(user: Any, names: Iterable[str]) -> bool:
 
     An undeclared setting has no group, so it requires the permission for all settings.
     """
-    settings = declared()
+    settings = schema.declared()
     return all(
         may_change(user, settings[name])
         if name in settings
@@ -132,7 +135,7 @@ def group_codename(action: str, group: str) -> str:
 
 
 def _allowed(user: Any, actions: tuple[str, ...]) -> dict[str, Setting]:
-    settings = declared()
+    settings = schema.declared()
     groups = {setting.group_id for setting in settings.values()}
     allowed = {group for group in groups if _has_any(user, group, actions)}
     return {name: setting for name, setting in settings.items() if setting.group_id in allowed}
@@ -165,11 +168,11 @@ def create_group_permissions(
     )
     names = {
         group_codename(action, group): f"Can {action} settings of group {group}"
-        for setting in declared().values()
+        for setting in schema.declared().values()
         for action in (_VIEWING if setting.approval else (VIEW, CHANGE))
         if (group := setting.group_id)
     }
-    if any(setting.approval for setting in declared().values()):
+    if any(setting.approval for setting in schema.declared().values()):
         names[f"{APPROVE}_storedvalue"] = "Can approve changes of all settings"
         names[SKIP_APPROVAL] = "Can change settings without approval, in an emergency"
     permission.objects.using(using).bulk_create(

@@ -6,13 +6,11 @@ import signal
 from pathlib import Path
 
 import pytest
-from django.contrib.admin import AdminSite, ModelAdmin
 from django.db import close_old_connections, connection
 from django.dispatch import Signal
 from rest_framework.request import Request
 
 from raft_config import compat
-from raft_config.models import Member
 
 DOCUMENTED = {"_meta", "_default_manager", "_base_manager", "_replace", "_asdict", "_fields"}
 WITHOUT_UNDERSCORE = {"close_at", "savepoint_ids", "needs_rollback", "receivers", "get_compiler"}
@@ -55,13 +53,6 @@ def test_signal_has_receivers_once_one_is_connected():
     assert not compat.has_receivers(sent)
     sent.connect(lambda **_: None, weak=False)
     assert compat.has_receivers(sent)
-
-
-def test_admin_class_is_loaded_with_the_first_use():
-    site, loads = AdminSite("lazy"), []
-    compat.register_lazily(site, Member, lambda: loads.append(1) or ModelAdmin)
-    assert (site.is_registered(Member), loads) == (True, [])
-    assert (site.get_model_admin(Member).model, loads) == (Member, [1])
 
 
 def test_request_of_django_is_found_in_that_of_the_rest_framework(rf):

@@ -66,7 +66,11 @@ def test_start_of_django_loads_the_tables_and_hardly_more(tmp_path):
     loaded = {each for each in modules_of(START, tmp_path) if each.startswith("raft_config")}
     assert loaded == {"raft_config"} | {
         f"raft_config.{each}"
-        for each in ("admin", "admin.index", "apps", "checks", "compat", "models")
+        for each in (
+            *("admin", "admin.index", "admin.model_admins", "apps", "checks", "compat"),
+            *("exceptions", "models", "permissions", "schema"),
+            *("storage", "storage.atomic_requests", "storage.database_entry"),
+        )
     }
 
 

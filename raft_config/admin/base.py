@@ -1,4 +1,4 @@
-"""What the pages share: read-only tables, and pages of our own in the layout of the admin.
+"""What the pages share: the checks of each request, and the layout of the admin.
 
 The pages are custom views: Django's change view runs inside `atomic()`, and a change that other
 nodes have to agree on cannot take part in a rollback.
@@ -7,46 +7,33 @@ nodes have to agree on cannot take part in a rollback.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, NamedTuple, cast
+from typing import Any, NamedTuple
 from urllib.parse import quote, urlencode
 
 import django
-from django.contrib import admin
-from django.contrib.auth.decorators import login_not_required
 from django.core.exceptions import PermissionDenied
-from django.db.models import Model, QuerySet
 from django.http import HttpRequest, HttpResponse, HttpResponseBase, QueryDict
 from django.template.response import TemplateResponse
-from django.urls import URLPattern, path, reverse
+from django.urls import reverse
 from django.utils import timezone
 from django.utils.cache import add_never_cache_headers
 from django.utils.text import capfirst
 from django.utils.translation import gettext as _
-from django.views.decorators.csrf import csrf_exempt
-from django.views.decorators.debug import sensitive_post_parameters
 
 from .. import permissions
 from ..cluster.report.finding_types import Finding
 from ..cluster.report.status import is_single_site
-from ..conf import get_config
 from ..health import log_quietly
 from ..live import requests
 from ..live.tracebacks import hides_secrets
 from ..live.writing import gate
 from ..models import Change, Node, ScheduledChange, StoredValue
-from ..storage import exempt_from_atomic_requests
 from . import problems
 from .carrying import fields_of, fits, is_upload, sealed, take_uploads, unseal
 from .csrf import csrf_refusal, lacks_only_token
-from .index import CLUSTER_PAGE_NAME, Request
+from .index import CLUSTER_PAGE_NAME, ReadOnlyAdmin, Request
 from .problems import PageError, PageProblem, lost_files
 from .unanswered_saves import cluster_problem, show_notices
-
-# Generic for the type checker alone: Django's own class is not.
-if TYPE_CHECKING:
-    ModelAdmin = admin.ModelAdmin[Model]
-else:
-    ModelAdmin = admin.ModelAdmin
 
 View = Callable[..., HttpResponseBase]
 
@@ -61,51 +48,23 @@ class Tab(NamedTuple):
     """How many requests wait for this user."""
 
 
-class ReadOnlyAdmin(ModelAdmin):
-    actions = None
-    list_display_links: Any = None
-    show_full_result_count = False
+class PageAdmin:
+    """The pages below one entry of the admin's index. `model_admins` has their URLs."""
 
-    def url(self, name: str, **captured: Any) -> str:
-        """The URL of the page that was given this `name` in `route`."""
-        full = f"{self.admin_site.name}:{self.opts.app_label}_{self.opts.model_name}_{name}"
-        return reverse(full, kwargs=captured, current_app=self.admin_site.name)
+    def __init__(self, model_admin: ReadOnlyAdmin) -> None:
+        self.model_admin = model_admin
+        self.admin_site = model_admin.admin_site
+        self.model = model_admin.model
+        self.opts = model_admin.opts
+        self.url = model_admin.url
+        self.entry = model_admin.entry
 
-    def entry(self, model: type[Model]) -> ReadOnlyAdmin:
-        """The ModelAdmin of another model, for links to its pages."""
-        return cast(ReadOnlyAdmin, self.admin_site.get_model_admin(model))
+    @hides_secrets
+    def serve(self, request: HttpRequest, view: View, **captured: Any) -> HttpResponseBase:
+        """Run `view` for a user who may see something here. A POST must pass the CSRF check."""
 
-    def lookup_allowed(self, lookup: str, value: Any, request: HttpRequest | None = None) -> bool:
-        """Allow none: filtering on values would let a user guess a secret, letter by letter."""
-        return False
-
-    def get_queryset(self, request: HttpRequest) -> QuerySet[Model]:
-        return super().get_queryset(request).using(get_config().database)
-
-    def has_add_permission(self, request: HttpRequest) -> bool:
-        return False
-
-    def has_change_permission(self, request: HttpRequest, obj: Model | None = None) -> bool:
-        return False
-
-    def has_delete_permission(self, request: HttpRequest, obj: Model | None = None) -> bool:
-        return False
-
-
-class PageAdmin(ReadOnlyAdmin):
-    """An entry of the admin's index that leads to pages of ours."""
-
-    def get_urls(self) -> list[URLPattern]:
-        return [self.route("", self.page, "changelist")]
-
-    def route(self, pattern: str, view: View, name: str) -> URLPattern:
-        """A page below this entry. It only runs for users who may see something here.
-
-        A POST that reaches the view has passed the CSRF check.
-        """
-
-        def checked(request: HttpRequest, **captured: Any) -> HttpResponseBase:
-            if not self.has_view_or_change_permission(request):
+        def checked(request: HttpRequest) -> HttpResponseBase:
+            if not self.model_admin.has_view_or_change_permission(request):
                 raise PermissionDenied
             request.current_app = self.admin_site.name
             try:
@@ -117,26 +76,17 @@ class PageAdmin(ReadOnlyAdmin):
             page = self.render(request, "problem", _("Not possible"), problem=problem)
             return log_quietly(request, page)
 
-        for_users = self.admin_site.admin_view(checked)
-
-        def view_or_login(request: HttpRequest, **captured: Any) -> HttpResponseBase:
-            refusal = csrf_refusal(request)
-            if refusal and not lacks_only_token(request):
-                return refusal
-            take_uploads(request)
-            is_whole = unseal(request)
-            if request.POST and not self.admin_site.has_permission(request):
-                return self._ask_to_send_again(request, problems.LOGGED_OUT)
-            if refusal or not is_whole:
-                problem = problems.NEW_LOGIN if refusal else problems.LOST_SECRET
-                return self._ask_to_send_again(request, problem)
-            return for_users(request, **captured)
-
-        # What was typed may be a secret, which must not be in an error report.
-        hidden = sensitive_post_parameters()(hides_secrets(view_or_login))
-        checked = login_not_required(csrf_exempt(hidden))
-        wrapped = exempt_from_atomic_requests(checked)
-        return path(pattern, wrapped, name=f"{self.opts.app_label}_{self.opts.model_name}_{name}")
+        refusal = csrf_refusal(request)
+        if refusal and not lacks_only_token(request):
+            return refusal
+        take_uploads(request)
+        is_whole = unseal(request)
+        if request.POST and not self.admin_site.has_permission(request):
+            return self._ask_to_send_again(request, problems.LOGGED_OUT)
+        if refusal or not is_whole:
+            problem = problems.NEW_LOGIN if refusal else problems.LOST_SECRET
+            return self._ask_to_send_again(request, problem)
+        return self.admin_site.admin_view(checked)(request)
 
     def _ask_to_send_again(self, request: HttpRequest, problem: PageProblem) -> HttpResponse:
         """Show a page that carries the posted fields, with a button that returns to the form."""
@@ -156,9 +106,6 @@ class PageAdmin(ReadOnlyAdmin):
         )
         add_never_cache_headers(response)
         return response
-
-    def page(self, request: HttpRequest) -> HttpResponseBase:
-        raise NotImplementedError
 
     def render(
         self,
@@ -241,10 +188,3 @@ class PageAdmin(ReadOnlyAdmin):
         ]
         is_above = request.path != above[-1][0] or request.POST
         return above if is_above else above[:-1]
-
-
-class SettingsPageAdmin(PageAdmin):
-    """Pages about settings, for users who may see at least one."""
-
-    def has_view_permission(self, request: HttpRequest, obj: Model | None = None) -> bool:
-        return permissions.views_all(request.user) or bool(permissions.viewable(request.user))

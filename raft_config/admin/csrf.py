@@ -1,7 +1,7 @@
 """Tells a form with an outdated CSRF token from one that another site has sent.
 
 A login in another tab changes the token. Django would answer with an error page, and a long text
-would be lost. `PageAdmin.route` offers to send such a form again instead; no page ever sees it.
+would be lost. `PageAdmin.serve` offers to send such a form again instead; no page ever sees it.
 """
 
 from __future__ import annotations

@@ -1,12 +1,53 @@
-"""What the index and the sidebar of the admin list. Django takes both from the models' options."""
+"""What an entry of the admin's index is made of: a model with its names, and a ModelAdmin."""
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING, Any, cast
+
 from django.apps.registry import Apps
+from django.contrib import admin
 from django.db import models
+from django.http import HttpRequest
+from django.urls import reverse
 from django.utils.functional import lazy
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
+
+# Generic for the type checker alone: Django's own class is not.
+if TYPE_CHECKING:
+    ModelAdmin = admin.ModelAdmin[models.Model]
+else:
+    ModelAdmin = admin.ModelAdmin
+
+
+class ReadOnlyAdmin(ModelAdmin):
+    """No row is edited in place: a change has to go through the log."""
+
+    actions = None
+    list_display_links: Any = None
+    show_full_result_count = False
+
+    def url(self, name: str, **captured: Any) -> str:
+        """The URL of the page that was given this `name` in `routes`."""
+        full = f"{self.admin_site.name}:{self.opts.app_label}_{self.opts.model_name}_{name}"
+        return reverse(full, kwargs=captured, current_app=self.admin_site.name)
+
+    def entry(self, model: type[models.Model]) -> ReadOnlyAdmin:
+        """The ModelAdmin of another model, for links to its pages."""
+        return cast(ReadOnlyAdmin, self.admin_site.get_model_admin(model))
+
+    def lookup_allowed(self, lookup: str, value: Any, request: HttpRequest | None = None) -> bool:
+        """Allow none: filtering on values would let a user guess a secret, letter by letter."""
+        return False
+
+    def has_add_permission(self, request: HttpRequest) -> bool:
+        return False
+
+    def has_change_permission(self, request: HttpRequest, obj: models.Model | None = None) -> bool:
+        return False
+
+    def has_delete_permission(self, request: HttpRequest, obj: models.Model | None = None) -> bool:
+        return False
 
 
 class Request(models.Model):  # noqa: DJ008 - there are no instances

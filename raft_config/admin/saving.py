@@ -25,7 +25,7 @@ from ..live.writing.consequences import if_muted
 from ..models import Change, ScheduledChange, StoredValue
 from ..schema import setting_of
 from ..state_machine import Origin
-from .base import PageAdmin, View
+from .base import PageAdmin
 from .forms.why_and_when import CommentForm
 from .outlook import Outlook
 from .problems import INVALID, PageProblem, not_stored, problem_of, visible_errors
@@ -57,10 +57,6 @@ class SavingView:
         self.page = page
         self.request = request
         self.form = CommentForm(request.POST or None)
-
-    @classmethod
-    def as_view(cls, page: PageAdmin, **given: Any) -> View:
-        return lambda request, **captured: cls(page, request, **given, **captured).respond()
 
     @property
     def is_confirmed(self) -> bool:

@@ -20,9 +20,9 @@ from typing import TYPE_CHECKING, Any
 from .database_entry import sqlite_database
 
 if TYPE_CHECKING:
+    from .atomic_requests import exempt_from_atomic_requests
     from .command_validation import check_command
     from .database import DatabaseStorage
-    from .durability import exempt_from_atomic_requests
     from .queries import stored_settings, stored_version
     from .router import RaftRouter
 
@@ -39,7 +39,7 @@ __all__ = [
 _NEEDS_DJANGO = {
     "DatabaseStorage": ".database",
     "RaftRouter": ".router",
-    "exempt_from_atomic_requests": ".durability",
+    "exempt_from_atomic_requests": ".atomic_requests",
     "check_command": ".command_validation",
     "stored_settings": ".queries",
     "stored_version": ".queries",

@@ -26,9 +26,9 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from io import FileIO
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Final
 
-from django.db import OperationalError, connections, transaction
+from django.db import OperationalError, transaction
 
 from ..compat import locking_at_begin
 from ..core import messages
@@ -37,8 +37,6 @@ from .local.files import wal_path
 from .queries import connection_of, vendor_of
 
 REWRITTEN_AT_ONCE_BYTES = 1024 * 1024
-
-View = TypeVar("View", bound=Callable[..., Any])
 
 
 def is_likely_durable(event: Event) -> bool:
@@ -61,16 +59,6 @@ def require_autocommit(alias: str) -> None:
     connection = connection_of(alias)
     if not (connection.in_atomic_block or connection.get_autocommit()):
         raise RuntimeError(f"Autocommit is off for the database {alias}: a node cannot work there.")
-
-
-def exempt_from_atomic_requests(view: View) -> View:
-    """Exempt a view from ATOMIC_REQUESTS of every database: a node commits before it answers.
-
-    This must be the outermost decorator, because Django looks at the view in the URLs.
-    """
-    for alias in connections:
-        view = transaction.non_atomic_requests(using=alias)(view)
-    return view
 
 
 def node_transaction(

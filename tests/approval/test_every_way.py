@@ -21,7 +21,7 @@ from django.utils import timezone
 import raft_config
 from raft_config import approvals, config, exchange, history, proposals
 from raft_config import state_machine as commands
-from raft_config.admin.base import SettingsPageAdmin
+from raft_config.admin.model_admins import SettingsViewerAdmin
 from raft_config.api.urls import urlpatterns
 from raft_config.exceptions import AwaitingApprovalError, InvalidCommandError
 from raft_config.live import Config
@@ -170,7 +170,7 @@ def ways_in_the_code():
             if hasattr(route.callback.view_class, method):
                 yield f"api {method.upper()} {route.name}"
     for model in list(admin.site._registry):
-        if isinstance(pages := admin.site.get_model_admin(model), SettingsPageAdmin):
+        if isinstance(pages := admin.site.get_model_admin(model), SettingsViewerAdmin):
             yield from (
                 f"admin {url.name.removeprefix('raft_config_')}" for url in pages.get_urls()
             )

@@ -7,14 +7,12 @@ itself.
 
 from __future__ import annotations
 
-from functools import partial
 from http import HTTPStatus
 from typing import Any
 
 from django.db import Error as DatabaseFailure
 from django.http import HttpRequest, HttpResponseBase
 from django.template.response import TemplateResponse
-from django.urls import URLPattern
 from django.utils.text import capfirst
 
 from ... import permissions
@@ -43,19 +41,8 @@ def _overview() -> overview.ClusterOverview:
         raise PageError(problem) from error
 
 
-class ClusterAdmin(PageAdmin):
+class ClusterPages(PageAdmin):
     """For users who may view the node. Those who may operate the cluster can also act."""
-
-    def get_urls(self) -> list[URLPattern]:
-        return [
-            *super().get_urls(),
-            *(
-                self.route(f"{at}/", partial(operate, self, each), at)
-                for at, each in ACTIONS.items()
-            ),
-            self.route("picture/", self.live_fragment, "picture"),
-            self.route("attention/", self.banner, "attention"),
-        ]
 
     def attention(self) -> None:
         """No banner: these pages already show the condition of the cluster."""
@@ -63,6 +50,9 @@ class ClusterAdmin(PageAdmin):
     def page(self, request: HttpRequest) -> HttpResponseBase:
         context = self._context(request)
         return self.render(request, "cluster", capfirst(str(CLUSTER_PAGE_NAME)), **context)
+
+    def operate(self, request: HttpRequest, action: str) -> HttpResponseBase:
+        return operate(self, ACTIONS[action], request)
 
     def live_fragment(self, request: HttpRequest) -> HttpResponseBase:
         """The part of the page that refreshes itself."""

@@ -1,20 +1,16 @@
-"""The tables of Raft, read-only. They show no value, and no name of a hidden setting."""
+"""A row of the log in words. It shows no value, and no name of a hidden setting."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Collection
-from typing import Any
+from collections.abc import Collection
 
-from django.contrib import admin
-from django.http import HttpRequest
 from django.utils.translation import gettext as _
-from django.utils.translation import gettext_lazy, ngettext
+from django.utils.translation import ngettext
 
 from ...conf.translation import localized_message
 from ...exceptions import RaftConfigError
-from ...models import AnsweredRequest, LogEntry
-from ...permissions import visible_names
+from ...models import LogEntry
 from ...state_machine import (
     Bookmark,
     CancelSchedule,
@@ -27,7 +23,6 @@ from ...state_machine import (
     SkipCommand,
     decode_command,
 )
-from ..base import ReadOnlyAdmin
 from ..differences import truncated
 
 SHOWN_CHARACTERS = 300
@@ -85,71 +80,3 @@ def _names(names: Collection[str], visible: Collection[str] | None) -> str:
     if hidden:
         shown.append(ngettext("%d other setting", "%d other settings", hidden) % hidden)
     return ", ".join(shown)
-
-
-def _column(name: str, title: Any, *, is_flag: bool = False) -> Callable[[Any], str | bool]:
-    """A list column for a model field. The models' fields have no translated titles."""
-
-    @admin.display(description=title, ordering=name, boolean=is_flag)
-    def value(row: Any) -> Any:
-        return getattr(row, name)
-
-    return value
-
-
-INDEX = _column("index", gettext_lazy("index"))
-TERM = _column("term", gettext_lazy("term"))
-
-
-class RaftTableAdmin(ReadOnlyAdmin):
-    """Reached from the cluster page, and not listed beside the settings."""
-
-    def get_model_perms(self, request: HttpRequest) -> dict[str, bool]:
-        return {}
-
-
-class LogEntryAdmin(RaftTableAdmin):
-    fields = ("index", "term")
-    ordering = ("-index",)
-    list_per_page = 50
-
-    def get_list_display(
-        self, request: HttpRequest
-    ) -> tuple[str | Callable[[Any], str | bool], ...]:
-        visible = visible_names(request.user)
-
-        @admin.display(description=gettext_lazy("content"))
-        def content(entry: LogEntry) -> str:
-            return summary(entry, visible)
-
-        return (INDEX, TERM, content)
-
-
-class MemberAdmin(RaftTableAdmin):
-    list_display = (
-        _column("node_id", gettext_lazy("node")),
-        _column("address", gettext_lazy("address")),
-        _column("voter", gettext_lazy("voter"), is_flag=True),
-        _column("promote", gettext_lazy("becomes a voter"), is_flag=True),
-        _column("incarnation", gettext_lazy("database")),
-        _column("version", gettext_lazy("protocol")),
-    )
-
-
-class SnapshotAdmin(RaftTableAdmin):
-    list_display = (
-        _column("last_included_index", gettext_lazy("last index")),
-        _column("last_included_term", gettext_lazy("last term")),
-        _column("size_bytes", gettext_lazy("bytes")),
-        _column("digest", gettext_lazy("digest")),
-    )
-
-
-class AnsweredRequestAdmin(RaftTableAdmin):
-    fields = ("request_id", "index")
-    list_display = (INDEX, _column("request_id", gettext_lazy("request")), "conflict_count")
-    ordering = ("-index",)
-
-    @admin.display(description=gettext_lazy("conflicts"))
-    def conflict_count(self, answered: AnsweredRequest) -> int:
-        return len(json.loads(answered.conflicts))

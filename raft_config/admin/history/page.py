@@ -13,7 +13,6 @@ from typing import Any
 from urllib.parse import urlencode
 
 from django.http import HttpRequest, HttpResponseBase
-from django.urls import URLPattern
 from django.utils.translation import gettext as _
 
 from ... import permissions
@@ -24,7 +23,7 @@ from ...live.writing.plan import ChangePlan, plan_restore, plan_revert
 from ...permissions import visible_names
 from ...schema.strict_json import MAX_INTEGER
 from ...storage import stored_version
-from ..base import SettingsPageAdmin
+from ..base import PageAdmin
 from ..changes import ChangeRow, author_of, made_rows, named, planning_rows, request_rows, step_of
 from ..plan_review import PlanReview
 from ..problems import bad_request, error_page_if_forgotten, not_found
@@ -42,16 +41,8 @@ def _changes_at(index: int, visible: Collection[str] | None) -> list[history.Cha
     return history.changes(names=visible, after_index=index - 1, before_index=index + 1)
 
 
-class HistoryAdmin(SettingsPageAdmin):
+class HistoryPages(PageAdmin):
     """The history of the settings that the user may see."""
-
-    def get_urls(self) -> list[URLPattern]:
-        return [
-            *super().get_urls(),
-            self.route("diff/", self.diff, "diff"),
-            self.route("<int:index>/revert/", self.revert, "revert"),
-            self.route("<int:index>/restore/", self.restore, "restore"),
-        ]
 
     def page(self, request: HttpRequest) -> HttpResponseBase:
         """The changes that pass the filters, newest first."""

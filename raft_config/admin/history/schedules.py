@@ -9,13 +9,12 @@ from typing import Any
 from django.contrib import messages
 from django.core.exceptions import PermissionDenied, ValidationError
 from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect
-from django.urls import URLPattern
 from django.utils.translation import gettext as _
 
 from ...exceptions import NotPendingError, RaftConfigError
 from ...live.writing import proposals
 from ...live.writing.plan import plan_cancel
-from ..base import PageAdmin, SettingsPageAdmin
+from ..base import PageAdmin
 from ..changes import ChangeRow, scheduled_rows, stored_values
 from ..forms.why_and_when import CommentForm
 from ..outlook import WORDING, missing_driver
@@ -25,11 +24,8 @@ from ..saving import SavingView
 logger = logging.getLogger("raft_config")
 
 
-class ScheduledAdmin(SettingsPageAdmin):
+class ScheduledPages(PageAdmin):
     """To cancel a scheduled change, a user must be allowed to change each of its settings."""
-
-    def get_urls(self) -> list[URLPattern]:
-        return [*super().get_urls(), self.route("<int:schedule_id>/cancel/", self.cancel, "cancel")]
 
     def page(self, request: HttpRequest) -> HttpResponseBase:
         """What is pending, the next one first."""

@@ -4,23 +4,19 @@ from __future__ import annotations
 
 import json
 from collections.abc import Sequence
-from functools import partial
 from itertools import groupby
-from typing import Final, TypeVar, cast
+from typing import Final, TypeVar
 
 from django.core.paginator import Page, Paginator
-from django.db.models import Model
 from django.http import HttpRequest, HttpResponseBase
-from django.urls import URLPattern
 from django.utils.translation import gettext as _
 
 from ... import permissions
 from ...conf import get_config
-from ...live.writing import gate
 from ...models import StoredValue
 from ...schema import groups
 from ...storage import stored_version
-from ..base import PageAdmin, SettingsPageAdmin
+from ..base import PageAdmin
 from ..changes import stored_values
 from ..forms.settings import SettingsForm
 from ..problems import bad_request, not_found
@@ -41,26 +37,8 @@ PAGE_SIZE: Final = 100
 """Settings on one page. Django refuses a form of more than 1,000 fields; a setting may have two."""
 
 
-class SettingsAdmin(SettingsPageAdmin):
+class SettingsPages(PageAdmin):
     """Users see only the groups that they may view or change."""
-
-    def has_change_permission(self, request: HttpRequest, obj: Model | None = None) -> bool:
-        return bool(permissions.changeable(request.user))
-
-    def get_urls(self) -> list[URLPattern]:
-        return [
-            *super().get_urls(),
-            self.route("edit/", self.edit, "edit"),
-            self.route("visitors/", SettingPage.as_view(self, for_visitors=True), "visitors"),
-            self.route("switch-off/", SwitchPage.as_view(self, off=True), "switch_off"),
-            self.route("resume/", SwitchPage.as_view(self, off=False), "resume"),
-            self.route("requests/", partial(list_page, self), "requests"),
-            self.route("requests/<int:number>/", RequestPage.as_view(self), "request"),
-            self.route("rollout/", RolloutPage.as_view(self), "rollout"),
-            self.route("rollout/progress/", partial(progress, self), "progress"),
-            self.route("export/", export, "export"),
-            self.route("import/", partial(import_file, self), "import"),
-        ]
 
     def page(self, request: HttpRequest) -> HttpResponseBase:
         """The list, grouped and filtered by the query string. All its inputs are one form."""
@@ -117,15 +95,39 @@ class SettingsAdmin(SettingsPageAdmin):
         target = Target(group or _("Settings without a group"), dict(pages), pages)
         return Editor(self, request, target).respond()
 
+    def visitors(self, request: HttpRequest) -> HttpResponseBase:
+        return SettingPage(self, request, for_visitors=True).respond()
 
-class RequestsAdmin(SettingsPageAdmin):
-    """The index entry for requests, which is shown only if some setting needs approval."""
+    def switch_off(self, request: HttpRequest) -> HttpResponseBase:
+        return SwitchPage(self, request, off=True).respond()
 
-    def get_model_perms(self, request: HttpRequest) -> dict[str, bool]:
-        return super().get_model_perms(request) if gate.is_in_use() else {}
+    def resume(self, request: HttpRequest) -> HttpResponseBase:
+        return SwitchPage(self, request, off=False).respond()
+
+    def requests(self, request: HttpRequest) -> HttpResponseBase:
+        return list_page(self, request)
+
+    def request(self, request: HttpRequest, number: int) -> HttpResponseBase:
+        return RequestPage(self, request, number).respond()
+
+    def rollout(self, request: HttpRequest) -> HttpResponseBase:
+        return RolloutPage(self, request).respond()
+
+    def progress(self, request: HttpRequest) -> HttpResponseBase:
+        return progress(self, request)
+
+    def export(self, request: HttpRequest) -> HttpResponseBase:
+        return export(request)
+
+    def import_file(self, request: HttpRequest) -> HttpResponseBase:
+        return import_file(self, request)
+
+
+class RequestsPages(PageAdmin):
+    """The index entry for requests leads to the same list as their tab."""
 
     def page(self, request: HttpRequest) -> HttpResponseBase:
-        return list_page(cast(PageAdmin, self.entry(StoredValue)), request)
+        return list_page(SettingsPages(self.entry(StoredValue)), request)
 
 
 def _heading(summary: Summary) -> str:

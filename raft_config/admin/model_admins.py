@@ -1,0 +1,218 @@
+"""The ModelAdmin classes: which URLs the admin has, and who may open them.
+
+Every process of a site imports this module, so it must not import the code of any page.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from typing import Any, ClassVar, Final, NamedTuple
+
+from django.contrib import admin
+from django.contrib.auth.decorators import login_not_required
+from django.db.models import Model, QuerySet
+from django.http import HttpRequest, HttpResponseBase
+from django.urls import URLPattern, path
+from django.utils.module_loading import import_string
+from django.utils.translation import gettext_lazy
+from django.views.decorators.csrf import csrf_exempt
+from django.views.decorators.debug import sensitive_post_parameters
+
+from .. import permissions, schema
+from ..models import AnsweredRequest, LogEntry
+from ..storage import exempt_from_atomic_requests
+from .index import ReadOnlyAdmin
+
+OPERATIONS: Final = (
+    "transfer",
+    "add",
+    "promote",
+    "remove",
+    "set-url",
+    "snapshot",
+    "drain",
+    "undrain",
+)
+"""The keys of `cluster.operations.ACTIONS`."""
+
+
+class Route(NamedTuple):
+    """A URL below an entry of the index."""
+
+    pattern: str
+    name: str
+    """The end of the URL's name."""
+    method: str = ""
+    """The method of the pages that answers, if it has another name."""
+    arguments: dict[str, Any] | None = None
+
+
+class RoutedAdmin(ReadOnlyAdmin):
+    """An entry of the index that leads to our own pages, and not to Django's change list."""
+
+    pages: ClassVar[str]
+    """The dotted path of a `PageAdmin`, which the first request imports."""
+    routes: ClassVar[tuple[Route, ...]] = ()
+
+    def get_urls(self) -> list[URLPattern]:
+        prefix = f"{self.opts.app_label}_{self.opts.model_name}"
+        return [
+            path(pattern, self._view(method or name), arguments or {}, name=f"{prefix}_{name}")
+            for pattern, name, method, arguments in (Route("", "changelist", "page"), *self.routes)
+        ]
+
+    def _view(self, method: str) -> Callable[..., HttpResponseBase]:
+        @exempt_from_atomic_requests
+        # `serve` checks the login and the token itself, so that what was typed is not lost.
+        @login_not_required
+        @csrf_exempt
+        @sensitive_post_parameters()  # what was typed may be a secret
+        def view(request: HttpRequest, **captured: Any) -> HttpResponseBase:
+            pages = import_string(self.pages)(self)
+            response: HttpResponseBase = pages.serve(request, getattr(pages, method), **captured)
+            return response
+
+        return view
+
+
+class SettingsViewerAdmin(RoutedAdmin):
+    """Pages about settings, for users who may see at least one."""
+
+    def has_view_permission(self, request: HttpRequest, obj: Model | None = None) -> bool:
+        return permissions.views_all(request.user) or bool(permissions.viewable(request.user))
+
+
+class SettingsAdmin(SettingsViewerAdmin):
+    """The list of settings, and the pages that change them."""
+
+    pages = "raft_config.admin.settings.page.SettingsPages"
+    routes = (
+        Route("edit/", "edit"),
+        Route("visitors/", "visitors"),
+        Route("switch-off/", "switch_off"),
+        Route("resume/", "resume"),
+        Route("requests/", "requests"),
+        Route("requests/<int:number>/", "request"),
+        Route("rollout/", "rollout"),
+        Route("rollout/progress/", "progress"),
+        Route("export/", "export"),
+        Route("import/", "import", "import_file"),
+    )
+
+    def has_change_permission(self, request: HttpRequest, obj: Model | None = None) -> bool:
+        return bool(permissions.changeable(request.user))
+
+
+class RequestsAdmin(SettingsViewerAdmin):
+    """The requests for approval. The index lists them only if some setting needs approval."""
+
+    pages = "raft_config.admin.settings.page.RequestsPages"
+
+    def get_model_perms(self, request: HttpRequest) -> dict[str, bool]:
+        is_used = any(setting.approval for setting in schema.declared().values())
+        return super().get_model_perms(request) if is_used else {}
+
+
+class HistoryAdmin(SettingsViewerAdmin):
+    """What was changed, and the pages that undo it."""
+
+    pages = "raft_config.admin.history.page.HistoryPages"
+    routes = (
+        Route("diff/", "diff"),
+        Route("<int:index>/revert/", "revert"),
+        Route("<int:index>/restore/", "restore"),
+    )
+
+
+class ScheduledAdmin(SettingsViewerAdmin):
+    """The scheduled changes."""
+
+    pages = "raft_config.admin.history.schedules.ScheduledPages"
+    routes = (Route("<int:schedule_id>/cancel/", "cancel"),)
+
+
+class ClusterAdmin(RoutedAdmin):
+    """The status of the node or cluster, and the operations on it."""
+
+    pages = "raft_config.admin.cluster.page.ClusterPages"
+    routes = (
+        *(Route(f"{name}/", name, "operate", {"action": name}) for name in OPERATIONS),
+        Route("picture/", "picture", "live_fragment"),
+        Route("attention/", "attention", "banner"),
+    )
+
+
+def _column(name: str, title: Any, *, is_flag: bool = False) -> Callable[[Any], str | bool]:
+    """A list column for a model field. The models' fields have no translated titles."""
+
+    @admin.display(description=title, ordering=name, boolean=is_flag)
+    def value(row: Any) -> Any:
+        return getattr(row, name)
+
+    return value
+
+
+INDEX = _column("index", gettext_lazy("index"))
+TERM = _column("term", gettext_lazy("term"))
+
+
+class RaftTableAdmin(ReadOnlyAdmin):
+    """Reached from the cluster page, and not listed beside the settings."""
+
+    def get_queryset(self, request: HttpRequest) -> QuerySet[Model]:
+        from ..conf import get_config  # noqa: PLC0415 - not needed at startup
+
+        return super().get_queryset(request).using(get_config().database)
+
+    def get_model_perms(self, request: HttpRequest) -> dict[str, bool]:
+        return {}
+
+
+class LogEntryAdmin(RaftTableAdmin):
+    fields = ("index", "term")
+    ordering = ("-index",)
+    list_per_page = 50
+
+    def get_list_display(
+        self, request: HttpRequest
+    ) -> tuple[str | Callable[[Any], str | bool], ...]:
+        from .cluster.raft_tables import summary  # noqa: PLC0415 - it loads the state machine
+
+        visible = permissions.visible_names(request.user)
+
+        @admin.display(description=gettext_lazy("content"))
+        def content(entry: LogEntry) -> str:
+            return summary(entry, visible)
+
+        return (INDEX, TERM, content)
+
+
+class MemberAdmin(RaftTableAdmin):
+    list_display = (
+        _column("node_id", gettext_lazy("node")),
+        _column("address", gettext_lazy("address")),
+        _column("voter", gettext_lazy("voter"), is_flag=True),
+        _column("promote", gettext_lazy("becomes a voter"), is_flag=True),
+        _column("incarnation", gettext_lazy("database")),
+        _column("version", gettext_lazy("protocol")),
+    )
+
+
+class SnapshotAdmin(RaftTableAdmin):
+    list_display = (
+        _column("last_included_index", gettext_lazy("last index")),
+        _column("last_included_term", gettext_lazy("last term")),
+        _column("size_bytes", gettext_lazy("bytes")),
+        _column("digest", gettext_lazy("digest")),
+    )
+
+
+class AnsweredRequestAdmin(RaftTableAdmin):
+    fields = ("request_id", "index")
+    list_display = (INDEX, _column("request_id", gettext_lazy("request")), "conflict_count")
+    ordering = ("-index",)
+
+    @admin.display(description=gettext_lazy("conflicts"))
+    def conflict_count(self, answered: AnsweredRequest) -> int:
+        return len(json.loads(answered.conflicts))
