@@ -99,14 +99,27 @@ def driver_of(connection: Any) -> str:
 
 
 @contextmanager
-def locking_at_begin(connection: Any) -> Iterator[None]:
+def locking_at_begin(connection: Any, mode: str = "IMMEDIATE") -> Iterator[None]:
     """Let SQLite's transactions in the block begin with the lock, regardless of OPTIONS."""
     connection.ensure_connection()  # this sets the mode
-    before, connection.transaction_mode = connection.transaction_mode, "IMMEDIATE"
+    before, connection.transaction_mode = connection.transaction_mode, mode
     try:
         yield
     finally:
         connection.transaction_mode = before
+
+
+def connect_like_pool(connection: Any, pool: Mapping[str, Any]) -> None:
+    """Let a connection outside psycopg's pool log in as those of the pool do, as with a token."""
+    driver = connection.Database
+
+    def connect(**parameters: Any) -> Any:
+        conninfo = pool.get("conninfo", "")
+        kind = pool.get("connection_class", driver.Connection)
+        return kind.connect(conninfo() if callable(conninfo) else conninfo, **parameters)
+
+    if pool.keys() & {"connection_class", "conninfo"}:
+        connection.Database = SimpleNamespace(**{**vars(driver), "connect": connect})
 
 
 def close_pools() -> None:
@@ -130,15 +143,21 @@ def django_request(request: Request) -> HttpRequest:
     return request._request  # noqa: SLF001
 
 
-def send_noting_refusals(mail: EmailMessage) -> tuple[bool, dict[str, tuple[int, bytes]]]:
+def send_noting_refusals(
+    mail: EmailMessage, timeout_seconds: float
+) -> tuple[bool, dict[str, tuple[int, bytes]]]:
     """Whether the mail was sent, and the answers of an SMTP server that refused some recipients.
 
-    Django's backend drops these answers. Other backends have none.
+    Django's backend drops these answers. Other backends have none. It also waits for a silent
+    server for ever, unless the project sets a timeout.
     """
     django_mail: Any = import_module("django.core.mail")
     has_mailers = hasattr(django_mail, "mailers")  # since Django 6.1
     refusals: dict[str, tuple[int, bytes]] = {}
-    with django_mail.mailers.default if has_mailers else django_mail.get_connection() as backend:
+    backend = django_mail.mailers.default if has_mailers else django_mail.get_connection()
+    if getattr(backend, "timeout", 0) is None:
+        backend.timeout = timeout_seconds
+    with backend:
         if sendmail := getattr(getattr(backend, "connection", None), "sendmail", None):
             backend.connection.sendmail = lambda *args, **options: refusals.update(
                 sendmail(*args, **options) or {}

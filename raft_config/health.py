@@ -130,7 +130,7 @@ def _fitness_for_visitors() -> tuple[str, list[str]]:
     if not loaded.is_complete:
         return "database", []
     try:
-        state, halted_by = loaded.refresher.ask(
+        state, halted_by = loaded.refresher.query(
             lambda: (node.storage.load() or node.first_state(), node.storage.halted_by())
         )
     except (DatabaseFailure, TimeoutError):

@@ -10,14 +10,14 @@ import pytest
 from hypothesis import settings
 
 from raft_config import compat
-from raft_config.process import connections, refresher
+from raft_config.process import poll_connection, refresher
 
 from .quick_starts import quick_starts
 
 IS_MISSING = re.compile("not installed|could not import|has no commit|Chromium|C compiler")
 
 compat.notices_tests = False
-connections.is_under_test = lambda: True  # a kept one would outlive the test's database
+poll_connection.is_under_test = lambda: True  # a kept one would outlive the test's database
 refresher.WAIT_SECONDS = 60.0  # a loaded machine is no silent database
 
 # A loaded machine is slow, not wrong; a failure prints the blob that replays it.

@@ -26,8 +26,9 @@ from ..conf import ETCD, get_config
 from ..conf.ongoing import OngoingProblems
 from ..exceptions import CopiedDatabaseError, RolledBackError
 from ..node.node import Node, get_node
-from ..process.apart import own_connections
-from ..process.connections import RENEW_SECONDS
+from ..process.connections import own_connections
+from ..process.poll_connection import RENEW_SECONDS
+from ..process.queries import query_committed
 from ..process.refresher import refresher_of
 from ..process.threads import start_thread
 from ..storage.local.version_file import version_file_of
@@ -128,7 +129,7 @@ class StandbyDriver:
     def _drive_while_needed(self, node: Node) -> float:
         """Drive while no other driver does; return the seconds until the next check.
 
-        The process's database connection is borrowed meanwhile, for about RENEW_SECONDS at most.
+        It opens a connection only if it drives, and keeps it for about RENEW_SECONDS at most.
         """
         if seconds := self._time_left_to_driver(node):
             return seconds
@@ -162,7 +163,7 @@ class StandbyDriver:
             self._is_driver = True
             return 0.0
         # The driver may run on another machine: then only the node's row shows that it works.
-        due_in = node.due_in(node.state)
+        due_in = node.due_in(query_committed(node.config, node.storage.load) or node.state)
         if due_in > -grace:
             return min(due_in, node.longest_sleep_seconds) + grace
         drive_or_raise(node, TAKEOVER_SECONDS, as_standby=True)

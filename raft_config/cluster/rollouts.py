@@ -32,7 +32,7 @@ from ..live.writing import proposals
 from ..live.writing.command_builder import Author, note_of
 from ..models import MAX_COMMENT_CHARACTERS
 from ..node.node import Node, get_node
-from ..process.apart import own_connections
+from ..process.connections import own_connections
 from ..schema import present_names, setting_of
 from ..state_machine import ROLLOUTS, Command, Origin
 from ..storage.buckets import Tally

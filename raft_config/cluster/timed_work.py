@@ -24,9 +24,9 @@ from ..compat import is_under_test
 from ..conf import RaftConfig, get_config
 from ..exceptions import ConfigurationError
 from ..live.watcher import watcher
-from ..process.apart import own_connections
+from ..process.connections import own_connections
 from ..process.forks import on_fork, warn_without_threads
-from ..process.refresher import LOOK_SECONDS, refresher_of
+from ..process.refresher import POLL_SECONDS, refresher_of
 from ..process.threads import start_thread
 from ..process.worker import TURN_SECONDS, Worker
 from ..schema import present_names
@@ -70,7 +70,7 @@ class TimedWork:
                 worker.restart()  # gevent may have patched this process since
             if config.is_single_and_web_driven:
                 self._worker = worker
-                worker.add(self.do_what_is_due, TURN_SECONDS if has_request else LOOK_SECONDS)
+                worker.add(self.do_what_is_due, TURN_SECONDS if has_request else POLL_SECONDS)
 
     def stop(self) -> None:
         if self._worker is not None:
@@ -121,7 +121,7 @@ class TimedWork:
         from .driver import drive_briefly  # noqa: PLC0415 - see above
 
         file = refresher_of(config).file
-        self._retry_at, version = time.monotonic() + LOOK_SECONDS, file.version()
+        self._retry_at, version = time.monotonic() + POLL_SECONDS, file.version()
         with own_connections(config.database):
             drive_briefly()
         self._has_driven = True

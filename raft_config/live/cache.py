@@ -30,7 +30,7 @@ from django.dispatch import receiver
 
 from ..conf import get_config
 from ..exceptions import ConfigurationError, NoTestDatabaseError
-from ..process.apart import query_apart
+from ..process.queries import query_committed
 from ..process.refresher import Refresher, refresher_of, refreshers
 from ..schema import Conditional, SchemaError, Setting, declared, environment_values, resolve
 from ..schema.resolution import clean_each
@@ -153,8 +153,8 @@ def may_have_conditions(names: Collection[str], recent: RecentApplies) -> bool:
         return False
     try:
         query = partial(queries.stored_settings, config.database, stored_names)
-        identity, stored = query_apart(
-            config.database, query, lambda found: found[0].version >= published
+        identity, stored = query_committed(
+            config, query, lambda found: found[0].version >= published
         )
     except Exception:  # noqa: BLE001 - `latest` says what is wrong, and finds something to use
         return True
@@ -239,7 +239,7 @@ def note_migrated(*, using: str, **_: object) -> None:
         if using != config.database:
             return
         state.forget()
-        identity = query_apart(using, partial(queries.stored_outlook, using)).identity
+        identity = query_committed(config, partial(queries.stored_outlook, using)).identity
         refresher = refresher_of(config)
         # If another user runs the migrations, the servers could not open a file made here.
         if refresher.file.exists(identity.incarnation):

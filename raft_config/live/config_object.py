@@ -161,7 +161,7 @@ class DeclaredConfig(Reader):
 
         node, loaded = get_node(), latest()
         try:
-            node_id, state = loaded.refresher.ask(lambda: (node.node_id, node.storage.load()))
+            node_id, state = loaded.refresher.query(lambda: (node.node_id, node.storage.load()))
         except (DatabaseFailure, TimeoutError):
             node_id, state = node.config.node_id, None
         values_age = loaded.age_seconds

@@ -29,7 +29,7 @@ from django.utils.translation import gettext_lazy as _
 from ..conf import did_you_mean, get_config, name_of
 from ..conf.ongoing import OngoingProblems
 from ..exceptions import ConfigurationError
-from ..process.apart import query_in_thread
+from ..process.queries import query_in_thread
 from ..schema import Conditional, SchemaError
 from ..schema.callables import load_callable
 from ..schema.conditions.conditional import NODE, SHARE, WAFFLE_COOKIE

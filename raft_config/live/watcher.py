@@ -15,8 +15,9 @@ from typing import Any, Final
 from ..compat import has_receivers
 from ..conf import get_config
 from ..exceptions import ConfigurationError
-from ..process.apart import own_connections, query_apart
+from ..process.connections import own_connections
 from ..process.forks import on_fork
+from ..process.queries import query_committed
 from ..process.refresher import Refresher, refresher_of
 from ..process.worker import TURN_SECONDS
 from ..schema import declared, for_everybody, listeners, own, present_names
@@ -81,7 +82,7 @@ class Watcher:
             return  # the checks report it
         except Exception:
             self._failures += 1
-            refresher.expire()  # if the database has failed, the next look says so
+            refresher.expire()  # if the database has failed, the next poll says so
             if self._failures == 2:  # noqa: PLR2004 - the first may be a connection that was cut
                 logger.exception(
                     "Listeners of changed settings could not be called; this is tried again"
@@ -101,7 +102,7 @@ class Watcher:
                 _call_listeners(facts)
 
     def _announce_news(self) -> None:
-        now = latest()  # first: it may need the connection that is lent below
+        now = latest()
         if now is not self._announced and now.is_complete and now.refresher.problem is None:
             with own_connections(get_config().database):
                 self.announce()
@@ -123,8 +124,8 @@ def _changes(before: Loaded, now: Loaded) -> list[dict[str, Any]]:
     pairs = {name: (old, new) for name, (old, new) in pairs.items() if old != new}
     if not pairs:
         return []
-    records = query_apart(
-        get_config().database,
+    records = query_committed(
+        get_config(),
         lambda: changes(
             after_index=before.version, before_index=now.version + 1, limit=MAX_RECORDS
         ),

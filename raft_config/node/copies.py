@@ -37,7 +37,7 @@ from ..core.fencing import is_known_database, refusal_of
 from ..core.messages import Envelope
 from ..core.state import NodeState
 from ..exceptions import CopiedDatabaseError, PeerRejectedError, RaftConfigError
-from ..process.apart import query_in_thread
+from ..process.queries import query_in_thread
 from ..storage import DatabaseStorage
 from ..storage.home import ELSEWHERE, home_of, leave_mark, marks_in, place_of, set_home
 from .dispatcher import Transport

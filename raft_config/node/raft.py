@@ -44,7 +44,7 @@ from ..exceptions import (
     UnavailableError,
     noop,
 )
-from ..process.apart import query_in_thread
+from ..process.queries import query_in_thread
 from ..process.refresher import refresher_of
 from ..state_machine import AnyCommand, encode_command, version_needed
 from ..transport.calls import Appended, Keys, Position, read_reply

@@ -30,7 +30,7 @@ from ..core.events import AllowLeadership, Event, Tick
 from ..core.messages import Envelope
 from ..core.state import Leader, NodeState, new_node
 from ..exceptions import CopiedDatabaseError, RolledBackError
-from ..process.apart import query_apart, query_in_thread
+from ..process.queries import query_committed, query_in_thread
 from ..process.refresher import refresher_of
 from ..storage import DatabaseStorage
 from ..storage.database import Performed
@@ -135,8 +135,8 @@ class BaseNode(ABC):
         """The stored state, also within a transaction or a coroutine. It creates no row."""
         file = version_file_of(self.config)
         published = file.version()
-        state = query_apart(
-            self.config.database,
+        state = query_committed(
+            self.config,
             self.storage.load,
             lambda state: (state.last_applied if state else 0) >= published,
         )

@@ -1,11 +1,14 @@
 """Receives PostgreSQL's notifications of changes, with psycopg 2 or 3.
 
-It is only a wake-up. One that is lost does no harm, because the next look finds the change.
+It is only a wake-up. One that is lost does no harm, because the next poll finds the change.
 """
 
 from __future__ import annotations
 
 import logging
+import selectors
+import socket
+from contextlib import suppress
 from typing import Any
 
 from django.db import Error as DatabaseFailure
@@ -18,7 +21,7 @@ logger = logging.getLogger("raft_config")
 
 
 class Listener:
-    """Listens on an open connection. The caller ensures that one thread uses it at a time."""
+    """Listens on an open connection. Only its owner may call any method but `interrupt`."""
 
     def __init__(self, connection: BaseDatabaseWrapper) -> None:
         self._connection = connection
@@ -27,15 +30,35 @@ class Listener:
         self._is_psycopg3 = hasattr(self._driver, "add_notify_handler")
         if self._is_psycopg3:
             self._driver.add_notify_handler(self._note)  # for one that arrives during a query
-        self.descriptor: int = self._driver.fileno()
+        self._interruptions, self._interrupter = socket.socketpair()
+        self._interruptions.settimeout(0)
+        self._interrupter.settimeout(0)
 
-    @property
-    def is_listening(self) -> bool:
-        """False if Django has connected again since."""
-        return self._connection.connection is self._driver
+    def wait(self, seconds: float) -> bool:
+        """Wait for a notification or for `interrupt`; return whether a notification has come.
 
-    def take_notifications(self) -> bool:
-        """Whether a notification came since the last call. Never waits; raises if disconnected."""
+        Raises DatabaseError if the connection is lost.
+        """
+        if self._take_notifications():
+            return True
+        with selectors.DefaultSelector() as selector:
+            selector.register(self._driver.fileno(), selectors.EVENT_READ)
+            selector.register(self._interruptions, selectors.EVENT_READ)
+            selector.select(seconds)
+        with suppress(BlockingIOError):
+            self._interruptions.recv(4096)
+        return self._take_notifications()
+
+    def interrupt(self) -> None:
+        """End the current wait, or else the next one."""
+        with suppress(BlockingIOError):  # enough interruptions are waiting
+            self._interrupter.send(b"!")
+
+    def close(self) -> None:
+        self._interruptions.close()
+        self._interrupter.close()
+
+    def _take_notifications(self) -> bool:
         with self._connection.wrap_database_errors:
             if self._is_psycopg3:
                 self._driver.pgconn.consume_input()
@@ -51,11 +74,11 @@ class Listener:
 
 
 def listen(connection: BaseDatabaseWrapper) -> Listener | None:
-    """Listen for changes on this open connection; None if its database has no way to tell."""
+    """Listen for changes on this open connection; None if its database cannot announce them."""
     try:
         is_listening = vendor_class(connection)(connection).listen_for_changes()
     except DatabaseFailure as error:  # a standby, for example
-        logger.debug("This process cannot listen for changes, and looks once a second: %s", error)
+        logger.debug("This process cannot listen for changes, and polls once a second: %s", error)
         forget_failure(connection)  # or it would reconnect and fail again every second
         return None
     return Listener(connection) if is_listening else None

@@ -1,11 +1,12 @@
 """The two queries of a process that reads settings, and what they have found last.
 
-A *look* asks for the node's row. It shows changes by processes that do not share the version file,
-and tables that were replaced by a dump. A *load* asks for the values, once the token has changed.
+A *poll* reads the node's row. It shows changes by processes that do not share the version file,
+and tables that were replaced by a dump. A *load* reads the values, once the token has changed.
 """
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import NamedTuple
@@ -18,7 +19,7 @@ from ..storage.local.files import is_in_memory, last_write
 from ..storage.local.version_file import TOKEN, VERSION, VersionFile, Words, new_token
 from ..storage.queries import Identity, Outlook
 from ..storage.vendors import vendor_class
-from .asking import Ask
+from .site_connection import RunQuery
 
 Keep = Callable[[], None]
 """Stores the result of a query. It is not called if the attempt was abandoned in the meantime."""
@@ -39,6 +40,8 @@ class Loader:
     def __init__(self, alias: str, file: VersionFile) -> None:
         self.outlook = Outlook()
         self.stored: Stored | None = None
+        self.confirmed_at = -math.inf
+        """When the database last confirmed the values."""
         self.is_file = vendor_class(connections[alias]).is_file
         self._alias = alias
         self._file = file
@@ -52,7 +55,7 @@ class Loader:
         words, stored = self._file.words, self.stored
         return stored is not None and stored.words is words and stored.token == words[TOKEN]
 
-    def look(self, ask: Ask) -> Keep:
+    def poll(self, run: RunQuery, timed: Callable[[Callable[[], Outlook]], Outlook]) -> Keep:
         """Query the node's row. On SQLite, skip the query unless its files were written to."""
         words = self._file.words
         token, published = words[TOKEN], words[VERSION]
@@ -60,8 +63,8 @@ class Loader:
         written = (last_write(self._alias), token) if self.is_file else object()
         if written == self._last_write or is_in_memory(connections[self._alias]):
             return self._follow_file
-        query = partial(queries.stored_outlook, self._alias)
-        outlook = ask(query, lambda found: found.identity.version >= published)
+        query = partial(timed, partial(queries.stored_outlook, self._alias))
+        outlook = run(query, lambda found: found.identity.version >= published)
 
         def keep() -> None:
             found, (seen, seen_token) = outlook.identity, self._seen
@@ -80,15 +83,15 @@ class Loader:
         self._file.check_again()
         self._file.follow(self._seen[0].incarnation)
 
-    def look_in_any_case(self) -> None:
-        """Let the next look ask SQLite, even if nothing was written."""
+    def poll_in_any_case(self) -> None:
+        """Let the next poll query SQLite, even if nothing was written."""
         self._last_write = None
 
-    def load(self, ask: Ask) -> Keep:
+    def load(self, run: RunQuery) -> Keep:
         words = self._file.words
         token, published = words[TOKEN], words[VERSION]
         query = partial(queries.stored_settings, self._alias)
-        identity, values = ask(query, lambda found: found[0].version >= published)
+        identity, values = run(query, lambda found: found[0].version >= published)
 
         def keep() -> None:
             self.stored = Stored(words, token, identity.version, values)

@@ -1,36 +1,31 @@
 """Keeps the stored values of one process current, and knows how old they are.
 
-A *look* is a query for the node's row (see `loader`). Its result is trusted for one second from the
-start of the query.
+A *poll* is a query for the node's row (see `loader`). Its result is trusted until `fresh_until`:
+for one second, or until PostgreSQL announces a change. What a read does depends on `state`:
 
-    state     when                              what a read does
-    current   a look has just succeeded         uses the values, or waits while new ones are loaded
-    due       the look is a second old, or      starts an attempt, or joins the running one,
-              PostgreSQL has reported a change  and waits for it
-    failing   the query has raised an error     uses the last values; a second later it is due again
-    silent    an attempt has timed out          uses the last values without waiting. The worker
-                                                retries until an answer comes in time
+    state       before fresh_until      afterwards
+    Answering   uses the values         starts an attempt, or joins the running one, and waits
+    Failing     uses the last values    the same
+    Silent      uses the last values    the same without waiting; the worker retries too
 
-Invariants:
+Invariants, each with a test in `tests/process/test_invariants.py`:
 
-1. `fresh_until` is never more than a second after the beginning of the last attempt.
-2. If a look finds other values, the token changes before `fresh_until` does. So a reader compares
+1. `fresh_until` is never more than a second after the last poll was sent.
+2. If a poll finds other values, the token changes before `fresh_until` does. So a reader compares
    the clock first, and then the token.
-3. With a database server, each query runs in a thread, on a connection of the app's own.
-4. Only the latest attempt counts. One that hangs is abandoned, with its connection.
-5. A forked child keeps the values and the jobs, but no connection, thread or lock of its parent.
+3. A poll that began before a change was announced does not extend `fresh_until`.
+4. With a database server, each query runs in the poller's thread, on its connection.
+5. Only the latest attempt counts. One that hangs is abandoned, with its thread and connection.
+6. A forked child keeps the values and the jobs, but no connection, thread or lock of its parent.
 """
 
 from __future__ import annotations
 
 import atexit
-import math
 import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from contextvars import ContextVar
-from dataclasses import dataclass
 from functools import partial
 from typing import Final, TypeVar
 
@@ -41,25 +36,21 @@ from ..compat import FORBIDDEN_IN_TEST, is_under_test
 from ..conf import RaftConfig
 from ..conf.isolation import refuse_real_database
 from ..exceptions import NoTestDatabaseError
-from ..storage.local.version_file import (
-    MOVED,
-    TOKEN,
-    VersionFile,
-    version_file_of,
-)
+from ..storage.local.version_file import MOVED, TOKEN, VersionFile, version_file_of
 from ..storage.queries import Outlook
-from .asking import Ask, NeedsThreadError, any_result, ask_here_if_harmless
-from .connections import Connections
 from .forks import fork_gate, notice_fork, on_fork
 from .loader import Keep, Loader, Stored
 from .outages import OutageLog
-from .threads import Call, run_in_thread, wait
+from .poll_connection import inherited
+from .poller import Patience, Poller, is_polling
+from .refresher_state import Answering, Attempt, Failing, Silent, State
+from .site_connection import NeedsPollerError, RunQuery, any_result, locks_out_poller, run_here
 from .worker import TURN_SECONDS, Worker
 
-LOOK_SECONDS: Final = 1.0
+POLL_SECONDS: Final = 1.0
 
 WAIT_SECONDS = 0.5
-"""How long a process that has values waits for its database."""
+"""How long a process that has values waits for an answer on an open connection."""
 
 LONG_WAIT_SECONDS = 10.0
 """How long a process without values waits. The defaults could turn on what was switched off."""
@@ -67,69 +58,48 @@ LONG_WAIT_SECONDS = 10.0
 GIVE_UP_SECONDS = 5.0
 """After this time an attempt is given up for another one, with a new connection."""
 
-MAX_ATTEMPTS: Final = 3
-"""How many attempts may hang at once. Each may hold a server connection that waits for a lock."""
-
-HUNG_SECONDS = 60.0
-"""Beyond MAX_ATTEMPTS, the delay before one more attempt. It doubles with each further attempt."""
-
 FROZEN_SECONDS: Final = 0.5
 """The worker retries a silent database on every turn, so a gap this long means a frozen process."""
 
-BURST_SECONDS: Final = 0.02
-"""The least time between two wake-ups by notifications."""
+CLOSE_SECONDS = 0.5
+"""How long a fork, or the end of the process, waits for the poller to close its connection."""
 
 Found = TypeVar("Found")
 
 
-@dataclass(eq=False)
-class Attempt:
-    """One refresh: a look if one is due, then a load if needed. Many threads may wait for it."""
-
-    with_values: bool
-    started_at: float
-    done: threading.Event
-    has_looked: bool = False
-    has_counted: bool = False
-
-
-_is_within_attempt: Final = ContextVar("raft_config_attempt", default=False)
-"""Set during an attempt. A log handler or query wrapper may read a setting, and must not wait for
-the attempt that it is part of."""
-
-
 class Refresher:
-    """One per process."""
+    """One per process. Each section says which thread calls its methods.
+
+    `state`, `fresh_until`, the attempt and the loader's results change only under `_lock`, which is
+    never held during a query. They are read without it.
+    """
 
     def __init__(self, alias: str, file: VersionFile) -> None:
         self.file = file
         self.fresh_until = 0.0
-        self.problem: Exception | None = None
-        """Why the values could not be confirmed the last time."""
+        self.state: State = Answering()
         self._alias = alias
         self._loader = Loader(alias, file)
-        self._failed_token: int | None = None
-        """Loading has failed at this token. It is tried again for another, or after a second."""
-        self._confirmed_at = -math.inf
-        self._expired_at = self._asked_at = self._woken_at = 0.0
-        self.worker = Worker(self._pause, lambda: self._is_silent or bool(self.connections))
+        self.worker = Worker(self._between_turns, lambda: isinstance(self.state, Silent))
         self._begin_process()
 
+    # -- the only thread of a new process
+
     def _begin_process(self) -> None:
-        self.connections = Connections(self._alias, self.worker.start)
+        self.poller = Poller(self._alias, self._note_announcement)
         self._lock = threading.RLock()
         self._attempt: Attempt | None = None
-        self._running: set[Attempt] = set()
         self._outages = OutageLog()
-        self._is_silent = False
 
     def start_again(self) -> None:
         """Reset after a fork. The worker waits a second, as a daemon first closes its files."""
-        _inherited.append(self.connections)
+        inherited.append(self.poller)
         self._begin_process()
-        self.worker.start_again(LOOK_SECONDS)
+        if isinstance(self.state, Silent):
+            self.state = Failing(self.state.error)
+        self.worker.start_again(POLL_SECONDS)
 
-    # -- what is known
+    # -- any thread: what is known
 
     def stored(self) -> Stored | None:
         """The current values, or else the last ones; None without any.
@@ -140,7 +110,7 @@ class Refresher:
         return self._loader.stored
 
     def outlook(self, *, waits: bool = True) -> Outlook:
-        """What the current look has found, or else the last one."""
+        """What the current poll has found, or else the last one."""
         with suppress(AppRegistryNotReady, NoTestDatabaseError):
             self._refresh(with_values=False, waits=waits)
         return self._loader.outlook
@@ -152,42 +122,51 @@ class Refresher:
         return self.file.token()
 
     @property
+    def problem(self) -> Exception | None:
+        """Why the values could not be confirmed the last time."""
+        return self.state.error
+
+    @property
     def age_seconds(self) -> float:
         """The time since the database last confirmed the values; infinite if it never has."""
-        return time.monotonic() - self._confirmed_at
+        return time.monotonic() - self._loader.confirmed_at
 
-    def ask(self, query: Callable[[], Found]) -> Found:
-        """Run a short query with the timeout of a read. Raises its errors, or TimeoutError."""
+    def query(self, query: Callable[[], Found]) -> Found:
+        """Run a short query the way a read does. Raises its errors, or TimeoutError."""
         self.outlook()
-        if not self._is_silent:
-            with suppress(NeedsThreadError):
-                return ask_here_if_harmless(self._alias, query, any_result)
-            run_in_thread(call := Call(partial(self.connections.run, query, any_result)))
-            wait(call.done, self._patience_seconds)
+        if not isinstance(self.state, Silent):
+            with suppress(NeedsPollerError):
+                return run_here(self._alias, query, any_result)
+            call = self.poller.call(query, any_result, self._patience())
             if call.done.is_set():
                 return call.result()
         raise self._note_silence()
 
-    # -- invalidation
+    # -- any thread: invalidation
 
     def expire(self) -> None:
-        """Let the next read look at the row first."""
+        """Let the next read poll first."""
         with self._lock:
-            self.fresh_until, self._expired_at = 0.0, time.monotonic()
-            self._loader.look_in_any_case()
+            self.fresh_until = 0.0
+            if self._attempt is not None:
+                self._attempt.is_overtaken = True
+            self._loader.poll_in_any_case()
 
     def try_again(self) -> None:
         """Expire, and let reads wait again: there is a reason to expect an answer."""
         with self._lock:
-            if self._is_silent:
-                self._is_silent, self._attempt = False, None
+            if isinstance(self.state, Silent):
+                self.state = Failing(self.state.error)
+                self._abandon_attempt()
             self.expire()
 
     def forget(self) -> None:
         """Drop even the last known values, because the tables were emptied or replaced."""
         with self._lock:
-            self._loader.stored = self._failed_token = self._attempt = None
-            self.try_again()
+            self._loader.stored = None
+            self.state = Failing(self.problem) if self.problem else Answering()
+            self._abandon_attempt()
+            self.expire()
 
     def publish(self, version: int, incarnation: str) -> tuple[int, int]:
         """Tell the processes on this machine about a version that was committed or found."""
@@ -202,151 +181,163 @@ class Refresher:
         if self.file.version() != version:
             self.publish(version, incarnation)
 
-    def _pause(self) -> None:
-        """Wait between turns of the worker. Wake when a look is due, so that no request waits."""
-        if self._is_silent:
-            self._refresh(with_values=self._loader.stored is not None, waits=False)
-        self.connections.close_unused()
-        time.sleep(max(0.0, self._woken_at + BURST_SECONDS - time.monotonic()))
-        left = self.fresh_until - time.monotonic()
-        if self.connections.wait_for_change(left if 0 < left < TURN_SECONDS else TURN_SECONDS):
-            self._woken_at = time.monotonic()
-            self.expire()
+    # -- the worker's thread
 
-    # -- waiting for an attempt
+    def _between_turns(self) -> float:
+        """Return the seconds to sleep. Wake when a poll is due, so that no request waits."""
+        if isinstance(self.state, Silent):
+            self._refresh(with_values=False, waits=False)
+        left = self.fresh_until - time.monotonic()
+        return left if 0 < left < TURN_SECONDS else TURN_SECONDS
+
+    # -- the poller's thread
+
+    def _note_announcement(self) -> None:
+        self.expire()
+        self.worker.wake()
+
+    # -- a thread that reads: waiting for an attempt
 
     def _refresh(self, *, with_values: bool, waits: bool = True) -> None:
         asked_at = time.monotonic()
-        if self._is_silent and asked_at > self._asked_at + FROZEN_SECONDS:
-            self.try_again()
-        self._asked_at = asked_at
-        if self._is_current(with_values=with_values) or _is_within_attempt.get():
+        if isinstance(self.state, Silent):
+            self._note_retry(asked_at)
+        if self._is_current(with_values=with_values) or is_polling.get():
             return
         apps.check_models_ready()
         refuse_real_database(self._alias)
-        seconds = self._patience_seconds
+        patience = self._patience()
         while attempt := self._attempt_to_wait_for(with_values=with_values):
-            if self._is_silent or not waits:
+            if isinstance(self.state, Silent) or not waits:
                 return
-            seconds = wait(attempt.done, seconds)
+            is_done = self.poller.wait(attempt.done, patience)
             is_recent = attempt.has_counted and attempt.started_at >= asked_at
             is_enough = is_recent and (attempt.with_values or not with_values)
             if is_enough or self._is_current(with_values=with_values):
                 return
-            if seconds <= 0:
+            if not is_done or patience.seconds <= 0:
                 break
         self._note_silence()
+
+    def _note_retry(self, now: float) -> None:
+        with self._lock:
+            if isinstance(state := self.state, Silent):
+                self.state = Silent(state.error, now)
+                if now > state.retried_at + FROZEN_SECONDS:
+                    self.try_again()
 
     def _is_current(self, *, with_values: bool) -> bool:
         """Whether no query is needed."""
         if time.monotonic() >= self.fresh_until:
             return False
-        token = self.file.words[TOKEN]
-        has_values = not with_values or self._loader.has_latest or self._failed_token == token
-        return has_values and token != MOVED
+        token, state = self.file.words[TOKEN], self.state
+        has_failed = isinstance(state, Failing) and state.token == token
+        return (not with_values or self._loader.has_latest or has_failed) and token != MOVED
 
-    @property
-    def _patience_seconds(self) -> float:
+    def _patience(self) -> Patience:
         """How long a read waits. SQLite gets the long wait: if it is slow, so is the machine."""
-        is_short = (
-            self._loader.stored is not None and not self._loader.is_file and not is_under_test()
-        )
-        return WAIT_SECONDS if is_short else LONG_WAIT_SECONDS
+        if self._loader.stored is None or self._loader.is_file or is_under_test():
+            return Patience(LONG_WAIT_SECONDS, connect_seconds=0.0)
+        return Patience(WAIT_SECONDS)
 
     def _attempt_to_wait_for(self, *, with_values: bool) -> Attempt | None:
         """The running attempt, or a new one; None if too many hang."""
+        # Another thread's attempt would wait for the caller's lock, and the caller for it.
+        holds_lock = locks_out_poller(self._alias)
         with self._lock:
-            latest, now = self._attempt, time.monotonic()
-            limit = GIVE_UP_SECONDS + self._patience_seconds
-            if latest is not None and latest in self._running and now < latest.started_at + limit:
-                return latest
-            if (extra := len(self._running) - MAX_ATTEMPTS) >= 0:
-                last_at = max(each.started_at for each in self._running)
-                if now < last_at + HUNG_SECONDS * 2**extra:
-                    return None
-            # A look alone would count as a recovery, although the values cannot be loaded.
-            with_values = with_values or self._failed_token is not None
-            attempt = self._attempt = Attempt(with_values, now, threading.Event())
-            self._running.add(attempt)
-        try:
-            self._carry_out(attempt, partial(ask_here_if_harmless, self._alias))
-        except NeedsThreadError:
-            run_in_thread(partial(self._carry_out_apart, attempt))
-        return attempt
+            state, latest = self.state, self._attempt
+            if latest is not None and not latest.done.is_set() and not holds_lock:
+                limit = GIVE_UP_SECONDS + self._patience().seconds
+                if time.monotonic() < latest.started_at + limit:
+                    return latest
+            self._abandon_attempt()
+            # A poll alone would count as a recovery, although the values cannot be loaded.
+            if isinstance(state, Failing):
+                with_values = with_values or state.token is not None
+            elif isinstance(state, Silent):
+                with_values = with_values or self._loader.stored is not None
+            attempt = self._attempt = Attempt(with_values)
+        if holds_lock or not isinstance(state, Silent):
+            with suppress(NeedsPollerError):
+                self._carry_out(attempt, partial(run_here, self._alias))
+                return attempt
+        if self.poller.submit(partial(self._carry_out, attempt)):
+            return attempt
+        attempt.done.set()
+        return None
+
+    def _abandon_attempt(self) -> None:
+        if self._attempt is not None and not self._attempt.done.is_set():
+            self.poller.stop()
+        self._attempt = None
 
     def _note_silence(self) -> TimeoutError:
-        error = TimeoutError(f"no answer within {self._patience_seconds:g} s")
+        error = TimeoutError(f"no answer within {self._patience().seconds:g} s")
         with self._lock:
-            self.problem, self._is_silent, self._asked_at = error, True, time.monotonic()
-        self.worker.start()
-        self._log()
+            self.state = Silent(error)
+        self._report()
         return error
 
-    # -- an attempt
+    # -- the poller's thread, or with SQLite a thread that reads: an attempt
 
-    def _carry_out_apart(self, attempt: Attempt) -> None:
-        self._carry_out(attempt, self.connections.run)
-        self.connections.renew_if_old()
-
-    def _carry_out(self, attempt: Attempt, ask: Ask) -> None:
-        problem, within = None, _is_within_attempt.set(True)
+    def _carry_out(self, attempt: Attempt, run: RunQuery) -> None:
+        error, polling = None, is_polling.set(True)
         try:
-            if not (attempt.has_looked or self._is_current(with_values=False)):
-                self._keep(attempt, self._loader.look(ask))
-                attempt.has_looked = True
+            if not (attempt.has_polled or self._is_current(with_values=False)):
+                self._keep(attempt, self._loader.poll(run, attempt.timed))
+                attempt.has_polled = True
             if attempt.with_values and not self._loader.has_latest:
-                self._keep(attempt, self._loader.load(ask))
-        except NeedsThreadError:
+                self._keep(attempt, self._loader.load(run))
+        except NeedsPollerError:
             raise
-        except Exception as error:  # noqa: BLE001 - no read raises; the log says what is wrong
-            problem = error
+        except Exception as raised:  # noqa: BLE001 - no read raises; the log says what is wrong
+            error = raised
         except BaseException:  # a signal has interrupted the caller's own query
-            self._end(attempt)
+            attempt.done.set()
             raise
         finally:
-            _is_within_attempt.reset(within)
-        self._keep(attempt, partial(self._note_result, attempt, problem))
-        self._end(attempt)
-        self._log()
+            is_polling.reset(polling)
+        self._keep(attempt, partial(self._note_result, attempt, error))
+        attempt.done.set()
+        self._report()
 
     def _keep(self, attempt: Attempt, keep: Keep) -> None:
         with self._lock:
             if attempt is self._attempt:
                 keep()
 
-    def _note_result(self, attempt: Attempt, problem: Exception | None) -> None:
+    def _note_result(self, attempt: Attempt, error: Exception | None) -> None:
         attempt.has_counted = True
-        if is_under_test() and isinstance(problem, FORBIDDEN_IN_TEST):
+        if is_under_test() and isinstance(error, FORBIDDEN_IN_TEST):
             self._loader.stored = None  # a test without the database has the defaults
             return
-        has_failed = problem is not None
-        if has_failed:
-            self._loader.look_in_any_case()
+        if error is None:
+            self._loader.confirmed_at = attempt.queried_at
         else:
-            self._confirmed_at = attempt.started_at
-        self._failed_token = self.file.token() if has_failed and attempt.with_values else None
-        if (attempt.has_looked or has_failed) and attempt.started_at >= self._expired_at:
-            self.fresh_until = attempt.started_at + LOOK_SECONDS
-        # An answer that comes late is no reason to let reads wait again.
-        if time.monotonic() < attempt.started_at + self._patience_seconds:
-            self._is_silent, self._running = False, {attempt}
-        if not self._is_silent:
-            self.problem = problem
+            self._loader.poll_in_any_case()
+        self.state = self._state_after(attempt, error)
+        if (attempt.has_polled or error is not None) and not attempt.is_overtaken:
+            self.fresh_until = attempt.queried_at + POLL_SECONDS
 
-    def _end(self, attempt: Attempt) -> None:
-        with self._lock:
-            self._running.discard(attempt)
-        attempt.done.set()
+    def _state_after(self, attempt: Attempt, error: Exception | None) -> State:
+        now, patience = time.monotonic(), self._patience()
+        begun_at = min(attempt.queried_at, attempt.started_at + patience.connect_seconds)
+        if isinstance(self.state, Silent) and now >= begun_at + patience.seconds:
+            return self.state  # a late answer is no reason to let reads wait again
+        if error is None:
+            return Answering()
+        if now >= attempt.started_at + POLL_SECONDS:
+            return Silent(error)  # the next attempt is due already, so every read would wait
+        return Failing(error, self.file.token() if attempt.with_values else None)
 
-    def _log(self) -> None:
+    def _report(self) -> None:
+        if isinstance(self.state, Silent):
+            self.worker.start()
         self._outages.note(self.problem, has_values=self._loader.stored is not None)
 
 
 refreshers: Final[dict[VersionFile, Refresher]] = {}
 """There are several only in tests, which change the database or run several nodes."""
-
-_inherited: Final[list[Connections]] = []
-"""The parent's connections. If garbage-collected, a driver might close them for the parent too."""
 
 
 def refresher_of(config: RaftConfig) -> Refresher:
@@ -356,14 +347,14 @@ def refresher_of(config: RaftConfig) -> Refresher:
     return refreshers.get(file) or refreshers.setdefault(file, Refresher(config.database, file))
 
 
-def _close_connections() -> None:
+def _stop_pollers() -> None:
     for refresher in [*refreshers.values()]:
-        refresher.connections.close_unused(0.0)
+        refresher.poller.stop(CLOSE_SECONDS)
 
 
 def _prepare_fork() -> None:
+    _stop_pollers()
     fork_gate.close()
-    _close_connections()
 
 
 def _start_again() -> None:
@@ -373,4 +364,4 @@ def _start_again() -> None:
 
 
 on_fork(before=_prepare_fork, in_parent=fork_gate.open, in_child=_start_again)
-atexit.register(_close_connections)
+atexit.register(_stop_pollers)

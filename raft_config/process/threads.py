@@ -45,27 +45,44 @@ def _has_gevent() -> bool:
     return monkey is not None and bool(monkey.is_module_patched("threading"))
 
 
-def run_in_thread(call: Callable[[], object]) -> None:
-    """Make the call in a new thread, or directly if this process cannot start one."""
+def has_green_threads() -> bool:
+    """Whether gevent or eventlet has replaced the threads of this process."""
+    patcher = sys.modules.get("eventlet.patcher")
+    return _has_gevent() or (patcher is not None and bool(patcher.is_monkey_patched("thread")))
+
+
+def scheduler_id() -> int:
+    """Threads with the same id can wait for each other. A green one runs only in its real one."""
+    return threading.get_native_id() if has_green_threads() else 0
+
+
+def try_spawn(name: str, target: Callable[[], object]) -> bool:
+    """Like `spawn`; False if this process cannot start a thread, or must not."""
     if not is_about_to_fork():
         with suppress(RuntimeError):  # the process is ending, or has reached its limit
-            spawn("raft-load", call)
-            return
-    call()
+            spawn(name, target)
+            return True
+    return False
+
+
+def run_in_thread(call: Callable[[], object]) -> None:
+    """Make the call in a new thread, or directly if this process cannot start one."""
+    if not try_spawn("raft-query", call):
+        call()
 
 
 class Call(Generic[Found]):
     """A call that another thread makes."""
 
-    def __init__(self, call: Callable[[], Found]) -> None:
+    def __init__(self, call: Callable[..., Found]) -> None:
         self.done = threading.Event()
         self._call = call
         self._found: list[Found] = []
         self._failed: list[Exception] = []
 
-    def __call__(self) -> None:
+    def __call__(self, *arguments: object) -> None:
         try:
-            self._found.append(self._call())
+            self._found.append(self._call(*arguments))
         except Exception as error:  # noqa: BLE001 - `result` raises it
             self._failed.append(error)
         finally:

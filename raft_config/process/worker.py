@@ -25,11 +25,12 @@ Job = Callable[[], None]
 class Worker:
     """Calls each job ten times a second, and when the database reports a change. Never in tests."""
 
-    def __init__(self, pause: Callable[[], None], is_needed: Callable[[], bool]) -> None:
-        """`pause` runs between turns. Without jobs, the thread runs only while `is_needed()`."""
+    def __init__(self, between_turns: Callable[[], float], is_needed: Callable[[], bool]) -> None:
+        """`between_turns` returns the seconds to sleep. Without jobs, it runs if `is_needed()`."""
         self.jobs: dict[Job, float] = {}
         """Maps each job to the monotonic time of its first call."""
-        self._pause = pause
+        self._between_turns = between_turns
+        self._woken = threading.Event()
         self._is_needed = is_needed
         self._lock = threading.RLock()
         self._turns: object = None
@@ -69,8 +70,13 @@ class Worker:
     def start_again(self, delay_seconds: float) -> None:
         """Start over in a forked child, which has none of its parent's threads."""
         self._lock, self._turns, self._problems = threading.RLock(), None, OngoingProblems()
+        self._woken = threading.Event()
         if self.jobs:
             self.start(delay_seconds)
+
+    def wake(self) -> None:
+        """Begin the next turn at once."""
+        self._woken.set()
 
     def stop(self) -> None:
         """Let the thread end after its turn, and forget the jobs."""
@@ -78,11 +84,13 @@ class Worker:
 
     def _run(self, turns: object, delay_seconds: float) -> None:
         time.sleep(delay_seconds)
+        self._woken = woken = threading.Event()  # gevent may have patched the class since
         while self._goes_on(turns):
+            woken.clear()
             for job, begins_at in [*self.jobs.items()]:
                 if time.monotonic() >= begins_at:
                     self._call(job)
-            if not self._call(self._pause):
+            if not self._call(lambda: woken.wait(self._between_turns())):
                 time.sleep(TURN_SECONDS)
             self._problems.note_success()
 
@@ -93,7 +101,7 @@ class Worker:
                 self._turns = None
             return self._turns is turns
 
-    def _call(self, job: Job) -> bool:
+    def _call(self, job: Callable[[], object]) -> bool:
         try:
             with suppress(ConfigurationError):  # the checks report it
                 job()

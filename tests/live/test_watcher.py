@@ -158,7 +158,7 @@ def test_change_without_a_readable_history_is_announced_with_the_next_one(signal
 
     watcher.listen()
     with monkeypatch.context() as patch:
-        patch.setattr("raft_config.live.watcher.query_apart", broken)
+        patch.setattr("raft_config.live.watcher.query_committed", broken)
         index = config.set("LIMIT", 20)  # which stands
     assert (index > 0, signals) == (True, [])
     config.set("QUIET", 3)

@@ -4,11 +4,39 @@ from functools import cache
 
 import pytest
 
+from raft_config import config
+from raft_config.process import poll_connection
+from raft_config.process import refresher as module
+from raft_config.schema import Setting
+from raft_config.storage import queries
+from raft_config.storage.vendors import SQLite
+
+from ..lone import store
 from ..peers import eventually
 from .containers import Command
 from .databases import MariaDB, Network, PostgreSQL, run
+from .stand_in import Database, pollers, refresher
 
 SERVERS = {driver: kind for kind in (PostgreSQL, MariaDB) for driver in kind.drivers}
+
+
+@pytest.fixture
+def database(settings, tmp_path, node, monkeypatch):
+    """LIMIT is 20, and this process has read it."""
+    settings.RAFT_CONFIG = {"SETTINGS": {"LIMIT": Setting(10)}, "VERSION_FILE": tmp_path / "v"}
+    store(LIMIT=20)
+    found = Database()
+    monkeypatch.setattr(SQLite, "is_file", False)
+    monkeypatch.setattr(poll_connection, "is_under_test", lambda: False)
+    monkeypatch.setattr(module, "POLL_SECONDS", 3600)  # the test says when a second has passed
+    for name in ("stored_outlook", "stored_settings"):
+        monkeypatch.setattr(queries, name, found.before(getattr(queries, name)))
+    module.refreshers.clear()
+    assert config.LIMIT == 20
+    yield found
+    found.answers.set()
+    refresher().worker.stop()
+    eventually(lambda: refresher().poller.stop() or not pollers())
 
 
 @pytest.fixture(scope="session")

@@ -27,7 +27,7 @@ def long_idle_time(site, container):
     if isinstance(container, Command):
         site.wait_for_connections(0)  # it has no use for one
     else:
-        time.sleep(TIMES[long_idle_time]["connections.UNUSED_SECONDS"] + PROMISED_SECONDS)
+        time.sleep(TIMES[long_idle_time]["poll_connection.UNUSED_SECONDS"] + PROMISED_SECONDS)
     site.switch_off()
 
 
@@ -107,9 +107,9 @@ FAULTS = [
 ]
 OUTAGES = {restart, silent_database}
 TIMES = {
-    long_idle_time: {"connections.UNUSED_SECONDS": 2},
+    long_idle_time: {"poll_connection.UNUSED_SECONDS": 2},
     silent_database: {"refresher.WAIT_SECONDS": 2},
-    other_server: {"connections.RENEW_SECONDS": 2},
+    other_server: {"poll_connection.RENEW_SECONDS": 2},
 }
 """Other than in the package, to spare a fault a minute, or a loaded machine a false alarm."""
 

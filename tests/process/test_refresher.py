@@ -3,6 +3,7 @@
 import asyncio
 import math
 import os
+import sqlite3
 import sys
 import threading
 import time
@@ -16,92 +17,22 @@ from django.test import Client
 from raft_config import config
 from raft_config.conf import get_config
 from raft_config.live.notify import channels
-from raft_config.models import Node, StoredValue
-from raft_config.process import connections as own
-from raft_config.process import forks
+from raft_config.process import forks, poll_connection, poller
 from raft_config.process import refresher as module
-from raft_config.process.apart import own_connections, query_apart, query_in_thread
-from raft_config.process.refresher import refresher_of
+from raft_config.process.connections import new_connection, own_connections
+from raft_config.process.queries import query_committed, query_in_thread
 from raft_config.process.threads import start_thread, wait
-from raft_config.schema import Setting, declared
 from raft_config.storage import queries
 from raft_config.storage.vendors import SQLite
 
-from ..lone import let_a_second_pass, store
+from ..lone import let_a_second_pass
 from ..peers import PATIENCE_SECONDS, eventually
+from .stand_in import change_in_another_container, fall_silent, pollers, refresher
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
 
-class Database:
-    """Stands before the queries of a read. It notes the connection of each."""
-
-    def __init__(self):
-        self.answers = threading.Event()
-        self.answers.set()
-        self.error = None
-        self.cut = []
-        self.used = []
-
-    def before(self, query):
-        def run(alias, *more):
-            connection.ensure_connection()
-            self.used.append(line := connection.connection)
-            assert self.answers.wait(PATIENCE_SECONDS)
-            if self.error or line in self.cut:
-                connections[alias].errors_occurred = True
-                raise self.error or OperationalError("cut")
-            return query(alias, *more)
-
-        return run
-
-
-@pytest.fixture
-def database(settings, tmp_path, node, monkeypatch):
-    settings.RAFT_CONFIG = {"SETTINGS": {"LIMIT": Setting(10)}, "VERSION_FILE": tmp_path / "v"}
-    store(LIMIT=20)
-    found = Database()
-    monkeypatch.setattr(SQLite, "is_file", False)
-    monkeypatch.setattr(own, "is_under_test", lambda: False)
-    monkeypatch.setattr(module, "LOOK_SECONDS", 3600)  # the test says when a second has passed
-    for name in ("stored_outlook", "stored_settings"):
-        monkeypatch.setattr(queries, name, found.before(getattr(queries, name)))
-    module.refreshers.clear()
-    assert config.LIMIT == 20
-    yield found
-    found.answers.set()
-    refresher().worker.stop()
-    eventually(lambda: not any(each.name.startswith("raft-load") for each in threading.enumerate()))
-    refresher().connections.close_unused(0.0)
-
-
-def refresher():
-    return refresher_of(get_config())
-
-
-def change_in_another_container(limit):
-    StoredValue.objects.update(text=declared()["LIMIT"].encode(limit))
-    index = Node.objects.get().last_applied + 1
-    Node.objects.update(last_applied=index, commit_index=index, last_log_index=index)
-    let_a_second_pass()
-
-
-def fall_silent(database, monkeypatch):
-    database.answers.clear()
-    let_a_second_pass()
-    with monkeypatch.context() as impatient:
-        impatient.setattr(module, "WAIT_SECONDS", 0.05)
-        assert config.LIMIT == 20
-
-
-def test_reads_keep_one_connection_which_is_not_the_sites(database):
-    change_in_another_container(30)
-    assert config.LIMIT == 30
-    assert len({*database.used}) == 1
-    assert connection.connection not in database.used
-
-
-def test_all_threads_wait_for_one_look(database):
+def test_all_threads_wait_for_one_poll(database):
     change_in_another_container(30)
     database.answers.clear()
     database.used.clear()
@@ -111,7 +42,7 @@ def test_all_threads_wait_for_one_look(database):
     database.answers.set()
     for each in threads:
         each.join()
-    assert (found, len(database.used)) == ([30] * 8, 2)  # a look and a load
+    assert (found, len(database.used)) == ([30] * 8, 2)  # a poll and a load
 
 
 def test_cut_connection_is_replaced_within_the_same_read(database, caplog):
@@ -142,7 +73,7 @@ def test_defaults_have_no_age_and_are_no_outage_before_migrate(database, caplog,
     refresher().forget()
     database.error = OperationalError(error)
     assert (config.read("LIMIT"), config.meta.values_age_seconds) == (10, math.inf)
-    eventually(lambda: not any(each.name == "raft-load" for each in threading.enumerate()))
+    refresher().poller.stop(PATIENCE_SECONDS)  # a read does not wait for the log
     assert caplog.text.count("uses their defaults") == lines
     assert Client().get("/raft/health/values").status_code == 503
 
@@ -151,7 +82,7 @@ def test_silent_database_is_waited_for_once(database, monkeypatch, caplog):
     monkeypatch.setattr(module, "FROZEN_SECONDS", math.inf)
     fall_silent(database, monkeypatch)
     with monkeypatch.context() as patch:
-        patch.setattr(module, "wait", pytest.fail)
+        patch.setattr(poller, "wait", pytest.fail)
         change_in_another_container(30)
         assert (config.LIMIT, config.meta.leader_id) == (20, None)
         health = Client().get("/raft/health/values").json()
@@ -169,11 +100,11 @@ def test_attempts_that_hang_are_given_up_and_do_not_pile_up(database, monkeypatc
     monkeypatch.setattr(module, "FROZEN_SECONDS", math.inf)
     monkeypatch.setattr(module, "GIVE_UP_SECONDS", -math.inf)
     assert [config.LIMIT for _ in range(10)] == [20] * 10
-    eventually(lambda: len({*database.used}) == module.MAX_ATTEMPTS)
-    assert sum(each.name == "raft-load" for each in threading.enumerate()) == module.MAX_ATTEMPTS
-    monkeypatch.setattr(module, "HUNG_SECONDS", 0.0)  # but they are not the last ones
+    eventually(lambda: len({*database.used}) == poller.MAX_HUNG)
+    assert len(pollers()) == poller.MAX_HUNG
+    monkeypatch.setattr(poller, "HUNG_SECONDS", 0.0)  # but they are not the last ones
     assert config.LIMIT == 20
-    eventually(lambda: len({*database.used}) > module.MAX_ATTEMPTS)
+    eventually(lambda: len({*database.used}) > poller.MAX_HUNG)
 
 
 def test_silence_from_before_a_freeze_does_not_keep_a_read_from_waiting(database, monkeypatch):
@@ -197,20 +128,93 @@ def test_time_in_which_the_process_was_frozen_is_no_wait(monkeypatch):
 
 
 def test_connection_is_renewed_after_a_read_and_given_up_without_reads(database, monkeypatch):
-    kept = refresher().connections._kept
-    (old,) = kept.values()
-    old.renew_at = old.used_at
+    monkeypatch.setattr(poll_connection, "RENEW_SECONDS", 0.0)
+    refresher().poller.stop(PATIENCE_SECONDS)
+    for limit in (30, 40):
+        database.used.clear()
+        before = refresher().query(lambda: connection.connection)
+        change_in_another_container(limit)
+        assert (config.LIMIT, before in database.used, len(pollers())) == (limit, False, 1)
+    monkeypatch.setattr(poll_connection, "UNUSED_SECONDS", 0.0)
+    refresher().query(one)
+    eventually(lambda: not pollers())
+
+
+def test_only_the_thread_that_opens_the_connection_uses_and_closes_it(database, monkeypatch):
+    refresher().poller.stop(PATIENCE_SECONDS)
+    backend, threads = type(connections["default"]), []
+
+    def noting(method):
+        return lambda self: (threads.append(threading.current_thread()), method(self))[1]
+
+    change_in_another_container(30)
+    for name in ("connect", "cursor", "close"):
+        monkeypatch.setattr(backend, name, noting(getattr(backend, name)))
+    assert (config.LIMIT, refresher().query(one)) == (30, 1)
+    (owner,), used = pollers(), len(threads)
+    module._stop_pollers()  # as before a fork
+    owner.join()
+    assert ({*threads}, len(threads)) == ({owner}, used + 1)
+
+
+@pytest.mark.parametrize(("grace", "limit"), [(PATIENCE_SECONDS, 30), (0.0, 20)])
+def test_new_connection_may_take_longer_than_a_query(database, monkeypatch, grace, limit):
+    refresher().poller.stop(PATIENCE_SECONDS)
+    backend, connected, waited = type(connections["default"]), threading.Event(), []
+
+    def wait_a_second(done, seconds):
+        """Ten times the patience passes while it connects, and none afterwards."""
+        eventually(lambda: refresher().poller._thread.is_connecting or done.is_set())
+        waited.append(seconds)
+        if sum(waited) < 10 * module.WAIT_SECONDS:
+            return 0.0
+        connected.set()
+        return done.wait(PATIENCE_SECONDS) and seconds
+
+    change_in_another_container(30)
+    connect = backend.connect
+    monkeypatch.setattr(backend, "connect", lambda self: connected.wait() and connect(self))
+    monkeypatch.setattr(module, "WAIT_SECONDS", 0.5)
+    monkeypatch.setattr(poller, "CONNECT_WAIT_SECONDS", grace)
+    monkeypatch.setattr(poller, "wait", wait_a_second)
+    found = config.LIMIT
+    connected.set()
+    assert found == limit
+
+
+@pytest.mark.parametrize(("slow_login", "connections_used"), [(math.inf, 2), (-1.0, 1)])
+def test_connection_to_a_pooler_is_kept_only_if_logging_in_is_slow(
+    database, monkeypatch, slow_login, connections_used
+):
+    refresher().poller.stop(PATIENCE_SECONDS)
+    monkeypatch.setattr(SQLite, "is_behind_pooler", lambda _: True)
+    monkeypatch.setattr(SQLite, "listen_for_changes", pytest.fail)
+    monkeypatch.setattr(poll_connection, "SLOW_LOGIN_SECONDS", slow_login)
+    database.used.clear()
+    for limit in (30, 40):
+        change_in_another_container(limit)
+        assert limit == config.LIMIT
+        eventually(lambda: len(pollers()) == 2 - connections_used)
+    assert len({*database.used}) == connections_used
+
+
+def test_database_that_fails_slowly_is_waited_for_once(database, monkeypatch):
+    monkeypatch.setattr(module, "POLL_SECONDS", 0.0)  # so every failure is slow
+    monkeypatch.setattr(module, "FROZEN_SECONDS", math.inf)
+    database.error = OperationalError("database is locked")
     let_a_second_pass()
     assert config.LIMIT == 20
-    eventually(lambda: old.django.connection is None and kept)
-    kept["default"].used_at -= own.UNUSED_SECONDS
-    eventually(lambda: not kept and not refresher().worker.is_running)
+    with monkeypatch.context() as patch:
+        patch.setattr(refresher().poller, "wait", pytest.fail)
+        assert config.LIMIT == 20
+    database.error = None
+    eventually(lambda: refresher().problem is None)
 
 
 def test_change_arrives_after_a_cleaner_has_removed_the_version_file(database, tmp_path):
     (tmp_path / "v").unlink()
     let_a_second_pass()
-    refresher().outlook()  # the worker's look, which maps a new file
+    refresher().outlook()  # the worker's poll, which maps a new file
     change_in_another_container(30)
     refresher().outlook()
     assert config.LIMIT == 30
@@ -235,6 +239,7 @@ def test_process_without_threads_reads_on_its_own_connection(database, monkeypat
     def refuse(_thread):
         raise RuntimeError("can't start new thread")
 
+    refresher().poller.stop(PATIENCE_SECONDS)
     monkeypatch.setattr(threading.Thread, "start", refuse)
     change_in_another_container(30)
     assert config.LIMIT == 30
@@ -244,8 +249,12 @@ def test_process_without_threads_reads_on_its_own_connection(database, monkeypat
 def test_master_of_uwsgi_keeps_no_connection(database, monkeypatch):
     master = SimpleNamespace(worker_id=lambda: 0, masterpid=os.getpid)
     monkeypatch.setitem(sys.modules, "uwsgi", master)
+    refresher().poller.stop(PATIENCE_SECONDS)
     change_in_another_container(30)
-    assert (config.LIMIT, bool(refresher().connections)) == (30, False)
+    assert config.LIMIT == 30
+    eventually(lambda: not pollers())
+    with pytest.raises(sqlite3.ProgrammingError, match="closed database"):
+        database.used[-1].cursor()
 
 
 def test_thread_has_nothing_of_the_context_that_starts_it(monkeypatch):
@@ -268,13 +277,15 @@ def one():
 def test_failing_query_does_not_break_the_callers_transaction():
     with transaction.atomic():
         with pytest.raises(DatabaseError):
-            query_apart("default", lambda: queries.select("default", "SELECT * FROM nowhere"))
+            query_committed(
+                get_config(), lambda: queries.select("default", "SELECT * FROM nowhere")
+            )
         assert one() == 1
 
 
 def test_query_of_an_async_view_runs_in_a_thread():
     async def view():
-        return query_apart("default", one)
+        return query_committed(get_config(), one)
 
     assert asyncio.run(view()) == 1
 
@@ -282,7 +293,7 @@ def test_query_of_an_async_view_runs_in_a_thread():
 def test_result_that_is_not_current_is_read_again():
     """A connection with a result that is only partly read shows the database as it was."""
     versions = iter([1, 2])
-    assert query_apart("default", lambda: next(versions), lambda found: found >= 2) == 2
+    assert query_committed(get_config(), lambda: next(versions), lambda found: found >= 2) == 2
 
 
 def test_query_that_hangs_is_given_up():
@@ -292,15 +303,30 @@ def test_query_that_hangs_is_given_up():
     released.set()
 
 
-def test_of_two_connections_in_use_at_once_one_is_kept(database):
-    def used():
-        return one() and connection.connection
+def test_query_in_a_thread_does_not_borrow_the_pollers_connection(database):
+    used = query_in_thread("default", lambda: one() and connection.connection, None)
+    assert used not in database.used
+    with pytest.raises(sqlite3.ProgrammingError, match="closed database"):
+        used.cursor()
 
-    outer, inner = query_in_thread(
-        "default", lambda: (used(), query_in_thread("default", used)), None
-    )
-    assert (outer in database.used, inner in database.used) == (True, False)
-    assert query_in_thread("default", used, None) is inner
+
+def test_query_in_a_transaction_uses_the_pollers_connection(database):
+    with transaction.atomic():
+        assert query_committed(get_config(), lambda: connection.connection) in database.used
+
+
+@pytest.mark.parametrize(
+    ("attributes", "is_used"), [({"token": "fresh"}, True), ({"pool_class": list}, False)]
+)
+def test_wrapped_backend_is_used_unless_it_is_a_pool(monkeypatch, attributes, is_used):
+    stock = type(connections["default"])
+    wrapped = type("DatabaseWrapper", (stock,), {"__module__": "wrapped.base", **attributes})
+    monkeypatch.setitem(sys.modules, "wrapped.base", SimpleNamespace(DatabaseWrapper=wrapped))
+    entry = {**connections.settings["default"], "ENGINE": "wrapped", "OPTIONS": {"MAX_CONNS": 4}}
+    monkeypatch.setitem(connections.settings, "other", entry)
+    own = new_connection("other")
+    assert type(own) is (wrapped if is_used else stock)
+    assert ("MAX_CONNS" in own.settings_dict["OPTIONS"]) is is_used
 
 
 def test_pool_of_any_database_is_left_to_the_site(monkeypatch):
@@ -311,11 +337,10 @@ def test_pool_of_any_database_is_left_to_the_site(monkeypatch):
 
 
 def read_with(work, _monkeypatch):
-    refresher().connections.run(work, lambda _: True)
+    refresher().poller.call(work, lambda _: True, poller.Patience(PATIENCE_SECONDS))
 
 
 def connect_with(work, monkeypatch):
-    refresher().connections.close_unused(0.0)
     monkeypatch.setattr(type(connections["default"]), "connect", lambda _: work())
     with own_connections("default"):
         connections["default"].connect()
@@ -331,6 +356,7 @@ def notify_with(work, monkeypatch):
 def test_fork_waits_until_no_thread_is_inside_a_library(database, monkeypatch, job):
     """The child would inherit the lock, which stands for one of OpenSSL, but not its holder."""
     monkeypatch.setattr(forks, "FORK_SECONDS", PATIENCE_SECONDS)
+    monkeypatch.setattr(module, "CLOSE_SECONDS", 0.0)
     lock, is_forking = threading.Lock(), threading.Event()
 
     def work():
@@ -343,7 +369,7 @@ def test_fork_waits_until_no_thread_is_inside_a_library(database, monkeypatch, j
         is_forking.set()
 
     with monkeypatch.context() as patches:
-        thread = start_thread("raft-load", job, work, patches)
+        thread = start_thread("raft-test", job, work, patches)
         eventually(lock.locked)
         patches.setattr(forks, "time", SimpleNamespace(monotonic=time.monotonic, sleep=pause))
         if not (child := os.fork()):

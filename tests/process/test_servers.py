@@ -11,12 +11,12 @@ from .databases import as_postgres, free_port, program, run
 
 pytestmark = pytest.mark.long
 
-NEVER_LOOKS = {"refresher.LOOK_SECONDS": 3600, "connections.UNUSED_SECONDS": 3600}
+NEVER_POLLS = {"refresher.POLL_SECONDS": 3600, "poll_connection.UNUSED_SECONDS": 3600}
 
 
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
-def test_postgresql_reports_a_change_without_any_look(site):
-    command = site.start(Command, times=NEVER_LOOKS)
+def test_postgresql_reports_a_change_without_any_poll(site):
+    command = site.start(Command, times=NEVER_POLLS)
     for number in range(3):
         assert command.do("config.COUNTER") != -number - 1
         site.editor.do(f"config.set('COUNTER', {-number - 1})")

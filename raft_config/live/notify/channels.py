@@ -28,8 +28,8 @@ from django.utils.translation import gettext as _
 from ...compat import send_noting_refusals
 from ...conf import get_config, name_of
 from ...conf.options import Target
-from ...process.apart import query_in_thread
 from ...process.forks import fork_gate
+from ...process.queries import query_in_thread
 from ...schema.callables import load_callable
 from .messages import Message
 
@@ -183,7 +183,8 @@ def _mail(target: Target, message: Message, reached: Sequence[str]) -> Outcome:
     headers["Auto-Submitted"] = "auto-generated"
     mail = EmailMessage(message.subject, message.text, to=[*waiting.values()], headers=headers)
     try:
-        is_sent, refusals = send_noting_refusals(mail)
+        # The thread ends just after the attempt is given up.
+        is_sent, refusals = send_noting_refusals(mail, ANSWER_SECONDS + 1)
         if not is_sent:
             return Outcome("the mail backend has sent nothing", reached=reached)
         reached = [*reached, *sorted(waiting.keys() - map(_envelope, refusals))]

@@ -19,7 +19,7 @@ from ...conf.options import Target
 from ...conf.targets import KINDS
 from ...exceptions import ConflictError
 from ...node.node import Node, get_node
-from ...process.apart import own_connections
+from ...process.connections import own_connection, own_connections
 from ...process.forks import on_fork
 from ...process.refresher import refresher_of
 from ...process.threads import start_thread
@@ -143,7 +143,7 @@ class Sender:
                 self._token, self._look_at = token, min(self._look_at, now + delay_seconds)
             if now >= self._look_at:
                 self._look_at = now + LOOK_AGAIN_SECONDS  # if this fails
-                with refresher_of(node.config).connections.lent(node.config.database):
+                with own_connection(node.config.database):
                     self._look_at = now + self._start_threads(node) + delay_seconds
 
     def _start_threads(self, node: Node) -> float:

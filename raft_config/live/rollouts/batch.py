@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterable
 from typing import Final
 
 from ...conf import get_config
-from ...process.apart import own_connections
+from ...process.connections import own_connections
 from ...process.forks import on_fork
 from ...state_machine import has_conditions
 from ...storage.buckets import Bucket, Group, Tally

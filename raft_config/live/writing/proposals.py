@@ -35,7 +35,7 @@ from ...exceptions import (
     noop,
 )
 from ...node.node import Node, get_node
-from ...process.apart import query_in_thread
+from ...process.queries import query_in_thread
 from ...schema import present_names
 from ...state_machine import (
     SEAL,

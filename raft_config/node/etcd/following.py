@@ -12,7 +12,7 @@ from typing import Final
 from django.db import Error as DatabaseFailure
 
 from ...exceptions import RaftConfigError
-from ...process.apart import own_connections
+from ...process.connections import own_connections
 from ...process.threads import run_in_thread
 
 ASK_SECONDS: Final = 1.0

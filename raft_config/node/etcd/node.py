@@ -44,7 +44,7 @@ from ...exceptions import (
     UnavailableError,
     noop,
 )
-from ...process.apart import query_in_thread
+from ...process.queries import query_in_thread
 from ...process.refresher import refresher_of
 from ...schema.encryption import key_ids
 from ...state_machine import EMPTY_SNAPSHOT, AnyCommand, digest_of, encode_command

@@ -131,9 +131,17 @@ class Vendor:
 
     # -- the connection that a process keeps for its reads
 
-    def limits_for_silence(self) -> dict[str, Any]:
-        """OPTIONS that end the wait for a server which neither answers nor refuses."""
+    def options_for_own_connection(self) -> dict[str, Any]:
+        """OPTIONS that name it, and end the wait for a server which neither answers nor refuses."""
         return {}
+
+    def is_behind_pooler(self) -> bool:
+        """Whether this open connection leads to a pooler, and not to the server itself."""
+        return False
+
+    def locks_out_readers(self) -> bool:
+        """Whether the open transaction keeps all other connections from reading."""
+        return False
 
     def announce_change(self) -> None:
         """Wake the connections that listen, once the current transaction is committed."""

@@ -108,7 +108,7 @@ class MySQL(Vendor):
             _assignment({name: limits[name] for name in before}), _assignment(before)
         )
 
-    def limits_for_silence(self) -> dict[str, Any]:
+    def options_for_own_connection(self) -> dict[str, Any]:
         if driver_of(self.connection) not in {"MySQLdb", "pymysql"}:
             return {}
         return {"connect_timeout": CONNECT_SECONDS, "read_timeout": int(LOCK_TIMEOUT_SECONDS) + 10}

@@ -99,23 +99,21 @@ class PostgreSQL(Vendor):
             yield
             transaction.set_rollback(True, using=alias)  # the limit must not outlive a savepoint
 
-    def limits_for_silence(self) -> dict[str, Any]:
+    def options_for_own_connection(self) -> dict[str, Any]:
         keepalives = {"keepalives_idle": 10, "keepalives_interval": 5, "keepalives_count": 3}
-        return {"connect_timeout": CONNECT_SECONDS, **keepalives}
+        return {"application_name": "raft_config", "connect_timeout": CONNECT_SECONDS, **keepalives}
 
     def announce_change(self) -> None:
         self.execute("NOTIFY raft_config")
 
-    def listen_for_changes(self) -> bool:
-        """Listen, unless behind a pooler, which would deliver notifications to other clients.
+    def is_behind_pooler(self) -> bool:
+        """A pooler gives each client a made-up process id."""
+        ((pid,),) = self.select_untraced("SELECT pg_backend_pid()", ())
+        return bool(pid != self.connection.connection.info.backend_pid)
 
-        A pooler is detected by the backend's process id: it gives each client a made-up one.
-        """
-        ((pid,),) = self.select("SELECT pg_backend_pid()")
-        is_direct = bool(pid == self.connection.connection.info.backend_pid)
-        if is_direct:
-            self.execute("LISTEN raft_config")
-        return is_direct
+    def listen_for_changes(self) -> bool:
+        self.execute("LISTEN raft_config")
+        return True
 
     @contextmanager
     def constraints_checked(self) -> Iterator[None]:

@@ -3,11 +3,21 @@
 from __future__ import annotations
 
 import re
+import sqlite3
+import time
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager, nullcontext
-from functools import cache, lru_cache
+from contextlib import (
+    AbstractContextManager,
+    ExitStack,
+    closing,
+    contextmanager,
+    nullcontext,
+    suppress,
+)
+from functools import cache, lru_cache, partial
 from typing import Any, ClassVar, Final
 
+from django.core.exceptions import SynchronousOnlyOperation
 from django.db import (
     DataError,
     IntegrityError,
@@ -27,6 +37,10 @@ from .base import Parameters, Row, Vendor, WriteFault
 LEVELS: Final = ("OFF", "NORMAL", "FULL", "EXTRA")
 """The levels of `PRAGMA synchronous`, indexed by their numbers."""
 
+GAP_SECONDS: Final = 1.0
+"""How long a transaction waits for a gap between those of the site, before it queues."""
+
+_TAKE_READ_LOCK: Final = "PRAGMA schema_version"
 _FOREIGN_KEYS: Final = """
     SELECT t."name", k."table" FROM sqlite_master t, pragma_foreign_key_list(t."name") k
     WHERE t."type" = 'table'
@@ -90,12 +104,58 @@ class SQLite(Vendor):
         chosen: AbstractContextManager[None] = nullcontext()
         if level not in fitting:
             chosen = self._changed(*(f"PRAGMA synchronous={each}" for each in (fitting[0], level)))
-        with (
-            chosen,
-            locking_at_begin(self.connection),
-            super().transaction(durable=durable, flush=flush),
-        ):
+        atomic = partial(super().transaction, durable=durable, flush=flush)
+        with chosen, ExitStack() as stack:
+            if self.site_waits_for_lock or not self._begin_in_gap(stack, atomic):
+                with locking_at_begin(self.connection):
+                    stack.enter_context(atomic())
             yield
+
+    @property
+    def site_waits_for_lock(self) -> bool:
+        """False for the entry of `startproject`, whose transactions take the lock only to write.
+
+        One that has read already cannot wait then: it fails at once if another has the lock.
+        """
+        mode = self.connection.settings_dict["OPTIONS"].get("transaction_mode")
+        return str(mode).upper() in {"IMMEDIATE", "EXCLUSIVE"}
+
+    def _begin_in_gap(
+        self, stack: ExitStack, atomic: Callable[[], AbstractContextManager[None]]
+    ) -> bool:
+        """Begin at a moment when the site has no transaction; False if none comes.
+
+        EXCLUSIVE keeps new ones from reading, so they wait. SQLite itself must not wait for that
+        lock, because it would hold the lock for writing meanwhile.
+        """
+        deadline = time.monotonic() + GAP_SECONDS
+        with self.waiting_at_most(0), locking_at_begin(self.connection, "EXCLUSIVE"):
+            while time.monotonic() < deadline:
+                try:
+                    stack.enter_context(atomic())
+                except OperationalError as error:  # noqa: PERF203 - it sleeps anyway
+                    if self.fault_of(error) is not WriteFault.LOCKED:
+                        raise
+                    time.sleep(GAP_SECONDS / 50)
+                else:
+                    return True
+        return False
+
+    def locks_out_readers(self) -> bool:
+        """Without WAL, a transaction does so once its changes no longer fit into memory.
+
+        Another connection is tried first: a query on this one would take a lock until its end.
+        """
+        if self.pragmas().get("journal_mode") == "WAL":
+            return False
+        name = self.connection.settings_dict["NAME"]
+        try:
+            with closing(sqlite3.connect(name, timeout=0, uri=True)) as other:
+                other.execute(_TAKE_READ_LOCK)
+        except sqlite3.Error:
+            with suppress(DatabaseFailure, SynchronousOnlyOperation), self.waiting_at_most(0):
+                return bool(self.select(_TAKE_READ_LOCK))
+        return False
 
     def pragmas(self) -> dict[str, str]:
         """What the entry in DATABASES sets: names in lower case, values in upper case."""

@@ -1,0 +1,240 @@
+"""The thread `raft-poll`, which runs the short queries of a process on the one connection it keeps.
+
+No other thread uses, waits on or closes that connection: they hand their queries to this one. The
+thread ends with its connection. If it hangs it is abandoned, and the next query starts another.
+"""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections import deque
+from collections.abc import Callable
+from contextlib import suppress
+from contextvars import ContextVar
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Final, TypeVar
+
+from django.db import Error as DatabaseFailure
+
+from .poll_connection import PollConnection
+from .site_connection import RunQuery
+from .threads import SLICE_SECONDS, Call, scheduler_id, try_spawn, wait
+
+CONNECT_WAIT_SECONDS = 3.0
+"""How much longer a caller waits while a connection is opened. A healthy server may need that."""
+
+MAX_HUNG: Final = 3
+"""How many threads may hang at once. Each may hold a server connection that waits for a lock."""
+
+HUNG_SECONDS = 60.0
+"""Beyond MAX_HUNG, the delay before one more thread. It doubles with each further one."""
+
+BURST_SECONDS: Final = 0.02
+"""The least time between two reports of a change."""
+
+Found = TypeVar("Found")
+Task = Callable[[RunQuery], None]
+"""Runs its queries with the function that it is given. It must not raise."""
+
+is_polling: Final = ContextVar("raft_config_is_polling", default=False)
+"""Set during a task. A log handler or query wrapper may read a setting, and must not wait for the
+task that it is part of."""
+
+
+@dataclass
+class Patience:
+    """How long a caller will still wait."""
+
+    seconds: float
+    connect_seconds: float = field(default_factory=lambda: CONNECT_WAIT_SECONDS)
+
+
+class Poller:
+    """Hands tasks to the current thread, and replaces it. Any thread may call any method."""
+
+    def __init__(self, alias: str, on_change: Callable[[], None]) -> None:
+        """`on_change` is called in the poller's thread when the database announces a change."""
+        self._alias = alias
+        self._on_change = on_change
+        self._lock = threading.RLock()
+        self._thread: PollThread | None = None
+        self._hung: list[PollThread] = []
+
+    def submit(self, task: Task) -> bool:
+        """Have the task run; False if too many threads hang.
+
+        A process that cannot start a thread runs it here, and keeps no connection.
+        """
+        with self._lock:
+            if self._thread is not None and self._thread.accept(task):
+                return True
+            if not self._may_replace():
+                return False
+            thread = self._thread = PollThread(self._alias, self._on_change, task)
+        if not try_spawn("raft-poll", thread.run):
+            thread.stop()
+            thread.run()
+        return True
+
+    def _may_replace(self) -> bool:
+        if (last := self._thread) is not None:
+            last.stop()
+            self._thread, self._hung = None, [*([] if last.has_answered else self._hung), last]
+        self._hung = [thread for thread in self._hung if not thread.ended.is_set()]
+        extra = len(self._hung) - MAX_HUNG
+        return extra < 0 or time.monotonic() >= self._hung[-1].started_at + HUNG_SECONDS * 2**extra
+
+    def call(
+        self, query: Callable[[], Found], is_current: Callable[[Found], bool], patience: Patience
+    ) -> Call[Found]:
+        """Run one query, and wait for it. If it is not done in time, the thread is abandoned."""
+        if is_polling.get():
+            call = Call(query)
+            call()
+            return call
+        call = Call(lambda run: run(query, is_current))
+        if self.submit(call) and not self.wait(call.done, patience):
+            self.stop()
+        return call
+
+    def wait(self, done: threading.Event, patience: Patience) -> bool:
+        """Wait for the event, and take the time from `patience`; return whether it is set."""
+        while patience.seconds > 0 and not done.is_set():
+            spent = SLICE_SECONDS - wait(done, SLICE_SECONDS)
+            thread = self._thread
+            if thread is not None and thread.is_connecting and patience.connect_seconds > 0:
+                patience.connect_seconds -= spent
+            else:
+                patience.seconds -= spent
+        return done.is_set()
+
+    def stop(self, seconds: float = 0.0) -> None:
+        """Let the thread close its connection and end after its tasks; wait so long for that."""
+        if (thread := self._thread) is not None:
+            thread.stop()
+            if seconds and not is_polling.get():
+                thread.ended.wait(seconds)
+
+
+class PollThread:
+    """One thread and its connection. Other threads call only `accept` and `stop`."""
+
+    def __init__(self, alias: str, on_change: Callable[[], None], first: Task) -> None:
+        self.started_at = time.monotonic()
+        self.is_connecting = False
+        self.has_answered = False
+        """Whether it has finished a task."""
+        self.ended = threading.Event()
+        self._alias = alias
+        self._on_change = on_change
+        self._scheduler = scheduler_id()
+        self._lock = threading.RLock()
+        """Guards `_tasks`, `_is_stopped` and the replacement of `_connection`."""
+        self._tasks = deque([first])
+        self._is_stopped = False
+        self._connection: PollConnection | None = None
+        self._woken = threading.Event()
+
+    def accept(self, task: Task) -> bool:
+        """Queue the task; False if this thread is ending, or may not run while the caller waits."""
+        with self._lock:
+            if self._is_stopped or self._scheduler != scheduler_id():
+                return False
+            self._tasks.append(task)
+            self._wake()
+            return True
+
+    def stop(self) -> None:
+        with self._lock:
+            self._is_stopped = True
+            self._wake()
+
+    def _wake(self) -> None:
+        self._woken.set()
+        if self._connection is not None and self._connection.listener is not None:
+            self._connection.listener.interrupt()
+
+    # -- in the thread itself
+
+    def run(self) -> None:
+        polling = is_polling.set(True)
+        try:
+            while task := self._next_task():
+                task(partial(self._run_query, self._connection))
+                self.has_answered = True
+                self._renew_if_old()
+        finally:
+            is_polling.reset(polling)
+            self.stop()
+            self._replace_connection(None)
+            self.ended.set()
+
+    def _next_task(self) -> Task | None:
+        """Wait for a task; None once there is no connection to keep."""
+        while True:
+            with self._lock:
+                self._woken.clear()
+                if self._tasks:
+                    return self._tasks.popleft()
+                connection = self._connection
+                if self._is_stopped or connection is None or connection.seconds_left <= 0:
+                    self._is_stopped = True
+                    return None
+            self._idle(connection)
+
+    def _idle(self, connection: PollConnection) -> None:
+        if connection.listener is None:
+            self._woken.wait(connection.seconds_left)
+        elif (pause := connection.reported_at + BURST_SECONDS - time.monotonic()) > 0:
+            self._woken.wait(pause)
+        else:
+            try:
+                if connection.listener.wait(connection.seconds_left):
+                    connection.reported_at = time.monotonic()
+                    self._on_change()
+            except DatabaseFailure:  # the next query connects again
+                self._replace_connection(None)
+
+    def _run_query(
+        self,
+        kept: PollConnection | None,
+        query: Callable[[], Found],
+        is_current: Callable[[Found], bool],
+    ) -> Found:
+        """Run a query, and repeat it on a new connection if the `kept` one lets it down.
+
+        That is from before the task: it may have been cut, or lead to a server that is behind.
+        """
+        if self._connection is not None and self._connection is not kept:
+            return self._connection.run(query)
+        if kept is not None and kept is self._connection and not kept.is_stale:
+            with suppress(DatabaseFailure):
+                if is_current(found := kept.run(query)):
+                    return found
+        self._replace_connection(None)
+        return self._connect().run(query)
+
+    def _renew_if_old(self) -> None:
+        """Reconnect just after a task, when the next poll is a second away."""
+        old = self._connection
+        if old is not None and time.monotonic() > old.renew_at and not self._is_stopped:
+            # If that fails, the old one is closed a little later, and a read says what is wrong.
+            with suppress(Exception):
+                self._connect()
+
+    def _connect(self) -> PollConnection:
+        self.is_connecting = True
+        try:
+            connection = PollConnection(self._alias)
+        finally:
+            self.is_connecting = False
+        self._replace_connection(connection)
+        return connection
+
+    def _replace_connection(self, connection: PollConnection | None) -> None:
+        with self._lock:
+            old, self._connection = self._connection, connection
+        if old is not None:
+            old.close()

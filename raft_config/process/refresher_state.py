@@ -1,0 +1,59 @@
+"""What a `Refresher` knows of its database, and the attempt to refresh that it waits for."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import TypeVar
+
+Found = TypeVar("Found")
+
+
+@dataclass(frozen=True, slots=True)
+class Answering:
+    """The last attempt has succeeded, or none was made yet."""
+
+    error: None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Failing:
+    """The last attempt has raised an error at once. Reads wait for the next one."""
+
+    error: Exception
+    token: int | None = None
+    """Loading has failed at this token. It is tried again for another, or after a second."""
+
+
+@dataclass(frozen=True, slots=True)
+class Silent:
+    """An attempt has timed out, or has failed slowly. No read waits until one ends in time."""
+
+    error: Exception
+    retried_at: float = field(default_factory=time.monotonic)
+
+
+State = Answering | Failing | Silent
+
+
+@dataclass(eq=False)
+class Attempt:
+    """One refresh: a poll if one is due, then a load if needed. Many threads may wait for it."""
+
+    with_values: bool
+    started_at: float = field(default_factory=time.monotonic)
+    done: threading.Event = field(default_factory=lambda: threading.Event())  # noqa: PLW0108 - gevent may replace it
+    has_polled: bool = False
+    is_overtaken: bool = False
+    """A change was announced after it began, which its poll may have missed."""
+    has_counted: bool = False
+
+    def __post_init__(self) -> None:
+        self.queried_at = self.started_at
+        """When its poll was sent, which is later if it had to connect first."""
+
+    def timed(self, query: Callable[[], Found]) -> Found:
+        self.queried_at = time.monotonic()
+        return query()
