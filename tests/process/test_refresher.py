@@ -292,6 +292,7 @@ def test_query_of_an_async_view_runs_in_a_thread():
 
 def test_result_that_is_not_current_is_read_again():
     """A connection with a result that is only partly read shows the database as it was."""
+    connection.ensure_connection()
     versions = iter([1, 2])
     assert query_committed(get_config(), lambda: next(versions), lambda found: found >= 2) == 2
 

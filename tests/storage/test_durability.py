@@ -143,7 +143,7 @@ def test_entry_without_options_gets_the_lock_first_and_every_flush(storage, monk
         with transaction.atomic():  # the site's own
             pass
         *ours, sites = (each["sql"] for each in queries if each["sql"].startswith("BEGIN"))
-    assert (set(ours), sites) == ({"BEGIN IMMEDIATE"}, "BEGIN")
+    assert (set(ours) - {"BEGIN IMMEDIATE"}, sites) == ({"BEGIN EXCLUSIVE"}, "BEGIN")
 
 
 def test_step_that_breaks_a_rule_is_undone():

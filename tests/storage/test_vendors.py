@@ -121,7 +121,7 @@ def test_unsupported_database_is_asked_nothing_and_its_errors_are_no_answers():
     vendor = Vendor(SimpleNamespace(settings_dict={"NAME": "shop"}))
     with vendor.waiting_at_most(1):
         assert vendor.place() == "shop"
-    assert (vendor.limits_for_silence(), vendor.listen_for_changes()) == ({}, False)
+    assert (vendor.options_for_own_connection(), vendor.listen_for_changes()) == ({}, False)
     assert not vendor.is_caused_by_command(IntegrityError())
 
 
@@ -147,7 +147,7 @@ def test_postgresql_is_listened_to_unless_a_pooler_has_made_up_the_process_id(pi
 )
 def test_known_driver_is_told_not_to_wait_for_ever(kind, driver, is_limited):
     vendor = kind(SimpleNamespace(Database=SimpleNamespace(__name__=driver)))
-    assert ("connect_timeout" in vendor.limits_for_silence()) is is_limited
+    assert ("connect_timeout" in vendor.options_for_own_connection()) is is_limited
 
 
 # -- MySQL, on any machine
