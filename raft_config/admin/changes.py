@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from itertools import groupby
 from typing import Any, Final, Literal
@@ -13,17 +13,18 @@ from django.utils.translation import gettext_lazy
 
 from .. import permissions
 from ..live import history, requests
+from ..live.change_summary import summarize
 from ..live.forecast import forecast
 from ..live.setting_state import state_in
 from ..live.writing.gate import WITHOUT_APPROVAL
 from ..node.node import get_node
 from ..schema import Setting, declared, display, display_text, present_names, stored_name_of
-from ..schema.differences import NEW, OLD, Part, difference, shortened
+from ..schema.differences import NEW, OLD, SAME, Part, difference, shortened
 from ..schema.files import StoredFile, file_preview
 from ..schema.formatting import written_text
 from ..state_machine import ChangeRequest, Note, Origin, Value
 from ..state_machine.state import Plan
-from .differences import as_html, truncated
+from .differences import HtmlStyle, truncated
 from .times import in_words, moment, with_date, with_zone
 
 ORIGINS: Final[Mapping[str, Any]] = {
@@ -53,16 +54,26 @@ class Step:
     name: str
     old: str
     new: str
-    is_change: bool = True
+    texts: tuple[str | None, str | None] = field(repr=False)
+    """The stored strings that `old` and `new` display. No template may show them."""
+    style: HtmlStyle
 
     @property
-    def parts(self) -> list[Part]:
-        return difference(self.old, self.new)
+    def is_change(self) -> bool:
+        return self.texts[0] != self.texts[1]
+
+    @property
+    def has_rules(self) -> bool:
+        """Whether it is more than one value in place of another."""
+        states = (state_in(self.name, text) for text in self.texts)
+        return any(state.is_off or state.conditional for state in states)
 
     @property
     def columns(self) -> tuple[list[Part], list[Part]]:
         """The parts of the difference in two columns: the old value and the new one."""
-        parts = self.parts
+        if self.has_rules:  # `marked` says what differs
+            return [Part(SAME, self.old)], [Part(SAME, self.new)]
+        parts = difference(self.old, self.new)
         old = [part for part in parts if part.kind != NEW]
         return old, [part for part in parts if part.kind != OLD]
 
@@ -73,12 +84,12 @@ class Step:
     @property
     def short_new(self) -> list[Part]:
         """The new value for a list, with what differs marked: two long texts may begin alike."""
-        return list(shortened(self.columns[1]))
+        return list(shortened([Part(NEW, self.new)] if self.has_rules else self.columns[1]))
 
     @property
     def marked(self) -> str:
-        """The difference as HTML, shortened for a list."""
-        return as_html(list(shortened(self.parts)))
+        """What happens, as a sentence in HTML."""
+        return summarize(self.name, *self.texts, self.style)
 
 
 @dataclass(frozen=True, slots=True)
@@ -256,7 +267,7 @@ def value_display(setting: Setting[Any], value: object) -> str:
 def step_of(name: str, old: str | None, new: str | None) -> Step:
     """The step between two stored texts. None stands for the default."""
     before, after = (_("default") if it is None else display_text(name, it) for it in (old, new))
-    return Step(name, before, after, is_change=old != new)
+    return Step(name, before, after, (old, new), HtmlStyle())
 
 
 def coming_step(name: str, old: str | None, new: str | None) -> Step:
@@ -272,4 +283,4 @@ def coming_step(name: str, old: str | None, new: str | None) -> Step:
             return _("default")
         return f"{display(setting, setting.default)} ({_('default')})"
 
-    return Step(name, shown(old), shown(new), is_change=old != new)
+    return Step(name, shown(old), shown(new), (old, new), HtmlStyle(value_display))

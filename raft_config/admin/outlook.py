@@ -13,12 +13,13 @@ from django.utils.translation import ngettext
 from ..cluster.report import status
 from ..conf import get_config
 from ..core.state import Leader
+from ..live.change_summary import Style, summarize
 from ..live.setting_state import state_in
 from ..live.writing.consequences import MAX_QUOTED, Consequence, Kind, Wording
 from ..live.writing.plan import ChangePlan
 from ..live.writing.trial import Present
 from ..schema import declared, display
-from ..schema.differences import NEW, OLD, difference, shortened
+from ..schema.differences import SAME
 from ..state_machine import Value
 from .changes import Step, coming_step
 from .differences import isolated, truncated
@@ -33,6 +34,11 @@ MAX_LINES: Final = 10
 
 def _short(text: str) -> str:
     return isolated(truncated(text, MAX_QUOTED).replace("\n", " ↵ "))
+
+
+class _LineStyle(Style):
+    def value(self, text: str, kind: str = SAME) -> str:
+        return _short(text)
 
 
 WORDING: Final = Wording(time=lambda at: in_words(moment(at)), value=_short)
@@ -92,11 +98,9 @@ def _line(name: str, old_text: str | None, new_text: str | None) -> str:
         return _("%(name)s is resumed: %(value)s") % {"name": name, "value": _short(after)}
     if before == after:
         return f"{name} {_short(after)}"
-    if max(len(before), len(after)) > MAX_QUOTED:  # their beginnings may be the same
-        parts = list(shortened(difference(before, after)))
-        before = "".join(part.text for part in parts if part.kind != NEW)
-        after = "".join(part.text for part in parts if part.kind != OLD)
-    return f"{name} {_short(before)} → {_short(after)}"
+    style = _LineStyle(width=MAX_QUOTED, marks_defaults=False)
+    separator = ": " if old.conditional or new.conditional else " "
+    return f"{name}{separator}{summarize(name, old.value_text, new.value_text, style)}"
 
 
 def quoted(name: str, text: str | None) -> str:

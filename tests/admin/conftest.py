@@ -110,7 +110,8 @@ def moment(**later):
 
 def text_of(response):
     """The page without markup, in one line."""
-    page = re.sub(r"<[^>]*>", " ", response.content.decode())
+    page = re.sub(r"(</(?:span|ins|del)>)?</bdi>(?=[:;,])", "", response.content.decode())
+    page = re.sub(r"<[^>]*>", " ", page)
     return " ".join(page.split())
 
 

@@ -55,7 +55,7 @@ def test_own_page_tells_the_last_changes_and_how_code_reads_it(editor, elsewhere
     elsewhere(LIMIT=20)
     elsewhere(LIMIT=30, OPEN=False, user="carol")
     page = editor.text(LIMIT)
-    assert re.search(rf"carol today {TIME} 20 → to 30 Undo \d+ bob today {TIME} default", page)
+    assert re.search(rf"carol today {TIME} 20 → to 30 Undo \d+ bob today {TIME} 10 \(default", page)
     assert "config.LIMIT" in page
     assert re.search(r"Changed from the default \(carol, today [^)]*\) &middot; Default: 10", page)
     assert "The default in the code" in editor.text(f"{EDIT}?name=NOTE")
@@ -392,4 +392,4 @@ def test_save_returns_to_the_search_and_the_row_from_a_page_that_the_list_links_
 def test_message_shows_where_a_long_text_differs(editor):
     config.NOTE = f"{'Many words. ' * 30}Open on Monday"
     saved = text_of(editor.send(LOOK, NOTE=config.NOTE.replace("Monday", "Friday")))
-    assert re.search(r"Saved: NOTE ….* on Monday → ….* on Friday\.", saved)
+    assert re.search(r"Saved: NOTE ….* on \[Monday → Friday\]\.", saved)

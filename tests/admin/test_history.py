@@ -66,8 +66,8 @@ def test_entry_tells_who_when_from_where_why_and_what(editor):
     assert "bob today" in expected
     assert f"API, index {index}" in expected
     assert "A &lt;b&gt;sale&lt;/b&gt;" in expected
-    assert "LIMIT default → to 20" in expected
-    assert "OPEN default → to off" in expected
+    assert "LIMIT 10 (default) → to 20" in expected
+    assert "OPEN on (default) → to off" in expected
     assert "<time datetime=" in markup_of(page)
 
 
@@ -214,7 +214,7 @@ def test_planning_and_cancelling_are_in_the_history(editor, staff):
 
 def test_temporary_change_and_its_cancelled_end_are_shown_as_such(editor):
     index = proposals.propose({"LIMIT": 30}, expires_at=timezone.now() + timedelta(hours=1)).index
-    assert "LIMIT default → to 30 until to" in editor.text(HISTORY)
+    assert "LIMIT 10 (default) → to 30 until to" in editor.text(HISTORY)
     proposals.cancel_schedule(index)
     assert "Cancelled the end of a temporary change: LIMIT stays 30" in editor.text(HISTORY)
 
@@ -238,9 +238,9 @@ def test_plan_is_shown_to_its_end_behind_many_changes(editor, elsewhere, monkeyp
 
 
 def test_words_removed_at_the_end_have_no_arrow(editor, elsewhere):
-    elsewhere(NOTE="We open at eight, and the bread is warm until nine")
-    elsewhere(NOTE="We open at eight, and the bread is warm")
-    assert "until nine →" not in editor.text(HISTORY)
+    elsewhere(NOTE=f"{'Good morning. ' * 5}The bread is warm until nine")
+    elsewhere(NOTE=f"{'Good morning. ' * 5}The bread is warm")
+    assert "warm<del> until nine</del>" in markup_of(editor.get(HISTORY)).replace("</span>", "")
 
 
 @pytest.mark.parametrize("query", ["then=2101-01-01T00:00", "from=0&later=2101-01-01T00:00"])

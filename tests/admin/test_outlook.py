@@ -75,7 +75,7 @@ def test_default_can_apply_temporarily(editor):
     config.LIMIT = Conditional(20, {"staff": 50})
     editor.send(LIMIT, reset__LIMIT="on", expires_at=moment(hours=1))
     assert config.context(staff=True).LIMIT == 10
-    assert "LIMIT 10 → to For staff: 50. Else: 20." in editor.text(SCHEDULES)
+    assert "LIMIT Added staff: 50; for everybody else: 10 → to 20" in editor.text(SCHEDULES)
 
 
 @pytest.mark.parametrize(("values", "before"), [([20], 10), ([15, 20], 15)])
@@ -115,7 +115,7 @@ def test_conditions_can_be_scheduled(editor):
     page = f"{LIST}visitors/?name=LIMIT"
     editor.send(page, if__0="staff", then__0="50", apply_at=moment(hours=1))
     assert config.context(staff=True).LIMIT == 10
-    assert "For staff: 50." in editor.text(SCHEDULES)
+    assert "Added staff: 50" in editor.text(SCHEDULES)
 
 
 @pytest.mark.parametrize(

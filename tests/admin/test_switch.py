@@ -55,7 +55,7 @@ def test_state_is_in_the_language_of_the_reader(editor, settings):
     config.set("OPEN", Conditional(False, {"staff": True, "language is de and 5 %": True}))
     settings.LANGUAGE_CODE = "de"
     assert state(editor) == ["An für Mitarbeiter und „Sprache ist de und 5 %“"]
-    assert "Wenn Sprache ist de und 5 % der Besucher: an" in editor.text(HISTORY)
+    assert "„Sprache ist de und 5 %“: an" in editor.text(HISTORY)
 
 
 def test_one_click_switches_off_and_resuming_shows_first_who_gets_it(editor):
@@ -66,7 +66,7 @@ def test_one_click_switches_off_and_resuming_shows_first_who_gets_it(editor):
     assert "value-OPEN" not in editor.form(LIST)
     assert config.context(staff=True).OPEN is False
     assert history.latest()["OPEN"].note.origin == "admin"
-    assert "switched off for everybody; kept:" in editor.text(HISTORY)
+    assert "OPEN Switched off admin" in editor.text(HISTORY)
 
     assert "For 50 % of visitors: on" in editor.text(RESUME + "OPEN")
     assert "Saved: OPEN is resumed: For staff: on." in text_of(editor.send(RESUME + "OPEN"))
@@ -116,7 +116,7 @@ def test_own_page_changes_and_schedules_what_is_kept(editor):
     assert "Nothing was changed." in text_of(editor.send(page))
     assert "stays switched off" in text_of(editor.send(page, LIMIT="12", apply_at=moment(days=1)))
     assert "stays switched off" in text_of(editor.send(page, LIMIT="11"))
-    assert "switched off for everybody" in editor.text(SCHEDULES)
+    assert "still switched off" in editor.text(SCHEDULES)
     assert config.context(staff=True).LIMIT == 11
     config.resume("LIMIT")
     assert config.context(staff=True).LIMIT == 50

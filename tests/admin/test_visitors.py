@@ -34,7 +34,7 @@ def typed(editor, name, *cases, **others):
 
 def test_conditions_are_set_and_shown_in_plain_words(editor, admin_user):
     data = typed(editor, "LIMIT", ("staff", "50"), ("10 %", "20"), ("", "10"), comment="a trial")
-    expected = "For staff: 50. For 10 % of visitors: 20. Else: 10."
+    expected = "Added staff: 50; added 10 %: 20"
     assert expected in text_of(editor.post(PAGE + "LIMIT", data, follow=True))
     assert config.context(user=admin_user).LIMIT == 50
     assert config.LIMIT == 10
@@ -104,7 +104,7 @@ def test_who_changes_the_value_for_everybody_else_sees_that_the_others_stay(edit
     preview = editor.post(PAGE + "OPEN", {**form, "_preview": ""}, status=200)
     assert "For staff: on. Else: on." in text_of(preview)
     assert after in text_of(preview)
-    assert f"Saved: OPEN For staff: on. Else: on. → {after}" in text_of(
+    assert "Saved: OPEN: For everybody else: on → off." in text_of(
         editor.send_again(preview, follow=True)
     )
 

@@ -35,8 +35,8 @@ def test_history_shows_who_when_from_where_what_and_why_newest_first():
     second = run("reset", "MAX_ITEMS", "--user", "bob", "--json").json["index"]
     newest, oldest = run("history").lines
     assert newest.startswith(f"{second}  20")
-    assert newest.endswith("  bob (cli)  MAX_ITEMS: 30 -> (not set)")
-    assert oldest.endswith("  eve (cli)  MAX_ITEMS: (not set) -> 30  # Sale")
+    assert newest.endswith("  bob (cli)  MAX_ITEMS: 30 -> 20 (default)")
+    assert oldest.endswith("  eve (cli)  MAX_ITEMS: 20 (default) -> 30  # Sale")
     found = run("history", "--json").json
     assert [each["index"] for each in found] == [second, first]
     assert {key: found[1][key] for key in ("name", "new", "user", "origin", "node", "comment")} == {
@@ -115,7 +115,7 @@ def test_revert_undoes_one_change_as_a_new_one():
     index = history.changes()[0].index
     assert ended.lines == [
         "MAX_ITEMS: 99 -> 30",
-        "NOTE: x -> (not set)",
+        'NOTE: x -> "" (default)',
         f"Reverted {bad} (index {index})",
     ]
     assert (config.MAX_ITEMS, config.source("NOTE"), config.SITE_NAME) == (30, "default", "Deli")
@@ -144,7 +144,7 @@ def test_restore_brings_everything_back_to_how_it_was():
     then = put("MAX_ITEMS=30", "TAX=0.07")
     put("MAX_ITEMS=40", "NOTE=x")
     run("reset", "TAX")
-    shown = ["MAX_ITEMS: 40 -> 30", "TAX: (not set) -> 0.07", "NOTE: x -> (not set)"]
+    shown = ["MAX_ITEMS: 40 -> 30", "TAX: 0.19 (default) -> 0.07", 'NOTE: x -> "" (default)']
     ended = run("restore", then, "--dry-run")
     assert ended.lines == [*shown, "Nothing was changed: this is a dry run"]
     assert config.MAX_ITEMS == 40

@@ -44,7 +44,7 @@ def test_diff_with_a_file_tells_what_it_would_take_to_be_like_it(file):
     ended = run("diff", path)
     assert (ended.code, sorted(ended.lines)) == (
         6,
-        ["MAX_ITEMS: 30 -> 40", "SITE_NAME: (not set) -> Deli", "TAX: 0.07 -> (not set)"],
+        ["MAX_ITEMS: 30 -> 40", "SITE_NAME: Shop (default) -> Deli", "TAX: 0.07 -> 0.19 (default)"],
     )
     assert run("diff", path, "--json").json == {
         "MAX_ITEMS": {"from": 30, "to": 40},
@@ -60,8 +60,11 @@ def test_diff_between_indexes_and_from_one_until_now():
     first = run("set", "MAX_ITEMS=30", "--json").json["index"]
     second = run("set", "MAX_ITEMS=40", "NOTE=new", "--json").json["index"]
     run("reset", "MAX_ITEMS")
-    assert run("diff", first, second).lines == ["MAX_ITEMS: 30 -> 40", "NOTE: (not set) -> new"]
-    assert run("diff", first).lines == ["MAX_ITEMS: 30 -> (not set)", "NOTE: (not set) -> new"]
+    assert run("diff", first, second).lines == ["MAX_ITEMS: 30 -> 40", 'NOTE: "" (default) -> new']
+    assert run("diff", first).lines == [
+        "MAX_ITEMS: 30 -> 20 (default)",
+        'NOTE: "" (default) -> new',
+    ]
     assert run("diff", second, second).code == 0
 
 
@@ -123,8 +126,8 @@ def test_import_shows_what_it_changes_and_is_one_entry(file):
     ended = run("import", path, "--comment", "From staging", "--user", "eve")
     index = history.changes()[0].index
     assert ended.lines == [
-        "MAX_ITEMS: (not set) -> 30",
-        "NOTE: (not set) -> x",
+        "MAX_ITEMS: 20 (default) -> 30",
+        'NOTE: "" (default) -> x',
         "COLOR: not declared here, skipped",
         f"Imported (index {index})",
     ]
@@ -146,7 +149,7 @@ def test_dry_run_shows_the_same_and_changes_nothing(file):
     path = file(MAX_ITEMS=("int", 30))
     ended = run("import", path, "--dry-run")
     assert ended.lines == [
-        "MAX_ITEMS: (not set) -> 30",
+        "MAX_ITEMS: 20 (default) -> 30",
         "Nothing was changed: this is a dry run",
     ]
     assert run("import", path, "--dry-run", "--json").json == {

@@ -28,10 +28,10 @@ for chosen in (True, False) * 20:
     assert config.context(request).NEW_CHECKOUT is chosen
 """
 CONDITIONS = (
-    "language is one of de, fr and language is not de-ch: true; staff: true; "
-    'user is one of ann, bob: true; group is one of "Beta, all": true; '
-    "waffle_cookie is new-checkout=True: true; waffle_cookie is new-checkout=False: false; "
-    "12.5 %: true; else: false"
+    "Added “language is one of de, fr and language is not de-ch”: true; added staff: true; "
+    "added ann, bob: true; added Beta, all: true; "
+    "added “waffle_cookie is new-checkout=True”: true; "
+    "added “waffle_cookie is new-checkout=False”: false; added 12.5 %: true"
 )
 
 
@@ -45,7 +45,7 @@ def test_flags_switches_and_samples_become_settings_with_conditions(project):
         ["raft_config", "import_waffle"],
     )
     shown = dry.out.splitlines()
-    assert f"NEW_CHECKOUT: false -> {CONDITIONS}" in shown
+    assert f"NEW_CHECKOUT: {CONDITIONS}" in shown
     assert "CLOSED: false -> true" in shown
     assert any("testing mode is not copied" in line for line in shown)
     assert any(line.startswith("PROFILING: waffle decides again") for line in shown)

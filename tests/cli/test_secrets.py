@@ -145,7 +145,7 @@ def test_secrets_come_back_from_a_file_where_the_keys_are_the_same(stdin, tmp_pa
     run("export", "--with-secrets", "--output", path)
     assert run("import", path).lines == ["Nothing to do"]
     run("reset", "API_KEY")
-    assert run("import", path).lines[0] == "API_KEY: (not set) -> ********"
+    assert run("import", path).lines[0] == "API_KEY: default -> ********"
     assert config.API_KEY == WORD
     keys(NEW_KEY)
     ended = run("import", path)
@@ -164,7 +164,7 @@ def test_prune_resets_no_secret_for_a_file_without_secrets(stdin, tmp_path):
     run("reset", "API_KEY")
     run("export", "--with-secrets", "--output", path)
     put(stdin)
-    assert run("import", path, "--prune").lines[0] == "API_KEY: ******** -> (not set)"
+    assert run("import", path, "--prune").lines[0] == "API_KEY: ******** -> default"
 
 
 # -- rotation

@@ -13,7 +13,7 @@ def test_every_action_shows_that_a_setting_is_off():
     assert f"{OFF}  (stored)" in run("list").lines
     assert run("get", "OPEN").out == "false\n"
     assert "switched off for everybody" in run("explain", "OPEN", "--with", "staff=yes").out
-    assert OFF.removeprefix("OPEN = ") in run("history").out
+    assert "OPEN: Switched off  # errors" in run("history").out
     found = run("get", "OPEN", "--json").json
     held = {"value": False, "when": [{"if": "staff", "value": True}]}
     assert (found["value"], found["switched_off"], found["held"]) == (False, True, held)

@@ -174,9 +174,9 @@ def test_a_change_from_python_is_made_although_its_consequences_cannot_be_found(
     [
         ("set FEE 7", "FEE no longer goes back to 5"),
         ("set FEE 7 --expires-at +1h", "In force at once, until "),
-        ("reset OPEN", "OPEN: (not set) -> (not set)"),
+        ("reset OPEN", "OPEN: false (default), as before"),
         ("cancel {index}", "FEE no longer goes back to 5"),
-        ("switch-off OPEN", "switched off for everybody"),
+        ("switch-off OPEN", "OPEN: Switched off"),
         ("rollout OPEN on --step 10% 1d", "(1d). Then everybody gets on."),
     ],
 )

@@ -277,7 +277,7 @@ def test_text_in_slack_mentions_nobody_and_adds_no_line(hook, configure):
     (sent,) = hook.taken
     assert sent["mrkdwn"] is False
     assert sent["text"].splitlines()[1:4] == [
-        "NOTE: “” (default) → &lt;!channel&gt; &amp; @\u200bhere Who: bob",
+        "NOTE: “” (default) → &lt;!channel&gt; &amp; @\u200bhere↵Who: bob",
         "Who: &lt;@U1&gt;",
         "Why: a b c",
     ]

@@ -27,7 +27,7 @@ LIMITS = {f"plan_{number}": {"seats": number} for number in range(30)}
 @pytest.mark.parametrize(
     ("old", "new", "said"),
     [
-        (DOMAINS, [*DOMAINS[1:], "a.org"], 'added "a.org"; removed "spam-0.example.com"'),
+        (DOMAINS, [*DOMAINS[1:], "a.org"], 'Added "a.org"; removed "spam-0.example.com"'),
         (
             DOMAINS,
             [*DOMAINS[:-2], *DOMAINS[:-3:-1]],
@@ -43,8 +43,8 @@ LIMITS = {f"plan_{number}": {"seats": number} for number in range(30)}
             LIMITS | {"plan_29": {"seats": 50}, "trial": 1},
             "plan_29.seats: [29 → 50]; trial: [+ 1]",
         ),
-        ("a" * 400 + "b", "a" * 400 + "c", "…aaaaaaaaaab → …aaaaaaaaaac"),
-        ("one line", "one\nline", "one line → one↵line"),
+        ("a" * 400 + "b", "a" * 400 + "c", "…aaaaaaaaaab (default) → …aaaaaaaaaac"),
+        ("one line", "one\nline", "one line (default) → one↵line"),
     ],
     ids=["items", "order", "words", "keys", "one word", "line break"],
 )
@@ -60,7 +60,7 @@ def test_long_value_that_is_scheduled_is_compared_with_the_one_of_that_time(hook
     config.set("BLOCKED", [*DOMAINS, "a.org"], apply_at=datetime(2100, 1, 1, tzinfo=timezone.utc))
     config.set("BLOCKED", [])
     send()
-    assert hook.taken[1]["data"]["text"].splitlines()[1] == 'BLOCKED: added "a.org"'
+    assert hook.taken[1]["data"]["text"].splitlines()[1] == 'BLOCKED: Added "a.org"'
 
 
 @pytest.mark.parametrize("letter", ["x", "&", "\N{ROCKET}"])

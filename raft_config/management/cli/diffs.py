@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import json
+import sys
 from collections.abc import Iterable
 from contextlib import suppress
 from typing import Any
 
 from django.utils.translation import gettext as _
 
+from ...live.change_summary import Style, summarize
 from ...live.loaded import Loaded
 from ...live.setting_state import state_in
 from ...live.writing.differences import Difference
@@ -62,9 +64,10 @@ def text_data(name: str, text: str) -> Any:
 
 
 def difference_lines(differences: Iterable[Difference]) -> list[str]:
+    """The sentences of the history, with each value in full and as `set` takes it."""
+    style = Style(value_line, width=sys.maxsize, max_clauses=sys.maxsize, arrow="->")
     return [
-        f"{one_line(name)}: {text_line(name, old)} -> {text_line(name, new)}"
-        for name, old, new in differences
+        one_line(f"{name}: {summarize(name, old, new, style)}") for name, old, new in differences
     ]
 
 
