@@ -122,6 +122,7 @@ def test_unsupported_database_is_asked_nothing_and_its_errors_are_no_answers():
     with vendor.waiting_at_most(1):
         assert vendor.place() == "shop"
     assert (vendor.options_for_own_connection(), vendor.listen_for_changes()) == ({}, False)
+    assert (vendor.is_behind_pooler(), vendor.locks_out_readers()) == (False, False)
     assert not vendor.is_caused_by_command(IntegrityError())
 
 
@@ -132,13 +133,18 @@ def test_postgresql_checks_no_constraints_of_a_command_that_is_rolled_back():
     assert cursor == []
 
 
-@pytest.mark.parametrize(("pid", "statements"), [(7, ["LISTEN raft_config"]), (8, [])])
-def test_postgresql_is_listened_to_unless_a_pooler_has_made_up_the_process_id(pid, statements):
+@pytest.mark.parametrize(("pid", "is_pooler"), [(7, False), (8, True)])
+def test_pooler_is_known_by_the_process_id_that_it_has_made_up(pid, is_pooler):
     driver = SimpleNamespace(info=SimpleNamespace(backend_pid=pid))
-    vendor = PostgreSQL(SimpleNamespace(connection=driver), cursor := Cursor((7,)))
-    assert (vendor.listen_for_changes(), cursor) == (bool(statements), statements)
+    vendor = PostgreSQL(SimpleNamespace(connection=driver, execute_wrappers=[1]), Cursor((7,)))
+    assert vendor.is_behind_pooler() is is_pooler
+
+
+def test_postgresql_listens_on_the_channel_of_its_announcements():
+    vendor = PostgreSQL(None, cursor := Cursor())
+    assert vendor.listen_for_changes()
     vendor.announce_change()
-    assert cursor[-1] == "NOTIFY raft_config"
+    assert cursor == ["LISTEN raft_config", "NOTIFY raft_config"]
 
 
 @pytest.mark.parametrize(
