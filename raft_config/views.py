@@ -64,8 +64,7 @@ from .storage import exempt_from_atomic_requests
 from .storage.machines.digests import take_digests
 from .storage.write_faults import is_fault_of_database
 from .transport import calls, errors, tracing, validation, wire
-from .transport.auth import Caller, Signer
-from .transport.client import signer_for
+from .transport.auth import Caller, Signer, signer_for
 from .transport.http_signatures import SIGNED_HEADERS
 
 logger = logging.getLogger("raft_config")

@@ -19,7 +19,7 @@ from raft_config.exceptions import PeerUnavailableError
 from raft_config.node import node as nodes
 from raft_config.node.raft import RaftNode
 from raft_config.state_machine import Command, encode_command
-from raft_config.transport.client import signer_for
+from raft_config.transport.auth import signer_for
 
 PATIENCE_SECONDS = 20.0
 """How long a test waits for what must happen, on a machine that is busy with others."""

@@ -12,11 +12,8 @@ Every web process imports this module, so it imports what a node needs only when
 
 from __future__ import annotations
 
-import sys
-import threading
 import time
 from contextlib import suppress
-from importlib import import_module
 from random import SystemRandom
 from typing import Final
 
@@ -27,16 +24,12 @@ from ..live.watcher import watcher
 from ..process.connections import own_connections
 from ..process.forks import on_fork, warn_without_threads
 from ..process.refresher import POLL_SECONDS, refresher_of
-from ..process.threads import start_thread
 from ..process.worker import TURN_SECONDS, Worker
 from ..schema import present_names
 from .duties import send_notifications, supervise_rollouts
 
 DELAYS_SECONDS: Final = (0.0, 0.6, 0.8, 1.0)
 """Each process delays its work by one of these, at random, so that most find it already done."""
-
-PREPARE_SECONDS: Final = 10.0
-"""How early the processes without a delay import the driver. All at once would be slow."""
 
 
 class TimedWork:
@@ -49,7 +42,6 @@ class TimedWork:
 
     def _begin_process(self) -> None:
         self._delay_seconds = SystemRandom().choice(DELAYS_SECONDS)
-        self._importer: threading.Thread | None = None
         self._has_driven = False
         self._retry_at = 0.0
 
@@ -106,16 +98,13 @@ class TimedWork:
         if time.monotonic() < self._retry_at:
             return
         due_in = outlook.work_at - time.time()
-        if due_in < PREPARE_SECONDS and not self._delay_seconds:
-            self._is_importing()
         if due_in < -self._delay_seconds:
             refresher.expire()  # another process may have done it since the last look
             if refresher.outlook().work_at > time.time():
                 return
         elif self._has_driven or not (version and _has_upkeep(config)):
             return
-        if not self._is_importing():
-            self._drive(config)
+        self._drive(config)
 
     def _drive(self, config: RaftConfig) -> None:
         from .driver import drive_briefly  # noqa: PLC0415 - see above
@@ -127,12 +116,6 @@ class TimedWork:
         self._has_driven = True
         if file.version() != version:  # it works, and more may be due
             self._retry_at = 0.0
-
-    def _is_importing(self) -> bool:
-        """Import the driver in another thread: this one must not hold up signals meanwhile."""
-        if self._importer is None and f"{__package__}.driver" not in sys.modules:
-            self._importer = start_thread("raft-import", import_module, ".driver", __package__)
-        return self._importer is not None and self._importer.is_alive()
 
 
 def _has_upkeep(config: RaftConfig) -> bool:

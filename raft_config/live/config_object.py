@@ -19,7 +19,6 @@ from asgiref.sync import sync_to_async
 from django.db import Error as DatabaseFailure
 
 from ..compat import is_called_by_mock, is_under_test
-from ..core.state import Follower
 from ..exceptions import ConflictError, StaleReadError
 from ..schema import bind
 from ..storage.local.version_file import version_file_of
@@ -157,7 +156,8 @@ class DeclaredConfig(Reader):
     @property
     def meta(self) -> Meta:
         """How current the values are; one query. Without the database no leader is known."""
-        from ..node.node import get_node  # noqa: PLC0415 - pages that only read need no peers
+        from ..core.state import Follower  # noqa: PLC0415 - pages that only read need no Raft
+        from ..node.node import get_node  # noqa: PLC0415
 
         node, loaded = get_node(), latest()
         try:

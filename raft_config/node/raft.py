@@ -11,6 +11,7 @@ from typing import Any, cast
 
 from django.db import Error as DatabaseFailure
 from django.db import close_old_connections, connections
+from django.utils.functional import SimpleLazyObject
 
 from ..compat import keep_connection
 from ..conf import RaftConfig
@@ -48,7 +49,6 @@ from ..process.queries import query_in_thread
 from ..process.refresher import refresher_of
 from ..state_machine import AnyCommand, encode_command, version_needed
 from ..transport.calls import Appended, Keys, Position, read_reply
-from ..transport.client import transport_for
 from . import instruments
 from .copies import Standing
 from .dispatcher import HELD_SECONDS, PeerDispatcher, Transport
@@ -437,7 +437,16 @@ class RaftNode(Node):
 
 
 def raft_node(config: RaftConfig) -> RaftNode:
-    return RaftNode(config, transport_for(config))
+    if config.has_peers or config.url:
+        return RaftNode(config, _transport_for(config))
+    # It calls nobody, unless its database is that of a member.
+    return RaftNode(config, cast("Transport", SimpleLazyObject(lambda: _transport_for(config))))
+
+
+def _transport_for(config: RaftConfig) -> Transport:
+    from ..transport.client import transport_for  # noqa: PLC0415 - it imports `requests`
+
+    return transport_for(config)
 
 
 def require_raft(node: Node) -> RaftNode:

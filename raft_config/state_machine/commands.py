@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from ..exceptions import InvalidCommandError, UnknownCommandError
 from .state import NO_NOTE, Note
-from .switching import is_off
+from .values import SALTED, has_conditions
 
 UPDATE, FIRE, CANCEL, COMBINE, REPLICATE = "update", "fire", "cancel", "combine", "replicate"
 """The kinds of commands. A release that does not know a kind stops applying, and reports it."""
@@ -47,7 +47,7 @@ _UPDATES = {
     REPLACE_VERSION: REPLACE,
 }
 _OTHER_KINDS = (SWITCH, FIRE, CANCEL, COMBINE, REWRITE, REPLICATE, SKIP, FILE, CLOSE, BOOKMARK)
-_SALTED = '{"hash_salt":'
+
 
 FIRE_PREFIX = "fire-"
 """The prefix of `FireSchedule` request ids. All nodes use the same id for one scheduled change."""
@@ -220,13 +220,8 @@ def version_needed(command: AnyCommand) -> int:
         return REPLACE_VERSION
     if not (command.switch or command.has_conditions):
         return 1
-    has_salt = any(str(text).startswith(_SALTED) for text in command.values.values())
+    has_salt = any(str(text).startswith(SALTED) for text in command.values.values())
     return REWRITE_VERSION if command.switch or has_salt else 2
-
-
-def has_conditions(text: object) -> bool:
-    """Whether a stored text has conditions or is switched off. Only its first key is checked."""
-    return is_off(text) or (isinstance(text, str) and text.startswith(('{"if":', _SALTED)))
 
 
 # Reused, because json.dumps would build an encoder for each call. Non-ASCII characters are not

@@ -13,8 +13,9 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from .commands import Rewrite
-from .state import Scheduled, State, Value
+from .state import Scheduled, State
 from .switching import inner_texts, is_off, off_text
+from .values import Value
 
 
 def text_key(name: str, text: str) -> str:

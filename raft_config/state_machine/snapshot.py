@@ -18,7 +18,8 @@ from operator import attrgetter
 from typing import Any, Final
 
 from ..exceptions import InvalidCommandError, UnknownCommandError
-from .state import Answer, Note, Plan, Record, Scheduled, State, Value
+from .state import Answer, Note, Plan, Record, Scheduled, State
+from .values import Value
 
 SETTINGS_FORMAT, MACHINES_FORMAT = 1, 2
 """MACHINES_FORMAT adds the snapshots and the results of the project's own state machines."""

@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from typing import TypeVar
 
 from .switching import inner_texts, is_off, kept_text
+from .values import Value
 
 REMEMBERED_ENTRIES = 10_000
 """A retry is recognised until this many entries were applied after the first attempt."""
@@ -24,17 +25,8 @@ HISTORY_ENTRIES = 10_000
 TRIMMED_EVERY = 250
 """A command at a multiple of this index trims the history. Counting it each time would be slow."""
 
-INTERNAL = "raft_config:"
-"""The prefix of the package's own records. They are stored with the values, but are not settings:
-they are never shown, and users cannot change them."""
-
 NOT_PENDING = "schedule"
 """The conflict that answers a `CancelSchedule` whose change was already made or cancelled."""
-
-SEAL = "raft_config:engine"
-"""While this name is set, all other commands are refused: the settings move to another engine.
-
-It is also the conflict that answers those commands."""
 
 MACHINES = "raft_config:machines"
 """The value of this name lists the project's state machines that have applied a command."""
@@ -59,22 +51,8 @@ MUTED = f"{BOOKMARKS}*"
 MUTED_AS_COPY, MUTED_UNLESS_MOVED = "true", '"unless moved"'
 """The values of MUTED. The second does not mute a site that has sent before and has only moved."""
 
-ROLLOUTS = "raft_config:rollouts"
-"""Set by each step of a roll-out, and reset when no roll-out is left.
-
-So one row shows whether there is a roll-out to supervise. A command that sets this name gets a
-conflict if one of its settings is switched off.
-
-Its text is `true`. The guard sets it to `{"waits": NAME}`, which triggers a notification.
-"""
-
 Key = TypeVar("Key")
 Content = TypeVar("Content")
-
-
-def is_internal(name: str) -> bool:
-    """Whether the name is that of one of the package's own records."""
-    return name.startswith(INTERNAL)
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,14 +70,6 @@ class Note:
 
 
 NO_NOTE = Note()
-
-
-@dataclass(frozen=True, slots=True)
-class Value:
-    """The JSON text of a setting, and the index of the entry that set it."""
-
-    text: str
-    index: int
 
 
 @dataclass(frozen=True, slots=True)

@@ -30,8 +30,6 @@ from .state import (
     MACHINES,
     NOT_PENDING,
     REMEMBERED_ENTRIES,
-    ROLLOUTS,
-    SEAL,
     SKIPPED,
     Answer,
     Changes,
@@ -40,9 +38,9 @@ from .state import (
     Record,
     Scheduled,
     State,
-    Value,
 )
 from .switching import changed_text, is_off, kept_text, switched_text
+from .values import ROLLOUTS, SEAL, Value
 from .words import Origin, RequestStatus
 
 Texts = Mapping[str, str | None]

@@ -36,8 +36,10 @@ import time
 from collections import OrderedDict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import InitVar, dataclass, field
+from functools import lru_cache
 from typing import Final, NoReturn, TypeAlias
 
+from ..conf import RaftConfig
 from ..exceptions import (
     AuthenticationError,
     ClockSkewError,
@@ -293,3 +295,16 @@ def _derive_key(secret: str) -> bytes:
 
 def _key_id(key: bytes) -> str:
     return hmac.digest(key, b"key id", "sha256").hex()[:16]
+
+
+@lru_cache(maxsize=1)
+def signer_for(config: RaftConfig) -> Signer | None:
+    """Return this process's signer, which remembers nonces; None for a node without secrets."""
+    if not config.secrets:
+        return None
+    return Signer(
+        config.secrets,
+        config.cluster_id,
+        config.node_id,
+        max_skew_seconds=config.max_clock_skew_seconds,
+    )

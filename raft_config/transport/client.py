@@ -19,7 +19,7 @@ import re
 import ssl
 import threading
 from collections.abc import Callable, Mapping
-from functools import lru_cache, partial
+from functools import partial
 from http import HTTPStatus
 from typing import Final
 from urllib.parse import urlsplit
@@ -45,7 +45,7 @@ from ..exceptions import (
     WrongClusterError,
 )
 from . import errors, sessions, tracing
-from .auth import Signer
+from .auth import Signer, signer_for
 from .calls import unreadable
 from .validation import load_json, read
 from .wire import MAX_BODY_BYTES, MAX_REPLY_BYTES, decode_reply, encode_envelope
@@ -284,19 +284,6 @@ def _shown(content: bytes) -> str:
         found = title[1].strip() if title else content
         detail = found[:MAX_SHOWN].decode(errors="replace")
     return ascii(str(detail)[:MAX_SHOWN])
-
-
-@lru_cache(maxsize=1)
-def signer_for(config: RaftConfig) -> Signer | None:
-    """Return this process's signer, which remembers nonces; None for a node without secrets."""
-    if not config.secrets:
-        return None
-    return Signer(
-        config.secrets,
-        config.cluster_id,
-        config.node_id,
-        max_skew_seconds=config.max_clock_skew_seconds,
-    )
 
 
 def transport_for(config: RaftConfig) -> HttpTransport:

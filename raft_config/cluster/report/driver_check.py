@@ -7,8 +7,6 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
-from celery import current_app
-
 from . import findings
 from .finding_types import Finding
 from .status import ClusterStatus
@@ -32,6 +30,8 @@ class Queue:
 
 def inspect_queue(name: str) -> Queue | None:
     """Ask the broker; None if that is inside the driver, where no other process can ask it."""
+    from celery import current_app  # noqa: PLC0415 - a page that shows the status needs no Celery
+
     if str(current_app.conf.broker_url or "memory:").startswith("memory:"):
         return None
     try:

@@ -14,7 +14,7 @@ from ...schema.encryption import key_ids
 from ...storage.buckets import Tally
 from ...storage.machines.digests import StateDigest, stored_digests
 from ...storage.tallies import Tallies
-from ...transport.client import signer_for
+from ...transport.auth import signer_for
 from ...transport.validation import NodeId
 from . import status
 

@@ -1,0 +1,46 @@
+"""A stored value, and what a process that only reads has to know about it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from .switching import is_off
+
+INTERNAL = "raft_config:"
+"""The prefix of the package's own records. They are stored with the values, but are not settings:
+they are never shown, and users cannot change them."""
+
+SEAL = "raft_config:engine"
+"""While this name is set, all other commands are refused: the settings move to another engine.
+
+It is also the conflict that answers those commands."""
+
+ROLLOUTS = "raft_config:rollouts"
+"""Set by each step of a roll-out, and reset when no roll-out is left.
+
+So one row shows whether there is a roll-out to supervise. A command that sets this name gets a
+conflict if one of its settings is switched off.
+
+Its text is `true`. The guard sets it to `{"waits": NAME}`, which triggers a notification.
+"""
+
+SALTED = '{"hash_salt":'
+"""How a stored text begins if its shares have a salt of their own."""
+
+
+@dataclass(frozen=True, slots=True)
+class Value:
+    """The JSON text of a setting, and the index of the entry that set it."""
+
+    text: str
+    index: int
+
+
+def is_internal(name: str) -> bool:
+    """Whether the name is that of one of the package's own records."""
+    return name.startswith(INTERNAL)
+
+
+def has_conditions(text: object) -> bool:
+    """Whether a stored text has conditions or is switched off. Only its first key is checked."""
+    return is_off(text) or (isinstance(text, str) and text.startswith(('{"if":', SALTED)))
