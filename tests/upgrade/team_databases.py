@@ -80,13 +80,13 @@ def work(nodes: Nodes, data: Path) -> dict:
     }
 
 
-def main(folder: Path) -> None:
+def main(folder: Path, work=work, site: str = "team_site") -> None:
     """Let a single node and three nodes do the same work, and keep what they leave."""
     folder.mkdir(parents=True, exist_ok=True)
     facts = {}
     for name, size in (("alone", 1), ("cluster", 3)):
         with tempfile.TemporaryDirectory() as data:
-            nodes = Nodes(planned_cluster(Path(data), size, settings_module="team_site"))
+            nodes = Nodes(planned_cluster(Path(data), size, settings_module=site))
             try:
                 live(nodes)
                 facts[name] = work(nodes, Path(data))
