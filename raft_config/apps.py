@@ -13,6 +13,7 @@ from django.core.signals import request_finished, request_started, setting_chang
 from django.db import transaction
 from django.db.models.signals import post_migrate, pre_save
 from django.utils.module_loading import autodiscover_modules
+from django.utils.translation import gettext_lazy
 
 from .compat import settings_at_start
 
@@ -21,7 +22,7 @@ class RaftConfigConfig(AppConfig):
     """Live settings that every node of a cluster agrees on."""
 
     name = "raft_config"
-    verbose_name = "Raft config"
+    verbose_name = gettext_lazy("Live settings")
     default_auto_field = "django.db.models.BigAutoField"
 
     adds_middleware = True

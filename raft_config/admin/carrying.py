@@ -1,11 +1,13 @@
 """What was typed, on its way from page to page: to the review, a conflict, an error, a new login.
 
 A page carries it in hidden fields, so any process of any node can take the next request. An upload
-is carried as text. A secret is carried encrypted, and no HTML ever has it.
+is carried as text. A secret is carried encrypted, and no HTML ever has it. A password that
+is not declared secret may have no key: it then goes back in Base64, to the person who typed it.
 """
 
 from __future__ import annotations
 
+from base64 import b64decode, b64encode
 from collections.abc import Iterable, Iterator
 from typing import Final
 from urllib.parse import quote
@@ -20,6 +22,7 @@ from ..schema.files import MAX_FILE_BYTES, as_data_url
 from .forms.settings import VALUE
 
 SEALED: Final = "sealed-"
+UNENCRYPTED: Final = "base64:"
 IMPORTED: Final = "text"
 """The field with the text of an imported file, which may have secrets in it."""
 
@@ -45,6 +48,7 @@ def sealed(fields: Fields, *, all_values: bool = False) -> Iterator[tuple[str, s
     `all_values` is for a stranger, who must not learn which names are secrets.
     """
     secrets = {VALUE + name for name, setting in declared().items() if setting.is_secret}
+    encrypted = {VALUE + name for name, setting in declared().items() if setting.secret}
     can_encrypt = bool(secrets) and not obstacle()
     for name, value in fields:
         is_private = name in secrets or name == IMPORTED or (all_values and name.startswith(VALUE))
@@ -53,6 +57,8 @@ def sealed(fields: Fields, *, all_values: bool = False) -> Iterator[tuple[str, s
             yield SEALED + name, encrypt(f"{name}\n{value}")
         elif name not in secrets:
             yield name, value
+        elif value and name not in encrypted:
+            yield SEALED + name, UNENCRYPTED + b64encode(f"{name}\n{value}".encode()).decode()
 
 
 def unseal(request: HttpRequest) -> bool:
@@ -62,8 +68,8 @@ def unseal(request: HttpRequest) -> bool:
         name = key.removeprefix(SEALED)
         for token in posted.pop(key) if key != name else ():
             try:
-                owner, _, value = decrypt(token).partition("\n")
-            except SchemaError:
+                owner, _, value = _opened(token).partition("\n")
+            except (SchemaError, ValueError):
                 owner = value = ""
             if owner != name:
                 is_whole = False
@@ -71,6 +77,12 @@ def unseal(request: HttpRequest) -> bool:
                 posted.appendlist(name, value)
     request.POST = posted  # type: ignore[assignment]
     return is_whole
+
+
+def _opened(token: str) -> str:
+    if token.startswith(UNENCRYPTED):
+        return b64decode(token.removeprefix(UNENCRYPTED)).decode()
+    return decrypt(token)
 
 
 def fits(fields: Fields) -> bool:

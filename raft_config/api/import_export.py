@@ -15,9 +15,9 @@ from .writes import WritingView
 
 class ExportView(SettingsView):
     @conditional_read("export", answers.FileSerializer, query=inputs.ExportQuery)
-    def get(self, _request: Request) -> Response:
+    def get(self, request: Request) -> Response:
         """Export what is set of the settings that the user may see."""
-        data = import_export.export(self.requested_names())
+        data = import_export.export(self.requested_names(), user=request.user)
         response = self.conditional_response(data, data["index"])
         response["Content-Disposition"] = 'attachment; filename="settings.json"'
         return response

@@ -37,7 +37,7 @@ def _row(request: Request, name: str, loaded: Loaded, last: Record | None) -> di
     setting = declared()[name]
     conditional = loaded.conditional.get(name)
     return {
-        **({} if conditional is None else {"when": setting.to_json(conditional)["when"]}),
+        **({} if conditional is None else {"when": json_value(setting, conditional)["when"]}),
         **({"problem": loaded.problem_of(name)} if name in loaded.unreadable else {}),
         **(
             {"switched_off": True, "held": answers.with_conditions(setting, loaded.off[name])}

@@ -54,7 +54,7 @@ def check_declared(config: RaftConfig) -> Iterator[CheckMessage]:
     if schema.problems():
         return
     declared = schema.declared()
-    secrets = [n for n, each in declared.items() if each.is_secret and not each.is_from_environment]
+    secrets = [n for n, each in declared.items() if each.secret and not each.is_from_environment]
     if secrets and (problem := schema.obstacle()):
         yield Error(
             f"{', '.join(secrets)}: a secret {problem}",
@@ -112,6 +112,19 @@ def check_removals(_config: RaftConfig) -> Iterator[CheckMessage]:
                 f"{name} was to be removed after {setting.remove_after}.",
                 hint="Remove it from the code and from the declarations, or choose a later day.",
                 id="raft_config.W048",
+            )
+
+
+@checks.add
+def check_passwords(_config: RaftConfig) -> Iterator[CheckMessage]:
+    """W055: a setting with a PasswordInput is masked, but anybody with a backup can read it."""
+    for name, setting in () if schema.problems() else schema.declared().items():
+        if setting.is_secret and not setting.secret:
+            yield Warning(
+                f"{name} has a PasswordInput, so it is masked, but it is not stored encrypted.",
+                hint="Declare it as Setting(..., secret=True), set ENCRYPTION_KEYS, and then "
+                "enter a new password.",
+                id="raft_config.W055",
             )
 
 

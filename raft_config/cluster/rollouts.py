@@ -89,7 +89,7 @@ def look_after(node: Node, now: float, known: dict[str, Rollout]) -> bool:
         # This process may not use the stored value, for example in another release of the site.
         # Then it only reports that it has no counts, and leaves the judging to other processes.
         setting = setting_of(name)
-        if setting is None or setting.is_secret or setting.is_from_environment:
+        if setting is None or setting.secret or setting.is_from_environment:
             continue
         if tallies.claim(rollout.id + GUARD, now, LOOK_SECONDS):
             node.copies.require_original()

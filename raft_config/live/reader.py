@@ -158,7 +158,7 @@ class Reader:
         """All values, or those of a group, as JSON can hold them; secrets are masked."""
         settings = {name: each for name, each in declared().items() if group in (None, each.group)}
         return {
-            name: MASK if settings[name].is_secret else settings[name].to_json(value)
+            name: MASK if settings[name].secret else settings[name].to_json(value)
             for name, value in self.get_many(*settings).items()
         }
 

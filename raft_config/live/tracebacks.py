@@ -53,7 +53,7 @@ def hides_secrets(function: Function) -> Function:
 def _empty_frames(error: BaseException, earlier: BaseException | None) -> None:
     """Also those of its causes, up to the error that the caller was handling."""
     with suppress(ConfigurationError):  # then any setting may be a secret
-        if not any(each.secret for each in declared().values()):
+        if not any(each.is_secret for each in declared().values()):
             return
     errors: list[BaseException | None] = [error]
     seen = {id(earlier)}

@@ -73,6 +73,7 @@ class Codec(Generic[T]):
     validators: Sequence[Callable[[Any], None]]
     choices: Any
     secret: bool
+    public: bool
 
     @cached_property
     def kind_name(self) -> str:
@@ -110,6 +111,22 @@ class Codec(Generic[T]):
         if schema.form_fields.is_factory(self.type):
             return schema.form_fields.is_none_when_empty(self.type)
         return schema.registry.without_none(self.type) is not self.type
+
+    @cached_property
+    def is_secret(self) -> bool:
+        """Whether its values are masked: it is `secret`, or its form field has a PasswordInput.
+
+        Only a `secret` one is encrypted too, and needs a key.
+        """
+        if self.secret or self.public:
+            return self.secret
+        try:
+            if any(self.kind.field is kind.field for kind in schema.kinds.BUILTIN.values()):
+                return False
+            field = self.kind.field(nullable=False, required=False, help_text="", validators=[])
+        except SchemaError:  # the checks report the declaration
+            return False
+        return isinstance(field.widget, forms.PasswordInput)
 
     @property
     def is_flag(self) -> bool:
@@ -321,11 +338,10 @@ class Codec(Generic[T]):
         A secret's field shows nothing, and counts as unchanged while it is blank.
         """
         field = schema.fields.setting_field(self._field(**options), last=[self._validate_storable])
-        if not self.secret:
+        if not self.is_secret:
             return field
-        multiline = isinstance(field.widget, forms.Textarea)
         shown = {"label": field.label, "help_text": field.help_text, "disabled": field.disabled}
-        return schema.fields.SecretField(self.parse, multiline=multiline, **shown)
+        return schema.fields.SecretField(self.parse, widget=field.widget, **shown)
 
     def _clean(self, value: Any) -> tuple[T, str]:
         if isinstance(value, schema.Conditional):
@@ -413,7 +429,7 @@ class Codec(Generic[T]):
         try:
             yield
         except ValidationError as error:
-            if not self.secret:
+            if not self.is_secret:
                 raise
             raise without_value(error, value) from None
 

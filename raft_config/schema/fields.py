@@ -307,12 +307,17 @@ class WriteOnlyTextarea(forms.Textarea):
 class SecretField(forms.Field):
     """Takes a secret and never shows it. Left blank, it is unchanged, and `clean` gives None.
 
-    `parse` turns the typed text into the value.
+    `parse` turns the typed text into the value. `widget` is the one that it would otherwise have.
     """
 
-    def __init__(self, parse: Callable[[str], Any], *, multiline: bool, **options: Any) -> None:
+    def __init__(self, parse: Callable[[str], Any], *, widget: Any, **options: Any) -> None:
         attributes = {"autocomplete": "new-password", "spellcheck": "false"}
-        widget = WriteOnlyTextarea(attributes) if multiline else forms.PasswordInput(attributes)
+        if isinstance(widget, forms.PasswordInput):
+            widget.attrs.update(attributes)
+        elif isinstance(widget, forms.Textarea):
+            widget = WriteOnlyTextarea(attributes)
+        else:
+            widget = forms.PasswordInput(attributes)
         super().__init__(**{**options, "widget": widget, "required": False, "initial": None})
         self._parse = parse
 

@@ -49,7 +49,9 @@ def display(setting: Setting, value: object) -> str:
 def json_value(setting: Setting, value: Any) -> Any:
     """A value as JSON, or the mask; as text, if it is a default that cannot be stored."""
     if setting.is_secret:
-        return MASK
+        if not isinstance(value, Conditional):
+            return MASK
+        return {"value": MASK, "when": [{"if": text, "value": MASK} for text, _case in value.cases]}
     try:
         return setting.to_json(value)
     except SchemaError:

@@ -51,6 +51,7 @@ class Options(TypedDict, total=False):
     on_change: Listener | Sequence[Listener]
     remove_after: date
     permanent: bool
+    label: Text
 
 
 @dataclass(frozen=True)
@@ -69,6 +70,7 @@ class Setting(Codec[T]):
     is saved, and asks for a reason; with `approval` a second person has to approve it too.
     After the day `remove_after`, the checks and the admin say that the setting is still there.
     A `permanent` one, such as a kill switch, is never reported as unused.
+    `label` is its name in words, for the admin; it may be a translation.
     """
 
     default: T
@@ -86,6 +88,7 @@ class Setting(Codec[T]):
     approval: bool = False
     remove_after: date | None = None
     permanent: bool = False
+    label: Text = ""
 
     if TYPE_CHECKING:  # the type of the values follows from the default and `type`
 
@@ -183,7 +186,7 @@ class Setting(Codec[T]):
             object.__setattr__(self, name, several)
 
     def __repr__(self) -> str:
-        default = repr(MASK) if self.secret else repr(self.default)
+        default = repr(MASK) if self.is_secret else repr(self.default)
         return f"Setting({default}, type={self.type!r}, group={self.group!r})"
 
     def in_group(self, group: str) -> Setting[T]:
@@ -201,10 +204,6 @@ class Setting(Codec[T]):
         """Whether the day in `remove_after` is over, in the project's time zone."""
         last_day = self.remove_after
         return last_day is not None and last_day < datetime.now(get_default_timezone()).date()
-
-    @property
-    def is_secret(self) -> bool:
-        return self.secret
 
     @property
     def is_set_in_environment(self) -> bool:

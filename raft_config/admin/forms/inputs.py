@@ -86,7 +86,7 @@ def _holding(widget: Any, texts: list[str]) -> forms.Widget:
     if isinstance(widget, forms.widgets.Input) and kind not in ("hidden", "checkbox", "file"):
         if any("\n" in text or "\r" in text for text in texts):
             widget = forms.Textarea(widget.attrs)
-        elif isinstance(widget, forms.PasswordInput):  # of a setting that is not secret
+        elif isinstance(widget, forms.PasswordInput):  # of a public setting
             widget.render_value = True
             widget.attrs["autocomplete"] = "new-password"
         elif kind not in PICKERS or not all(re.fullmatch(PICKERS[kind], each) for each in texts):

@@ -46,6 +46,11 @@ class SettingDetails:
     def name(self) -> str:
         return self.state.name
 
+    @property
+    def label(self) -> str:
+        """Its name in words, or else its name in the code."""
+        return str(self.setting.label or self.name)
+
     @cached_property
     def can_edit(self) -> bool:
         return permissions.can_edit(self.user, self.setting)

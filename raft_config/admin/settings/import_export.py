@@ -42,7 +42,8 @@ class ImportForm(forms.Form):
 
 def export(request: HttpRequest) -> HttpResponseBase:
     """Download the stored settings that this user may see, without secrets."""
-    text = import_export.to_text(import_export.export(permissions.viewable(request.user)))
+    names = permissions.viewable(request.user)
+    text = import_export.to_text(import_export.export(names, user=request.user))
     name = f"{get_config().cluster_id}-settings.json"
     headers = {"Content-Disposition": f'attachment; filename="{name}"'}
     return HttpResponse(text, content_type="application/json", headers=headers)

@@ -98,7 +98,7 @@ class SettingPage(Editor):
                 context |= vocabulary(request) | {"warnings": warnings_about(whole, request.user)}
         return self.render(
             "setting",
-            self.name,
+            row.details.label,
             problem,
             row=row,
             changes=list(made_rows(history.recent(self.name, PAST_CHANGES), request.user)),

@@ -57,6 +57,9 @@ class SettingsPages(PageAdmin):
             if each.is_plain and each.details.can_edit and each.details.length <= MAX_CHARACTERS
         }
         form = SettingsForm(editable, stored)
+        rest = _("Settings without a group") if filters.has_groups else ""
+        if not rest and any(each.needs_person for each in pages):
+            rest = _("Other settings")
         # If the page has every setting in full, the browser can search without a request.
         is_complete = not (pages.has_other_pages() or filters.is_filtered) and all(
             each.details.length <= MAX_CHARACTERS for each in pages
@@ -70,7 +73,7 @@ class SettingsPages(PageAdmin):
             form=form,
             groups=[
                 (title, [Row.of(each.details, form) for each in members])
-                for title, members in groupby(pages, key=_heading)
+                for title, members in groupby(pages, key=lambda summary: _heading(summary, rest))
             ],
             changeable=permissions.changeable(request.user),
             pages=pages,
@@ -92,7 +95,8 @@ class SettingsPages(PageAdmin):
         if not members or "group" not in request.GET:
             raise not_found(_("There is no such group of settings here, or you may not see it."))
         pages = _paged(request, members)
-        target = Target(group or _("Settings without a group"), dict(pages), pages)
+        rest = _("Settings") if len(members) == len(settings) else _("Settings without a group")
+        target = Target(group or rest, dict(pages), pages)
         return Editor(self, request, target).respond()
 
     def visitors(self, request: HttpRequest) -> HttpResponseBase:
@@ -130,10 +134,10 @@ class RequestsPages(PageAdmin):
         return list_page(SettingsPages(self.entry(StoredValue)), request)
 
 
-def _heading(summary: Summary) -> str:
+def _heading(summary: Summary, rest: str) -> str:
     if summary.needs_person:
         return _("Needs attention")
-    return summary.details.setting.group or _("Settings without a group")
+    return summary.details.setting.group or rest
 
 
 def _paged(request: HttpRequest, rows: Sequence[Item]) -> Page[Item]:

@@ -43,7 +43,7 @@ class Row:
         """The widget for the list, which has no `<label>` for it."""
         if self.value is None:
             return ""
-        attributes: dict[str, str | bool] = {"aria-label": self.details.name}
+        attributes: dict[str, str | bool] = {"aria-label": self.details.label}
         if isinstance(self.value.field.widget, forms.Textarea):
             attributes["rows"] = "2"
         return self.value.as_widget(attrs=attributes)

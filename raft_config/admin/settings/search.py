@@ -55,6 +55,7 @@ class ListForm(forms.Form):
         super().__init__(data)
         self.details = details
         groups = dict.fromkeys(each.setting.group for each in details.values())
+        self.has_groups = any(groups)
         names = [(name or WITHOUT_GROUP, name or _("Without a group")) for name in groups]
         self.fields["group"] = forms.ChoiceField(
             required=False, label=_("Group"), choices=[("", _("All groups")), *names]
@@ -85,7 +86,7 @@ class ListForm(forms.Form):
         ]
 
     def search(self) -> list[SettingDetails]:
-        """The settings of all groups that contain each word in name, help, group or shown value."""
+        """The settings of all groups that contain each word in one of their searched texts."""
         words, found = self.cleaned_data["q"].lower().split(), list(self.details.values())
         texts = searched_texts(found) if words else {}
         return [each for each in found if all(word in texts[each.name] for word in words)]
@@ -97,7 +98,9 @@ def searched_texts(found: Iterable[SettingDetails]) -> dict[str, str]:
     for details in found:
         setting, cases = details.setting, details.conditional.cases if details.conditional else ()
         value = display(setting, present_value(setting, details.state))
-        others = " ".join(f"{condition} {each}" for condition, each in cases)
-        text = f"{details.name} {setting.help_text} {setting.group} {value} {others}"
+        others = " ".join(f"{condition} {display(setting, case)}" for condition, case in cases)
+        text = (
+            f"{details.name} {setting.label} {setting.help_text} {setting.group} {value} {others}"
+        )
         texts[details.name] = text.lower()
     return texts

@@ -57,14 +57,22 @@ __all__ = [
 
 
 @hides_secrets
-def export(names: Iterable[str] | None = None, *, with_secrets: bool = False) -> dict[str, Any]:
-    """What is set on this node, of all settings or of `names`. Raises InvalidCommandError."""
+def export(
+    names: Iterable[str] | None = None, *, with_secrets: bool = False, user: Any = None
+) -> dict[str, Any]:
+    """What is set on this node, of all settings or of `names`. Raises InvalidCommandError.
+
+    With a `user`, a value behind a PasswordInput is left out unless they may change it.
+    """
     settings = declared()
     chosen = set(settings if names is None else names)
     for name in sorted(chosen - settings.keys()):
         raise InvalidCommandError(
             noop("There is no setting %(name)s, so it cannot be exported."), name=name
         )
+    if user is not None:
+        masked = {name for name in chosen if settings[name].is_secret}
+        chosen -= masked - permissions.changeable(user).keys()
     identity, found = stored_settings(get_config().database)
     states = (state_of(name, found) for name in sorted(chosen & resolve(found).keys()))
     texts = {
@@ -80,7 +88,7 @@ def export(names: Iterable[str] | None = None, *, with_secrets: bool = False) ->
         "settings": {
             name: text
             for name, text in texts.items()
-            if with_secrets or not (settings[name].is_secret or text.get("type") == ENCRYPTED)
+            if with_secrets or not (settings[name].secret or text.get("type") == ENCRYPTED)
         },
     }
 
@@ -122,7 +130,7 @@ def plan_import(
     switch = {
         name: bool(each.is_off)
         for name, each in given.items()
-        if each.is_off not in (None, states[name].is_off) and not settings[name].is_secret
+        if each.is_off not in (None, states[name].is_off) and not settings[name].secret
     }
     given = {name: each for name, each in given.items() if not each.is_only_switch}
     values: dict[str, Any] = {}

@@ -208,7 +208,7 @@ def under_way() -> list[RolloutStatus]:
     """The roll-outs of declared settings that are not over; no query if there are none."""
     stored = latest().stored
     names = [name for name in resolve(stored) if state_of(name, stored).rollout]
-    found = map(status, (name for name in names if not declared()[name].is_secret))
+    found = map(status, (name for name in names if not declared()[name].secret))
     return [each for each in found if each and not each.is_over]
 
 

@@ -415,7 +415,7 @@ def _going_back(
         except SchemaError as error:
             unreadable[name] = Unreadable(texts[name], error)
             continue
-        if then.rollout and not settings[name].is_secret:
+        if then.rollout and not settings[name].secret:
             # Paused, or it would bring the value to everybody again. Its counts begin again.
             rollouts[name] = replace(then.rollout, id="", is_paused=True)
     unknown = tuple(name for name in (*texts, *reset) if name not in settings)

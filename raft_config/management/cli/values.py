@@ -24,11 +24,11 @@ from ...live.exchange.file_formats import decode_text
 from ...live.explanation import described_visitor, explain
 from ...live.loaded import Loaded
 from ...live.writing.plan import ChangePlan, plan_switch
-from ...schema import Conditional, Setting, declared, groups
+from ...schema import MASK, Conditional, Setting, declared, groups
 from ...schema.files import as_data_url
 from ...schema.formatting import json_value
 from .command import Action, one_version, require_setting
-from .diffs import present_line, value_line, value_text
+from .diffs import present_line, value_line
 from .files import read_input, read_standard_input
 from .terminal import Exit, Terminal, json_option, local_time, one_line, prompt
 from .write_options import (
@@ -108,7 +108,8 @@ def _get(terminal: Terminal, options: Namespace) -> Exit:
     if options.linearizable:
         config.read(options.name, consistency="linearizable")
     with one_version() as loaded:
-        text = value_text(setting, config[options.name])
+        # Scripts read a password that is not declared secret, as Python does.
+        text = MASK if setting.secret else setting.write(config[options.name])
         if problem := loaded.problem_of(options.name):
             terminal.err.write(one_line(problem))
         return terminal.answer(_setting_data(options.name, loaded), [text], exact=True)
@@ -259,7 +260,7 @@ def given_text(setting: Setting, name: str, text: str | None) -> str:
             )
             raise CommandError(problem % name)
         return arrived.removesuffix("\n")
-    if setting.is_secret:
+    if setting.secret:
         problem = _(
             "%(name)s is a secret, and other users of this machine can see a command line. Leave "
             "the value out to be asked for it, or send it: set %(name)s - <file."

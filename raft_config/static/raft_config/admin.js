@@ -38,7 +38,7 @@ function filterAsYouType(count) {
     filterRows(q.value);
     rememberFilters(query());
   });
-  whileTyping(filters, () => (hasAll() && !group.value ? "" : fetchText("text/html", query())), (text) => {
+  whileTyping(filters, () => (hasAll() && !group?.value ? "" : fetchText("text/html", query())), (text) => {
     if (!text || document.querySelector(".raft-changed")) return;
     const page = new DOMParser().parseFromString(text, "text/html");
     const form = page.querySelector("[data-raft-console]");

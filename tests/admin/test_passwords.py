@@ -1,0 +1,70 @@
+"""A value behind a PasswordInput is masked like a secret, although there is no key."""
+
+from __future__ import annotations
+
+import pytest
+from django import forms
+from django.core import checks
+from django.core.management import call_command
+
+from raft_config import Conditional, config
+from raft_config.schema import Setting
+
+from .conftest import EDIT, HISTORY, LIST, SETTINGS
+
+PASSWORD = "plum-tree-77"
+
+
+def password_field():
+    return forms.CharField(widget=forms.PasswordInput(render_value=True), required=False)
+
+
+@pytest.fixture(autouse=True)
+def stored_before_it_was_masked(configured, settings):
+    base = {**settings.RAFT_CONFIG, "ENCRYPTION_KEYS": []}
+    settings.RAFT_CONFIG = {**base, "SETTINGS": {**SETTINGS, "KEY": Setting("")}}
+    config.KEY = f"old-{PASSWORD}"
+    config.KEY = Conditional(PASSWORD, {"superuser": f"other-{PASSWORD}"})
+    masked = Setting("", type=password_field)
+    settings.RAFT_CONFIG = {**base, "SETTINGS": {**SETTINGS, "KEY": masked}}
+
+
+def test_no_page_and_no_answer_of_the_api_has_it(editor):
+    pages = [LIST, f"{EDIT}?name=KEY", f"{EDIT}?group=", HISTORY, f"{HISTORY}diff/?from=1"]
+    answers = ["", "KEY/", "history/"]
+    for url in [*pages, *(f"/api/settings/{path}" for path in answers)]:
+        content = editor.get(url).content.decode()
+        assert "********" in content, url
+        assert PASSWORD not in content, url
+    assert "KEY" not in editor.text(f"{LIST}?q=plum")
+
+
+def test_python_and_scripts_still_read_it(capsys):
+    call_command("raft_config", "get", "KEY")
+    assert (config.KEY, capsys.readouterr().out) == (PASSWORD, f"{PASSWORD}\n")
+
+
+@pytest.mark.parametrize("url", [f"{LIST}export/", "/api/settings/export/"])
+def test_only_somebody_who_may_change_it_can_export_it(editor, staff, url):
+    assert PASSWORD in editor.get(url).content.decode()
+    assert PASSWORD not in staff("view_storedvalue").get(url).content.decode()
+
+
+def test_empty_input_keeps_it(editor):
+    editor.send(LIST, LIMIT="11")
+    assert (config.LIMIT, config.KEY) == (11, PASSWORD)
+
+
+@pytest.mark.parametrize("first", [{"_preview": "1"}, {"LIMIT": "many"}])
+def test_new_one_survives_a_review_and_a_mistake_in_another_field(editor, first):
+    config.KEY = Conditional(PASSWORD)
+    page = editor.send(LIST, 200, KEY="pear-tree-88", **first)
+    assert b"pear-tree-88" not in page.content
+    editor.send_again(page, LIMIT="10")
+    assert config.KEY == "pear-tree-88"
+
+
+def test_check_advises_to_declare_it_secret():
+    found = {message.id: message for message in checks.run_checks(tags=["raft_config"])}
+    assert "secret=True" in found["raft_config.W055"].hint
+    assert "raft_config.E019" not in found
