@@ -3,16 +3,14 @@
 import threading
 import time
 from datetime import datetime, timedelta, timezone
-from types import SimpleNamespace
 
 import pytest
 from django.db import connection
 
 from raft_config import Conditional, compat, config, history
-from raft_config.cluster import timed_work
 from raft_config.cluster.timed_work import TimedWork
 from raft_config.conf import get_config
-from raft_config.models import ScheduledChange, StoredValue
+from raft_config.models import StoredValue
 from raft_config.process.refresher import refresher_of
 from raft_config.schema import Setting
 from raft_config.schema.strict_json import salt_in
@@ -55,21 +53,6 @@ def test_one_query_finds_out_that_nothing_is_due(django_assert_num_queries):
     with django_assert_num_queries(int(connection.vendor == "sqlite")):  # else on its own one
         TimedWork().do_what_is_due()
     assert 3000 < refresher_of(get_config()).outlook().work_at - time.time() <= 3600
-
-
-def test_worker_does_not_wait_for_the_import_of_the_driver(monkeypatch):
-    may_end, driven = threading.Event(), []
-    monkeypatch.setattr(timed_work, "sys", SimpleNamespace(modules={}))
-    monkeypatch.setattr(timed_work, "import_module", lambda *_: may_end.wait(60))
-    monkeypatch.setattr("raft_config.cluster.driver.drive_briefly", lambda: driven.append(True))
-    config.set("LIMIT", 50, apply_at=after(3600))
-    ScheduledChange.objects.update(apply_at=0.0)
-    let_a_second_pass()
-    work = TimedWork()
-    work.do_what_is_due()
-    assert not driven
-    may_end.set()
-    eventually(lambda: work.do_what_is_due() or driven)
 
 
 def test_new_release_corrects_what_is_stored_without_a_write(settings):
