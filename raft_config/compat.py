@@ -56,6 +56,23 @@ def is_in_own_atomic_block(alias: str) -> bool:
     return not all(getattr(each, "_from_testcase", False) for each in blocks)
 
 
+@contextmanager
+def connections_replaced_by(stand_in: Any) -> Iterator[None]:
+    """In this thread, `connections[alias]` is the stand-in. No database backend is loaded."""
+    existing = connections._connections  # type: ignore[attr-defined]  # noqa: SLF001
+    before = {alias: getattr(existing, alias, None) for alias in connections}
+    for alias in before:
+        connections[alias] = stand_in
+    try:
+        yield
+    finally:
+        for alias, connection in before.items():
+            if connection is None:
+                del connections[alias]
+            else:
+                connections[alias] = connection
+
+
 def main_frame() -> FrameType | None:
     """Where the main thread is now."""
     return sys._current_frames().get(threading.main_thread().ident or 0)  # noqa: SLF001

@@ -33,6 +33,7 @@ from .live.watcher import watcher
 from .process.refresher import refresher_of
 from .process.worker import Worker
 from .schema import Setting, declared
+from .schema.strict_json import plain_value
 from .signals import config_changed
 
 __all__ = ["FOR_EVERYBODY", "RaftConfigProvider"]
@@ -63,7 +64,7 @@ def _resolver(convert: Callable[[Setting, Any], Any]) -> Callable[..., FlagResol
         if found.error_code:
             raise OpenFeatureError(ErrorCode(found.error_code), found.error)
         try:
-            value = convert(setting, found.value)
+            value = convert(setting, plain_value(found.value))
         except (TypeError, ValueError) as error:
             raise TypeMismatchError(f"{flag_key} is of type {setting.kind_name}.") from error
         metadata: Any = {"index": current().index_of(flag_key), "source": config.source(flag_key)}

@@ -27,7 +27,7 @@ _INDEX: Final = re.compile(r'(?:W/)?"([0-9]{1,19})(?:\.[0-9a-f]+)?"')
 
 def etag(shown: Any, index: int | None = None) -> str:
     """The strong validator of an answer. One for anybody has no index."""
-    text = json.dumps(shown, sort_keys=True, default=str)
+    text = json.dumps(shown, default=str)
     digest = hashlib.sha256(text.encode()).hexdigest()[:_DIGEST_CHARACTERS]
     return f'"{digest}"' if index is None else f'"{index}.{digest}"'
 

@@ -35,7 +35,7 @@ PUBLIC_MAX_AGE_SECONDS: Final = 5
 
 def _row(request: Request, name: str, loaded: Loaded, last: Record | None) -> dict[str, Any]:
     setting = declared()[name]
-    conditional = loaded.conditional.get(name)
+    conditional, choices = loaded.conditional.get(name), setting.offered_choices
     return {
         **({} if conditional is None else {"when": json_value(setting, conditional)["when"]}),
         **({"problem": loaded.problem_of(name)} if name in loaded.unreadable else {}),
@@ -48,7 +48,9 @@ def _row(request: Request, name: str, loaded: Loaded, last: Record | None) -> di
         "setting": setting,
         **answers.with_conditions(setting, config[name]),
         "default": json_value(setting, setting.default),
-        "choices": [json_value(setting, key) for key in choice_keys(setting.choices)],
+        "choices": [
+            json_value(setting, key) for key in choice_keys(() if choices is None else choices)
+        ],
         "source": config.source(name),
         "index": loaded.index_of(name),
         "can_change": permissions.can_edit(request.user, setting),

@@ -21,6 +21,7 @@ from django.db import Error as DatabaseFailure
 from ..compat import is_called_by_mock, is_under_test
 from ..exceptions import ConflictError, StaleReadError
 from ..schema import bind
+from ..schema.strict_json import plain_value
 from ..storage.local.version_file import version_file_of
 from .cache import latest, on_load, shows
 from .reader import Reader, unknown_attribute
@@ -118,7 +119,7 @@ class DeclaredConfig(Reader):
     def compare_and_set(self, name: str, old_value: Any, new_value: Any, **options: Any) -> bool:
         """Change a setting if its latest value is `old_value`; return whether it was."""
         found, index = _writing("proposals").read_latest(name, options.get("timeout_seconds"))
-        if found != old_value:  # perhaps because an earlier attempt has changed it
+        if plain_value(found) != plain_value(old_value):  # perhaps by an earlier attempt
             return _writing("proposals").earlier_answer(options.get("request_id")) is not None
         try:
             self.set(name, new_value, expected_index=index, **options)

@@ -22,6 +22,7 @@ from ..process.refresher import Refresher, refresher_of
 from ..process.worker import TURN_SECONDS
 from ..schema import declared, for_everybody, listeners, own, present_names
 from ..schema.declarations import has_on_change
+from ..schema.resolution import is_same_given
 from ..signals import config_changed
 from .cache import latest
 from .loaded import Loaded
@@ -121,7 +122,7 @@ def _changes(before: Loaded, now: Loaded) -> list[dict[str, Any]]:
         for name in now.declared
         if before.stored_value(name) != now.stored_value(name)
     }
-    pairs = {name: (old, new) for name, (old, new) in pairs.items() if old != new}
+    pairs = {name: pair for name, pair in pairs.items() if not is_same_given(*pair)}
     if not pairs:
         return []
     records = query_committed(

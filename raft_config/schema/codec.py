@@ -18,7 +18,8 @@ value stays in force until somebody changes it.
 A secret is stored as the type "secret", with such a text encrypted in it. A setting may become a
 secret later, or stop being one: both forms are readable in both cases.
 
-Nothing here unpickles, imports, or asks the database.
+Nothing here unpickles or imports. Only a project's own choices, form fields and validators may
+query the database, and only when a value is entered: a read cleans its values `offline`.
 """
 
 from __future__ import annotations
@@ -26,7 +27,8 @@ from __future__ import annotations
 import builtins
 import json
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from enum import Enum, EnumMeta, Flag
 from functools import cached_property
 from types import UnionType
 from typing import TYPE_CHECKING, Any, Generic, cast
@@ -79,29 +81,73 @@ class Codec(Generic[T]):
     def kind_name(self) -> str:
         """The key in KINDS. Raises SchemaError if the type is unknown or missing."""
         if isinstance(self.type, str):
-            return schema.registry.kind_named(self.type, has_choices=bool(self.choices))
+            return schema.registry.kind_named(self.type, has_choices=self._declares_choices)
         if schema.form_fields.is_factory(self.type):
             return schema.form_fields.kind_of_factory(self.type, self.default)
-        if self.type is None:
+        if self.enum and not isinstance(self.default, list | tuple):
+            found: str | None = schema.enums.kind_of_enum(self.enum)
+        elif self.type is None:
             found = schema.registry.kind_of_value(self.default)
         else:
             found = schema.registry.kind_of_type(self.type)
         if found is None:
             shown = MASK if self.secret else repr(self.default)
             raise SchemaError(f"has the default {shown}, whose type is not clear: add type=...")
-        return "choices" if found == "list" and self.choices else found
+        return "choices" if found == "list" and self._declares_choices else found
 
     @cached_property
     def kind(self) -> schema.Kind:
         found = schema.KINDS[self.kind_name]
         if schema.form_fields.is_factory(self.type):
-            if self.choices:
+            if self._declares_choices:
                 raise SchemaError("has both choices and a form field; put the choices in the field")
             found = schema.form_fields.kind_with_field(self.type, self.kind_name)
+        if self.enum:
+            return schema.enums.with_members(found, self.enum)
         is_container = self.kind_name in {"list", "dict", "json"}
         if is_container and schema.typed_items.has_typed_items(self.default):
             return schema.typed_items.with_typed_items(found)
         return found
+
+    @cached_property
+    def enum(self) -> builtins.type[Enum] | None:
+        """The Enum whose members are the values, or the items of the list; None if none is."""
+        given = schema.registry.without_none(self.type)
+        if isinstance(given, builtins.type) and issubclass(given, Enum):
+            # A project may have registered a kind for it.
+            return None if schema.registry.is_registered(given) else given
+        items = self.default if isinstance(self.default, list | tuple) else [self.default]
+        classes = {type(item) for item in items if item is not None}
+        # The keys of Django's own Choices classes are plain values, so there the default decides.
+        if not classes and (self.default is None or not hasattr(self.choices, "choices")):
+            classes = {self.choices} if isinstance(self.choices, EnumMeta) else set()
+        found = classes.pop() if len(classes) == 1 else object
+        if not issubclass(found, Enum):
+            return None
+        if schema.form_fields.is_factory(self.type):
+            is_chosen = isinstance(schema.form_fields.sample_field(self.type), forms.ChoiceField)
+            return found if is_chosen else None
+        return found if self.type in (None, "choice", "choices") else None
+
+    @property
+    def _declares_choices(self) -> bool:
+        return schema.fields.are_lazy(self.choices) or bool(self.choices)
+
+    @cached_property
+    def offered_choices(self) -> Any:
+        """The choices of the form field, with plain keys; None if it has none, or has its own.
+
+        If they are lazy, iterating over them runs the project's code.
+        """
+        if not self._declares_choices:
+            if not self.enum or schema.form_fields.is_factory(self.type):
+                return None
+            # Flags can be combined, and a list has an order.
+            is_choice = not issubclass(self.enum, Flag) and self.kind.stored != "json"
+            return schema.enums.plain_choices(self.enum) if is_choice else None
+        if self.enum and schema.fields.are_lazy(self.choices):
+            return lambda: schema.enums.plain_choices(self.choices)
+        return schema.enums.plain_choices(self.choices) if self.enum else self.choices
 
     @cached_property
     def nullable(self) -> bool:
@@ -319,18 +365,24 @@ class Codec(Generic[T]):
         with self._masking_errors(value):
             return self._clean(plain_value(value))
 
-    def parse(self, text: str) -> T:
+    def clean_offline(self, value: Any) -> T:
+        """Like `clean`, but skips lazy choices, and the checks that need the database."""
+        with self._masking_errors(value):
+            return self._clean(plain_value(value), offline=True)[0]
+
+    def parse(self, text: str, *, offline: bool = False) -> T:
         """The value that was typed, as on a command line. Raises ValidationError."""
         with self._masking_errors(text):
             if self.kind.stored == "json":
-                return self._clean(schema.fields.JSONField(required=False).clean(text))[0]
+                value = schema.fields.JSONField(required=False).clean(text)
+                return self._clean(value, offline=offline)[0]
             # None is written as an empty string, but people may type the word.
             is_none = (
                 self.nullable
                 and self.kind.stored != "text"
                 and text.strip().lower() in ("none", "null")
             )
-            return self._clean(None if is_none else text)[0]
+            return self._clean(None if is_none else text, offline=offline)[0]
 
     def formfield(self, **options: Any) -> forms.Field:
         """A new form field; `encode` accepts its cleaned value.
@@ -343,21 +395,40 @@ class Codec(Generic[T]):
         shown = {"label": field.label, "help_text": field.help_text, "disabled": field.disabled}
         return schema.fields.SecretField(self.parse, widget=field.widget, **shown)
 
-    def _clean(self, value: Any) -> tuple[T, str]:
+    def _clean(self, value: Any, *, offline: bool = False) -> tuple[T, str]:
         if isinstance(value, schema.Conditional):
             return self._clean_conditional(value)
         if value is None and self.nullable:
             return self._round_trip(None)
-        field = self._constant_field or self._field()
-        if isinstance(field, schema.fields.JSONField):
-            field.run_validators(value)
-            cleaned = value
+        if offline:
+            cleaned = self._cleaned_offline(value)
         else:
-            cleaned = schema.form_fields.cleaned(field, self._acceptable(value), self.kind_name)
+            cleaned = self._cleaned_by(self._constant_field or self._field(), value)
         try:
             return self._round_trip(cleaned)
         except SchemaError as error:
             raise validation_error(error) from error
+
+    def _cleaned_by(self, field: forms.Field, value: Any) -> Any:
+        if isinstance(field, schema.fields.JSONField):
+            field.run_validators(value)
+            return value
+        # A project's choice field takes its keys, although it may give them as strings.
+        is_key = isinstance(field, forms.ChoiceField) and self.offered_choices is None
+        given = value if is_key else self._acceptable(value)
+        return schema.form_fields.cleaned(field, given, self.kind_name)
+
+    def _cleaned_offline(self, value: Any) -> Any:
+        if not schema.fields.are_lazy(self.choices):
+            with suppress(schema.offline.QueryRefusedError), schema.offline.refusing_queries():
+                field = self._constant_field or self._field()
+                return self._cleaned_by(schema.form_fields.without_lazy_choices(field), value)
+        if schema.form_fields.is_factory(self.type):
+            value = schema.form_fields.cleaned_if_valid(self.type, value)
+        # Only the type is checked.
+        kind = schema.KINDS["list" if self.kind_name == "choices" else self.kind_name]
+        field = kind.field(nullable=self.nullable, required=False)
+        return self._cleaned_by(schema.fields.setting_field(field), value)
 
     def _clean_conditional(self, given: schema.Conditional) -> tuple[T, str]:
         value = self._clean(plain_value(given.value))[0]
@@ -388,17 +459,17 @@ class Codec(Generic[T]):
             **options,
         }
         kind = self.kind
-        if self.choices:
+        if self.offered_choices is not None:
             several = self.kind_name == "choices"
             chosen = schema.fields.MultipleChoiceField if several else schema.fields.ChoiceField
-            return schema.fields.setting_field(chosen(choices=self.choices, **options))
+            return schema.fields.setting_field(chosen(choices=self.offered_choices, **options))
         return schema.fields.setting_field(kind.field(nullable=self.nullable, **options))
 
     @property
     def _is_required(self) -> bool:
         """Whether an empty string is invalid for this setting."""
-        if self.choices:
-            blank = self.kind_name == "choices" or "" in schema.fields.choice_keys(self.choices)
+        if (choices := self.offered_choices) is not None:
+            blank = self.kind_name == "choices" or "" in schema.fields.choice_keys(choices)
             return not (self.nullable or blank)
         return not (self.nullable or self.kind.may_be_blank or self.default == "")
 

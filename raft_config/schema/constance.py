@@ -46,6 +46,7 @@ def named_field(name: str | type, spec: FieldSpec) -> Callable[[], forms.Field]:
         field: forms.Field = field_class(**options)
         return field
 
+    vars(make)["field_class"] = field_class  # for `sample_field`
     return make
 
 

@@ -19,6 +19,7 @@ from ..conf import RaftConfig, get_config, name_of
 from ..exceptions import ConfigurationError, SchemaError
 from .constance import fieldset_problems, file_kind, groups_of, named_field
 from .declarative import Settings, attributes, place_of, registry
+from .fields import are_lazy
 from .setting import Setting
 from .strict_json import has_translation
 from .text import as_earlier_duration
@@ -168,7 +169,8 @@ def _as_setting(declaration: object, config: RaftConfig) -> Setting:
         case _:
             raise SchemaError("must be Setting(...) or a tuple (default, help_text, type)")
     # Constance finds the form field of a setting without a type by the type of its default.
-    key = type(setting.default) if setting.type is None and not setting.choices else setting.type
+    is_plain = setting.type is None and not (are_lazy(setting.choices) or setting.choices)
+    key = type(setting.default) if is_plain else setting.type
     if file_kind(key, config.fields):
         if key in ("image", "file") and setting.default is None and setting is declaration:
             return setting  # our kind of that name, although FIELDS has the name too
@@ -199,7 +201,7 @@ def _with_clean_default(setting: Setting, *, is_checked: bool) -> Setting:
     if isinstance(setting.default, Promise) and kind.stored == "text":
         return setting
     try:
-        cleaned = setting.clean(setting.default)
+        cleaned = setting.clean_offline(setting.default)
     except ValidationError as error:
         with suppress(SchemaError):
             if not is_checked:  # constance validates only new values

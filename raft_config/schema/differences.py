@@ -9,6 +9,9 @@ from difflib import SequenceMatcher
 from typing import Any, Final, NamedTuple
 
 from django.utils.safestring import SafeString
+from django.utils.translation import gettext as _
+
+from .strict_json import is_same_value
 
 SAME: Final = "same"
 OLD: Final = "old"
@@ -72,11 +75,13 @@ def _object(text: str) -> Any:
 
 def _by_key(old: dict[str, Any], new: dict[str, Any], prefix: str = "") -> Iterator[Part]:
     separator = ""
+    if [key for key in old if key in new] != [key for key in new if key in old]:
+        title = _("order of %s") % prefix.removesuffix(".") if prefix else _("order")
+        yield from (Part(SAME, f"{title}: "), Part(OLD, ", ".join(old)), Part(NEW, ", ".join(new)))
+        separator = "\n"
     for key in dict.fromkeys([*old, *new]):
         before, after = old.get(key), new.get(key)
-        # Compared as JSON, because True == 1 in Python.
-        is_same = json.dumps(before, sort_keys=True) == json.dumps(after, sort_keys=True)
-        if key in old and key in new and is_same:
+        if key in old and key in new and is_same_value(before, after):
             continue
         yield Part(SAME, separator)
         separator = "\n"

@@ -10,10 +10,12 @@ The types of settings themselves are in `kinds`: add a new one there.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Set as AbstractSet
 from contextlib import AbstractContextManager, nullcontext
 from datetime import datetime
 from decimal import Decimal
+from enum import EnumMeta
 from functools import cache
 from typing import Any, ClassVar, Final, TypeVar
 
@@ -161,6 +163,7 @@ class SettingField(forms.Field):
 
     def has_changed(self, initial: Any, data: Any) -> bool:
         """A value submitted as it was shown is unchanged, even if cleaning would alter it."""
+        initial = plain_value(initial)
         if isinstance(data, str) and not isinstance(self, forms.MultiValueField):
             shown = self.widget.format_value(self.prepare_value(initial))
             if isinstance(shown, str) and parse_lines(data) == parse_lines(shown):
@@ -168,7 +171,40 @@ class SettingField(forms.Field):
         if isinstance(self, forms.MultipleChoiceField):  # its value need not be a list
             initial = self.prepare_value(initial)
         with _site_time_zone(self):
-            return super().has_changed(initial, data)
+            return super().has_changed(initial, data) or self._is_reordered(initial, data)
+
+    def _is_reordered(self, initial: Any, data: Any) -> bool:
+        """Django's fields take a dict with its keys in another order for the same value."""
+        if self.disabled or not isinstance(initial, list | dict):
+            return False
+        sent = _key_order(self.to_python(data))
+        # A widget's script sends what it has parsed, even if nobody has touched it.
+        is_by_script = bool(self.widget.media.render_js()) and sent == _key_order(
+            initial, arrange=_as_in_javascript
+        )
+        return sent != _key_order(initial) and not is_by_script
+
+
+def _key_order(value: Any, arrange: Callable[[Any], list[Any]] = list) -> list[Any]:
+    """The keys of all dicts within a value, in the order in which they are written."""
+    if isinstance(value, dict):
+        keys = arrange(value)
+        return [*keys, *_key_order([value[key] for key in keys], arrange)]
+    items = value if isinstance(value, list) else ()
+    return [key for item in items for key in _key_order(item, arrange)]
+
+
+def _as_in_javascript(keys: Iterable[str]) -> list[str]:
+    """An object of JavaScript has the keys that are array indexes first, in ascending order."""
+
+    def place(key: str) -> int:
+        is_number = re.fullmatch(r"0|[1-9][0-9]{0,9}", str(key))
+        return min(int(key), _MAX_ARRAY_LENGTH) if is_number else _MAX_ARRAY_LENGTH
+
+    return sorted(keys, key=place)
+
+
+_MAX_ARRAY_LENGTH: Final = 2**32 - 1
 
 
 @cache
@@ -341,7 +377,7 @@ class SecretField(forms.Field):
 
 def _submitted_text(value: Any) -> str:
     """The text that a browser submits for this choice."""
-    return "" if value is None else str(value)
+    return "" if value is None else str(plain_value(value))
 
 
 def add_missing_choices(field: forms.ChoiceField, values: Iterable[Any]) -> None:
@@ -354,6 +390,11 @@ def add_missing_choices(field: forms.ChoiceField, values: Iterable[Any]) -> None
     if others:
         added = [(text, text or NOTHING) for text in others]
         field.widget.choices = [*added, *field.widget.choices]
+
+
+def are_lazy(choices: Any) -> bool:
+    """Whether the choices come from the project's code, such as a function or a QuerySet."""
+    return not isinstance(choices, Sequence | Mapping | AbstractSet | EnumMeta | None)
 
 
 def choice_keys(choices: Any) -> list[Any]:

@@ -2,11 +2,14 @@
 
 The field edits and cleans. The default decides how values are stored, because every stored text
 names its type. A field whose values cannot be stored (a file, a row of the database) is refused.
+
+Every read needs the type, so that is found with a `sample_field`, which has no database.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any, Final, TypeGuard, cast, get_origin
 
@@ -15,8 +18,9 @@ from django.core.exceptions import ValidationError
 from django.utils.translation import gettext_lazy as _
 
 from ..exceptions import SchemaError
-from .fields import setting_field
+from .fields import are_lazy, setting_field
 from .kinds import Kind
+from .offline import QueryRefusedError, refusing_queries
 from .registry import KINDS, kind_of_value
 
 Factory = Callable[[], forms.Field]
@@ -52,7 +56,9 @@ def is_factory(given: object) -> TypeGuard[Factory]:
 
 def kind_of_factory(factory: Factory, default: object) -> str:
     """The key in KINDS under which the values of the field are stored."""
-    field = _make_field(factory)
+    field = sample_field(factory)
+    if field is None:
+        return kind_of_value(default) or "str"
     for unstorable, problem in _NOT_STORABLE.items():
         if isinstance(field, unstorable):
             raise SchemaError(f"has the values of {type(field).__name__}: {problem}")
@@ -61,7 +67,7 @@ def kind_of_factory(factory: Factory, default: object) -> str:
     elif isinstance(default, list | dict) and _is_plain_text(field):
         found = kind_of_value(default)
     else:
-        found = kind_of_value(_cleaned_if_valid(field, default))
+        found = kind_of_value(cleaned_if_valid(factory, default))
     if found == "str" and not default and _makes_list(field):
         found = "list"
     if found is None:
@@ -96,7 +102,7 @@ def kind_with_field(factory: Factory, name: str) -> Kind:
 
     accepts = (*kind.accepts, list, tuple, dict) if kind.stored == "json" else kind.accepts
     # Earlier releases stored a text for a list or dict with such a field.
-    was_text = kind.stored == "json" and _is_plain_text(_make_field(factory))
+    was_text = kind.stored == "json" and _is_plain_text(sample_field(factory))
     reads = {**kind.reads, **KINDS["str"].reads} if was_text else kind.reads
     return replace(kind, field=build, accepts=accepts, reads=reads, may_be_blank=False)
 
@@ -104,8 +110,10 @@ def kind_with_field(factory: Factory, name: str) -> Kind:
 def is_none_when_empty(factory: Factory) -> bool:
     """Whether the field may be left empty, and then gives None, as a number's does."""
     try:
-        return _make_field(factory).clean("") is None
-    except Exception:  # noqa: BLE001 - a project's own field, given what it may not expect
+        field = sample_field(factory)
+        with refusing_queries():
+            return field is not None and field.clean("") is None
+    except (Exception, QueryRefusedError):  # noqa: BLE001 - a project's own field, given what it may not expect
         return False
 
 
@@ -141,6 +149,32 @@ def _compressed(field: forms.MultiValueField, value: object) -> Any:
     return field.clean(parts)
 
 
+def sample_field(factory: Factory) -> forms.Field | None:
+    """The field, made without the database. It takes any choice if its choices are lazy.
+
+    If making it needs the database, a field of its Django base class stands in. None if there is
+    no such class, or if that does not say which type the values have.
+    """
+    try:
+        with refusing_queries():
+            return without_lazy_choices(_make_field(factory))
+    except QueryRefusedError:
+        field_class = getattr(factory, "field_class", factory)
+    bases = getattr(field_class, "__mro__", ())
+    base = next((base for base in bases if base.__module__.startswith("django.forms.")), None)
+    if base not in (forms.ChoiceField, forms.MultipleChoiceField, forms.CharField):
+        return None
+    field: forms.Field = base() if base is forms.CharField else base(choices=list)
+    return without_lazy_choices(field)
+
+
+def without_lazy_choices(field: forms.Field) -> forms.Field:
+    """Let the field take any choice, if it would have to ask the project for its choices."""
+    if isinstance(field, forms.ChoiceField) and are_lazy(field.choices):
+        field.valid_value = lambda value: True  # type: ignore[method-assign]  # noqa: ARG005
+    return field
+
+
 def _make_field(factory: Factory) -> forms.Field:
     try:
         field = factory()
@@ -151,23 +185,29 @@ def _make_field(factory: Factory) -> forms.Field:
     return field
 
 
-def _is_plain_text(field: forms.Field) -> bool:
+def _is_plain_text(field: forms.Field | None) -> bool:
     """Whether the field gives the text as it was typed."""
-    given = type(field)
+    given = forms.Field if field is None else type(field)
     return given.to_python is forms.CharField.to_python and given.clean is forms.Field.clean
 
 
 def _makes_list(field: forms.Field) -> bool:
     """Whether the field splits a text into a list, which an empty default does not show."""
     try:
-        return isinstance(field.clean("a"), list)
-    except Exception:  # noqa: BLE001 - a project's own field, given what it may not expect
+        with refusing_queries():
+            return isinstance(field.clean("a"), list)
+    except (Exception, QueryRefusedError):  # noqa: BLE001 - a project's own field, given what it may not expect
         return False
 
 
-def _cleaned_if_valid(field: forms.Field, default: object) -> object:
-    """The default as the field returns it. If it is not valid, that is reported later."""
-    try:
-        return cleaned(field, default)
-    except (ValidationError, ValueError):
-        return default
+def cleaned_if_valid(factory: Factory, value: object) -> object:
+    """The value as the field returns it without the database; unchanged if it refuses it."""
+    field = sample_field(factory)
+    if field is None:
+        return value
+    with suppress(ValidationError, ValueError, QueryRefusedError), refusing_queries():
+        try:
+            return cleaned(field, value)
+        except QueryRefusedError:  # usually from a validator, which has no say in the type
+            return field.to_python(value)
+    return value

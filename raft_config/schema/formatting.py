@@ -13,13 +13,13 @@ from ..exceptions import SchemaError
 from ..state_machine import inner_texts, is_off
 from .conditions import Conditional
 from .encryption import token_of
-from .fields import NOTHING, choice_pairs
+from .fields import NOTHING, are_lazy, choice_pairs
 from .files import StoredFile
-from .form_fields import is_factory
+from .form_fields import is_factory, sample_field
 from .masking import MASK
 from .resolution import own, setting_of
 from .setting import Setting
-from .strict_json import parse_json
+from .strict_json import parse_json, plain_value
 from .text import write
 from .typed_items import Encoder
 
@@ -36,10 +36,10 @@ def display(setting: Setting, value: object) -> str:
         return NOTHING
     if setting.is_secret:
         return MASK
-    choices = setting.choices
+    choices, value = setting.offered_choices, plain_value(value)
     if is_factory(setting.type):  # a form field has its own, if any
-        choices = getattr(setting.formfield(), "choices", ())
-    if not choices:
+        choices = getattr(sample_field(setting.type), "choices", None)
+    if are_lazy(choices) or not choices:  # lazy ones are asked for only where a value is entered
         return _plain(value)
     labels = {str(key): str(label) for key, label in choice_pairs(choices)}
     keys = value if isinstance(value, list) else [value]

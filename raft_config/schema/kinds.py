@@ -29,7 +29,7 @@ from .fields import (
     validate_colour,
 )
 from .files import FILES, FileField, ImageField, StoredFile, load_file
-from .strict_json import require_bool, require_finite, require_integer, require_text
+from .strict_json import require_bool, require_finite, require_integer, require_text, sorted_keys
 from .text import as_site_datetime, in_utc
 
 MAX_EXPONENT: Final = 1000
@@ -159,7 +159,7 @@ _TEXT: Final = {"text": require_text}
 _FILE: Final = Kind(
     stored="file",
     reads={"file": load_file},
-    dump=asdict,
+    dump=lambda file: sorted_keys(asdict(file)),  # `live.writing.files` searches for this order
     accepts=FILES,
     field=_plain(FileField),
 )

@@ -64,6 +64,10 @@ def kind_of_type(python_type: object) -> str:
     return _types[python_type]
 
 
+def is_registered(python_type: type) -> bool:
+    return python_type in _types
+
+
 def without_none(given: object) -> object:
     """`int` for `int | None` and `Optional[int]`; anything else as it is."""
     is_union = get_origin(given) in (Union, UnionType)

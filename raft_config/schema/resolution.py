@@ -22,6 +22,7 @@ from .declarations import declared, present_names
 from .declarative import Settings, attributes, registry
 from .masking import without_value
 from .setting import Setting
+from .strict_json import is_same_value
 
 logger = logging.getLogger("raft_config")
 
@@ -39,6 +40,15 @@ def _copy(value: Any) -> Any:
     if isinstance(value, list | tuple):
         return [_copy(each) for each in value]
     return str(value) if isinstance(value, Promise) else value
+
+
+def is_same_given(first: Any, second: Any) -> bool:
+    """Whether two values are the same, with their conditions if they have any."""
+    parts = (
+        [given.value, given.cases] if isinstance(given, Conditional) else [given]
+        for given in (first, second)
+    )
+    return is_same_value(*parts)
 
 
 def stored_name_of(name: str, texts: Mapping[str, object]) -> str | None:

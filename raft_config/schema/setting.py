@@ -8,7 +8,7 @@ import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, datetime
-from functools import cached_property
+from functools import cached_property, partial
 from types import UnionType
 from typing import TYPE_CHECKING, Any, Literal, TypedDict, TypeVar, overload
 
@@ -60,8 +60,9 @@ class Setting(Codec[T]):
 
     `type` is a Python type, the name of a kind ("text", "email", "URL", "colour", "JSON", "choice",
     "choices", ...), or a callable that makes a form field; without it, the default decides.
-    `choices` are as in a Django form, with keys of that type. With a default of None, or a type
-    like `int | None`, None is a value too, and so is an empty form field.
+    An Enum gives its members, and is its own list of choices. `choices` are as in a Django form,
+    with keys of that type; a function is called only when a value is entered. With a default of
+    None, or a type like `int | None`, None is a value too, and so is an empty form field.
 
     `secret` values are never shown; `public` ones may be shown to anybody. Where the environment
     has the variable `env`, its value is in force there, and is not replicated. `renamed_from` are
@@ -211,8 +212,13 @@ class Setting(Codec[T]):
         if not self.env or self.env not in os.environ:
             return False
         # Docker Compose passes a variable without a value as an empty string.
-        may_be_empty = self.kind.stored == "text" and not self._is_required and not self.secret
-        return may_be_empty or bool(os.environ[self.env].strip())
+        if os.environ[self.env].strip():
+            return True
+        if self.kind.stored != "text" or self.secret:
+            return False
+        if schema.fields.are_lazy(self.choices):  # a read does not ask for them
+            return self.nullable or self.default == ""
+        return not self._is_required
 
     @property
     def is_from_environment(self) -> bool:
@@ -230,16 +236,17 @@ class Setting(Codec[T]):
 
         Docker passes on the quotes of an env file, and Kubernetes the line end of a secret.
         """
+        parse = partial(self.parse, offline=True)
         text = os.environ[self.env].removesuffix("\n").removesuffix("\r")
         quoted = re.fullmatch(r"""\s*(["'])(.*)\1\s*""", text, re.DOTALL)
         if self.kind.stored == "timedelta":
-            return self.parse(schema.text.as_earlier_duration(quoted[2] if quoted else text))
+            return parse(schema.text.as_earlier_duration(quoted[2] if quoted else text))
         if quoted is None:
-            return self.parse(text)
+            return parse(text)
         quote, inner = quoted.groups()
         if self.kind.stored != "json":
-            return self.parse(text if quote in inner else inner)
+            return parse(text if quote in inner else inner)
         try:
-            return self.parse(text)
+            return parse(text)
         except ValidationError:
-            return self.parse(inner.replace('\\"', '"'))
+            return parse(inner.replace('\\"', '"'))

@@ -42,6 +42,15 @@ def plain_value(value: Any, depth: int = 0) -> Any:
     return value
 
 
+def is_same_value(first: Any, second: Any) -> bool:
+    """Like `==`, but the order of a dict counts, and True is not 1."""
+    if isinstance(first, dict) and isinstance(second, dict):
+        first, second = list(first.items()), list(second.items())
+    if isinstance(first, list | tuple) and isinstance(second, list | tuple):
+        return len(first) == len(second) and all(map(is_same_value, first, second))
+    return isinstance(first, bool) == isinstance(second, bool) and bool(first == second)
+
+
 def has_translation(value: object) -> bool:
     if isinstance(value, dict):
         return any(has_translation(each) for each in (*value, *value.values()))
@@ -136,7 +145,19 @@ def typed_text(stored: str, raw: Any, cases: Sequence[tuple[str, Any]] = (), sal
     """The text of a value in the log: it states the type, and other values by their conditions."""
     conditional = {"if": [list(each) for each in cases]} if cases else {}
     salted = {SALT: salt} if cases and salt else {}
-    return _ENCODER.encode({**salted, **conditional, "type": stored, "value": raw})
+    return _stored_text({**salted, **conditional, "type": stored, "value": raw})
+
+
+def _stored_text(content: dict[str, Any]) -> str:
+    """Our own keys are sorted, because readers search the text. A value keeps its order."""
+    return _ENCODER.encode(sorted_keys(content))
+
+
+def sorted_keys(content: Any, levels: int = 1) -> Any:
+    """The content with the keys of its dicts sorted, down to that many levels."""
+    if not levels or not isinstance(content, dict):
+        return content
+    return {key: sorted_keys(content[key], levels - 1) for key in sorted(content)}
 
 
 def salt_in(text: str) -> str:
@@ -149,7 +170,8 @@ def with_salt(text: str, salt: str) -> str:
 
 
 def with_rollout(text: str, rollout: object) -> str:
-    return _ENCODER.encode({**parse_json(text), ROLLOUT: rollout})
+    record = json.loads(json.dumps(rollout, sort_keys=True))
+    return _stored_text({**parse_json(text), ROLLOUT: record})
 
 
 def without_rollout(text: str) -> dict[str, Any]:
@@ -184,4 +206,4 @@ def _no_duplicates(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
 # Reused, because json.loads and json.dumps would build a new one for each call, which doubles the
 # time. Characters are not escaped, so that the limit on a value is the same for every script.
 _DECODER: Final = json.JSONDecoder(object_pairs_hook=_no_duplicates)
-_ENCODER: Final = json.JSONEncoder(sort_keys=True, separators=(",", ":"), ensure_ascii=False)
+_ENCODER: Final = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False)

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import re
+
 from .declarations import declared
-from .fields import choice_keys
+from .fields import are_lazy, choice_keys
 from .registry import type_of_kind
 from .setting import Setting
 
@@ -19,12 +21,12 @@ def stubs() -> str:
     """
     settings = declared()
     types = {name: _annotation(setting) for name, setting in settings.items()}
-    modules = {each.rpartition(".")[0] for each in types.values() if "." in each}
+    modules = {module for text in types.values() for module in re.findall(r"([\w.]+):", text)}
     imports = [f"import {module}" for module in sorted(modules)]
     lines = [_HEADER, *imports, "from typing import Any", ""]
     lines += ["from raft_config.live import DeclaredConfig", "", "class Declared(DeclaredConfig):"]
     for name, setting in settings.items():
-        lines.append(f"    {name}: {types[name]}")
+        lines.append(f"    {name}: {types[name].replace(':', '.')}")
         if help_text := str(setting.help_text):
             lines.append(f"    {help_text!r}")
     if not settings:
@@ -38,13 +40,21 @@ def _annotation(setting: Setting) -> str:
 
 
 def _type_of_values(setting: Setting) -> str:
+    if setting.enum:
+        name = _name_of(setting.enum)
+        return f"list[{name}]" if setting.kind.stored == "json" else name
     if setting.kind_name == "choices":
-        keys = {type(key) for key in choice_keys(setting.choices)}
-        return f"list[{keys.pop().__name__ if len(keys) == 1 else 'Any'}]"
-    python_type = type_of_kind(setting.kind_name)
+        known = setting.default if are_lazy(setting.choices) else choice_keys(setting.choices)
+        keys = {type(key) for key in known or ()}
+        return f"list[{_name_of(keys.pop() if len(keys) == 1 else None)}]"
+    return _name_of(type_of_kind(setting.kind_name))
+
+
+def _name_of(python_type: type | None) -> str:
+    """The name for an annotation. A colon ends the module that has to be imported."""
     if python_type is None or "<locals>" in python_type.__qualname__:
         return "Any"
     name = python_type.__name__
     if python_type.__module__ == "builtins":
         return {"list": "list[Any]", "dict": "dict[str, Any]"}.get(name, name)
-    return f"{python_type.__module__}.{python_type.__qualname__}"
+    return f"{python_type.__module__}:{python_type.__qualname__}"

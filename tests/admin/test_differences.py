@@ -65,4 +65,7 @@ def test_objects_that_python_calls_equal_still_differ():
     old = '{"a long key that makes it a long text": 0, "on": 1}'
     assert marked(difference(old, old.replace("1", "true"))) == "on: [-1-][+true+]"
     reordered = '{"on": 1, "a long key that makes it a long text": 0}'
-    assert marked(difference(old, reordered)) == f"[-{old}-][+{reordered}+]"
+    key = "a long key that makes it a long text"
+    assert marked(difference(old, reordered)) == f"order: [-{key}, on-][+on, {key}+]"
+    nested = difference(f'{{"a": {old}, "b": 1}}', f'{{"a": {reordered}, "b": 2}}')
+    assert marked(nested) == f"order of a: [-{key}, on-][+on, {key}+]\nb: [-1-][+2+]"

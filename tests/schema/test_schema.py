@@ -55,7 +55,7 @@ EXAMPLES = [
     (dt.timedelta(seconds=1), "timedelta", '{"type":"timedelta","value":1000000}'),
     (AN_ID, "uuid", f'{{"type":"uuid","value":"{AN_ID}"}}'),
     ([1, "a"], "list", '{"type":"json","value":[1,"a"]}'),
-    ({"b": 1, "a": None}, "dict", '{"type":"json","value":{"a":null,"b":1}}'),
+    ({"b": 1, "a": None}, "dict", '{"type":"json","value":{"b":1,"a":null}}'),
 ]
 
 NAMED = [

@@ -32,7 +32,7 @@ from ...exceptions import InvalidCommandError, InvalidImportError, noop
 from ...schema import SchemaError, Setting, declared, resolve
 from ...schema.encryption import STORED as ENCRYPTED
 from ...schema.resolution import declared_salt
-from ...schema.strict_json import salt_in, without_rollout
+from ...schema.strict_json import salt_in, sorted_keys, without_rollout
 from ...storage import stored_settings
 from ...storage.rebuild import ProgressListener, ignore_progress
 from ..cache import latest
@@ -99,7 +99,8 @@ def to_text(data: Mapping[str, Any], *, ascii_only: bool = False) -> str:
 
     `ascii_only` helps when another program may change the encoding.
     """
-    return json.dumps(data, indent=2, sort_keys=True, ensure_ascii=ascii_only) + "\n"
+    # Sorted: the file's keys, the names, and the keys around each value. A value keeps its order.
+    return json.dumps(sorted_keys(data, levels=3), indent=2, ensure_ascii=ascii_only) + "\n"
 
 
 @hides_secrets

@@ -12,7 +12,7 @@ from ...core.encoding import dump_json
 from ...exceptions import InvalidCommandError, noop
 from ...schema import Conditional
 from ...schema.conditions.conditional import ALL, Condition, parse_condition
-from ...schema.strict_json import parse_typed, with_rollout
+from ...schema.strict_json import is_same_value, parse_typed, with_rollout
 
 MIN_REQUESTS: Final = 100
 
@@ -59,7 +59,7 @@ class Rollout:
 
     def is_finished_by(self, text: str | None) -> bool:
         """Whether this stored text follows its last step: everybody has the new value."""
-        has_value = text is not None and parse_typed(text) == parse_typed(self.value)
+        has_value = text is not None and is_same_value(parse_typed(text), parse_typed(self.value))
         return self.is_at_last_step and has_value
 
     @property
