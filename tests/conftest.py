@@ -33,6 +33,20 @@ def pytest_addoption(parser):
     parser.addoption("--no-missing", action="store_true", help=text)
 
 
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(config, items):
+    """Deselect what needs a server, a browser or another database. A skip then means a gap."""
+    other_setups = {item for item in items if is_for_another_setup(item)}
+    config.hook.pytest_deselected(items=list(other_setups))
+    items[:] = [item for item in items if item not in other_setups]
+
+
+def is_for_another_setup(item):
+    conditional = (mark for mark in item.iter_markers("skipif") if mark.args[0])
+    marks = (*item.iter_markers("skip"), *conditional)
+    return any(not IS_MISSING.search(mark.kwargs["reason"]) for mark in marks)
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_make_collect_report(collector):
     return _failed_if_missing((yield), collector.config)

@@ -5,6 +5,7 @@ COMMAND` starts for the length of a command.
 """
 
 import os
+import shutil
 import tempfile
 from pathlib import Path
 
@@ -52,8 +53,12 @@ ROOT_URLCONF = "tests.urls"
 STATIC_URL = "static/"
 
 USER = os.getuid() if hasattr(os, "getuid") else "user"  # on Windows, each has its own folder
+# Flushing to a disk would take a third of the tests' time. What a flush is for is in tests/power.
+RAM_DISK = Path("/dev/shm")  # noqa: S108 - the file's name has the user and the pid
+HAS_ROOM = os.access(RAM_DISK, os.W_OK) and shutil.disk_usage(RAM_DISK).free > 2**30
+FOLDER = RAM_DISK if HAS_ROOM else Path(tempfile.gettempdir())
 # A file, because processes share it; one for each run, because runs do not.
-SQLITE_FILE = Path(tempfile.gettempdir()) / f"raft_config_tests_{USER}_{os.getpid()}.sqlite3"
+SQLITE_FILE = FOLDER / f"raft_config_tests_{USER}_{os.getpid()}.sqlite3"
 
 if servers.KIND != "sqlite":
     DATABASES = {

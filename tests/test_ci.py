@@ -12,8 +12,6 @@ from pathlib import Path
 
 import pytest
 
-from .conftest import IS_MISSING
-
 pytestmark = pytest.mark.long
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -77,14 +75,7 @@ class Collection:
         self.seen.append(item.nodeid)
 
     def pytest_collection_finish(self, session):
-        self.run += [item.nodeid for item in session.items if not is_skipped(item)]
-
-
-def is_skipped(item):
-    """Not for something that this machine lacks: with `--no-missing`, that is a failure."""
-    conditional = (mark for mark in item.iter_markers("skipif") if mark.args[0])
-    marks = (*item.iter_markers("skip"), *conditional)
-    return any(not IS_MISSING.search(mark.kwargs["reason"]) for mark in marks)
+        self.run += [item.nodeid for item in session.items]
 
 
 if __name__ == "__main__":

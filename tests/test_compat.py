@@ -42,9 +42,8 @@ def test_postgresql_has_a_pool_to_close():
     )
 
 
+@pytest.mark.skipif(connection.vendor != "mysql", reason="needs tests/mysql.sh")
 def test_mariadb_is_told_from_mysql(db):
-    if connection.vendor != "mysql":
-        pytest.skip("needs tests/mysql.sh")
     assert compat.is_mariadb(connection) is ("MariaDB" in connection.mysql_server_info)
 
 
