@@ -16,7 +16,6 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from itertools import groupby
-from os.path import commonprefix
 from typing import Any, Final, NamedTuple
 
 from django.utils.safestring import SafeString
@@ -61,7 +60,8 @@ class Style:
 
     def pair(self, old: str, new: str) -> tuple[str, str]:
         """Both values, cut so that their first difference stays visible."""
-        shared = len(commonprefix([old, new]))  # noqa: RUF071 - these are not paths
+        differing = (i for i, (a, b) in enumerate(zip(old, new, strict=False)) if a != b)
+        shared = next(differing, min(len(old), len(new)))
         is_cut = max(len(old), len(new)) > self.width and not isinstance(old, SafeString)
         if is_cut and old != new and shared > self.width // 2:
             start = max(0, shared - SAME_BEGINNING_CHARACTERS)
