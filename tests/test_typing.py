@@ -25,12 +25,19 @@ PROJECT = """\
 import datetime as dt
 from collections.abc import Mapping
 from decimal import Decimal
+from enum import Enum
 from typing import Any
 
 from django import forms
 from typing_extensions import assert_type
 
 from raft_config.schema import Setting, Settings
+from raft_config.schema.files import StoredFile
+
+
+class Mode(Enum):
+    SAFE = "safe"
+    FAST = "fast"
 
 
 class Shop(Settings, prefix="S_", group="Shop"):
@@ -47,6 +54,10 @@ class Shop(Settings, prefix="S_", group="Shop"):
     ADDRESS = Setting("127.0.0.1", type=forms.GenericIPAddressField)
     TOKEN = Setting("", secret=True, env="X", renamed_from="A", on_change=print)
     DAY = Setting(dt.date(2024, 1, 1))
+    LOGO = Setting(None, "help", type="image")
+    ANYTHING = Setting(None, type="JSON")
+    MODE = Setting(Mode.SAFE)
+    NEXT_MODE = Setting(None, type=Mode)
 
     @classmethod
     def clean(cls, values: Mapping[str, Any]) -> None: ...
@@ -65,6 +76,10 @@ assert_type(Shop.LIMITS, dict[str, int])
 assert_type(Shop.ADDRESS, str)
 assert_type(Shop.TOKEN, str)
 assert_type(Shop.DAY, dt.date)
+assert_type(Shop.LOGO, StoredFile | None)
+assert_type(Shop.ANYTHING, Any)
+assert_type(Shop.MODE, Mode)
+assert_type(Shop.NEXT_MODE, Mode | None)
 assert_type(Setting(20), Setting[int])
 assert_type(Setting(20).clean("5"), int)
 """

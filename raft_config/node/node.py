@@ -34,7 +34,7 @@ from ..exceptions import (
     UnsupportedCommandError,
 )
 from ..process.refresher import refresher_of
-from ..state_machine import AnyCommand, version_needed
+from ..state_machine import AnyCommand, entry_version
 from ..state_machine.scheduler import ScheduledChanges
 from ..storage import check_command
 from ..storage.local.version_file import version_file_of
@@ -82,7 +82,7 @@ class Node(BaseNode):
         """Refuse commands that must not enter the log; return the protocol version they need."""
         checked = [*map(check_command, commands)]
         self.storage.check_proposal(checked)
-        return max(map(version_needed, checked), default=FIRST_VERSION)
+        return max(map(entry_version, checked, commands), default=FIRST_VERSION)
 
     # -- what an engine provides
 

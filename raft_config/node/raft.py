@@ -47,7 +47,7 @@ from ..exceptions import (
 )
 from ..process.queries import query_in_thread
 from ..process.refresher import refresher_of
-from ..state_machine import AnyCommand, encode_command, version_needed
+from ..state_machine import AnyCommand, encode_command, entry_version
 from ..transport.calls import Appended, Keys, Position, read_reply
 from . import instruments
 from .copies import Standing
@@ -113,10 +113,11 @@ class RaftNode(Node):
 
     def store(self, command: AnyCommand, timeout_seconds: float) -> int:
         """Forward it to the leader, or append it here. Raises as `propose` and `Transport.call`."""
-        leader_id, data = self.leader_or_self(), encode_command(command)
+        leader_id = self.leader_or_self()
+        data = encode_command(command, self.config.timing.max_command_bytes)
         if leader_id == self.node_id:
             return self.propose([data], timeout_seconds=timeout_seconds).index
-        self.require_version(version_needed(command))  # an older leader could not read it
+        self.require_version(entry_version(command, data))  # an older leader could not read it
         url, deadline = self.address_of(leader_id), self.monotonic() + timeout_seconds
         proposal: dict[str, object] = {"commands": [data]}
         if answers_fetch(self._known_state(), leader_id):

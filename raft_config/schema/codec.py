@@ -130,6 +130,13 @@ class Codec(Generic[T]):
         return found if self.type in (None, "choice", "choices") else None
 
     @property
+    def type_name(self) -> str:
+        """For programmers: the name of its kind, or of its Enum."""
+        if self.enum is None:
+            return self.kind_name
+        return f"list[{self.enum.__name__}]" if self.kind.stored == "json" else self.enum.__name__
+
+    @property
     def _declares_choices(self) -> bool:
         return schema.fields.are_lazy(self.choices) or bool(self.choices)
 
@@ -169,7 +176,12 @@ class Codec(Generic[T]):
         try:
             if any(self.kind.field is kind.field for kind in schema.kinds.BUILTIN.values()):
                 return False
-            field = self.kind.field(nullable=False, required=False, help_text="", validators=[])
+            with schema.offline.refusing_queries():
+                field = self.kind.field(nullable=False, required=False, help_text="", validators=[])
+        except schema.offline.QueryRefusedError:  # but its class may name the widget
+            widget = getattr(self.type, "widget", None)
+            widget_class = widget if isinstance(widget, builtins.type) else type(widget)
+            return issubclass(widget_class, forms.PasswordInput)
         except SchemaError:  # the checks report the declaration
             return False
         return isinstance(field.widget, forms.PasswordInput)

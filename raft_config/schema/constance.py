@@ -46,7 +46,9 @@ def named_field(name: str | type, spec: FieldSpec) -> Callable[[], forms.Field]:
         field: forms.Field = field_class(**options)
         return field
 
-    vars(make)["field_class"] = field_class  # for `sample_field`
+    # What is known of the field if it cannot be made, because that needs the database.
+    widget = widget_class or getattr(field_class, "widget", None)
+    vars(make).update(field_class=field_class, widget=widget)
     return make
 
 

@@ -20,13 +20,17 @@ from .setting import Setting, ValueReader
 Read = Callable[[str], Any]
 
 
+def _config() -> Any:
+    return import_module("raft_config").config
+
+
 class Attribute:
     """One setting of a class. Reading the attribute gives its value."""
 
     @staticmethod
     def read(name: str) -> Any:
         """Until `config` is imported, which replaces this function with its own."""
-        return import_module("raft_config").config[name]
+        return _config()[name]
 
     def __init__(self, name: str, setting: Setting) -> None:
         self.name = name
@@ -42,30 +46,45 @@ def bind(read: Read) -> None:
 
 
 class SettingsType(type):
-    """Refuses to change or instantiate the classes, because the cluster would not notice."""
+    """Refuses to change or instantiate the classes, because the cluster would not notice.
+
+    `mock.patch` may replace a setting: that is the same as patching it on `config`.
+    """
 
     def __setattr__(cls, name: str, value: object) -> None:
-        cls._refuse_if_setting(name)
-        if isinstance(value, Setting):
+        if attribute := cls._attribute_for_mock(name):
+            if value is attribute:  # the mock puts back what it has found
+                delattr(_config(), attribute.name)
+            else:
+                setattr(_config(), attribute.name, value)
+        elif isinstance(value, Setting):
             problem = f"Declare {name} in the body of class {cls.__name__}."
-            raise AttributeError(problem)  # noqa: TRY004 -- its type is right, not its place
-        super().__setattr__(name, value)
+            raise AttributeError(problem)
+        else:
+            super().__setattr__(name, value)
 
     def __delattr__(cls, name: str) -> None:
-        cls._refuse_if_setting(name)
-        super().__delattr__(name)
+        if attribute := cls._attribute_for_mock(name):  # an inherited one
+            delattr(_config(), attribute.name)
+        else:
+            super().__delattr__(name)
 
     def __call__(cls) -> NoReturn:
         raise TypeError(f"{cls.__name__} has no instances: read {cls.__name__}.NAME.")
 
-    def _refuse_if_setting(cls, name: str) -> None:
+    def _attribute_for_mock(cls, name: str) -> Attribute | None:
+        """The setting of this name, if any. Raises AttributeError unless `mock.patch` asks."""
         found = next((vars(each)[name] for each in cls.__mro__ if name in vars(each)), None)
-        setting_name = found.name if isinstance(found, Attribute) else ""
-        if setting_name:
+        if not isinstance(found, Attribute):
+            return None
+        from ..compat import is_called_by_mock  # noqa: PLC0415 - not with settings.py
+
+        if not is_called_by_mock():
             raise AttributeError(
                 f"{cls.__name__}.{name} is read-only. "
-                f'Change it on every node with: config.set("{setting_name}", value).'
+                f'Change it on every node with: config.set("{found.name}", value).'
             )
+        return found
 
 
 class Settings(ValueReader, metaclass=SettingsType):

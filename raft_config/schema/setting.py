@@ -24,6 +24,8 @@ from .masking import MASK
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
+    from .files import StoredFile
+
 U = TypeVar("U")
 
 Listener = Callable[..., object] | str
@@ -118,6 +120,33 @@ class Setting(Codec[T]):
             help_text: Text = "",
             *,
             type: TextKind,
+            **more: Unpack[Options],
+        ) -> None: ...
+        @overload
+        def __init__(
+            self: Setting[StoredFile | None],
+            default: None,
+            help_text: Text = "",
+            *,
+            type: Literal["image", "file"],
+            **more: Unpack[Options],
+        ) -> None: ...
+        @overload
+        def __init__(
+            self: Setting[Any],
+            default: None,
+            help_text: Text = "",
+            *,
+            type: str | UnionType,
+            **more: Unpack[Options],
+        ) -> None: ...
+        @overload
+        def __init__(
+            self: Setting[Any],
+            default: object,
+            help_text: Text = "",
+            *,
+            type: Literal["json", "JSON"],
             **more: Unpack[Options],
         ) -> None: ...
         @overload

@@ -37,6 +37,7 @@ if TYPE_CHECKING:
     from .commands import SkipCommand as SkipCommand
     from .commands import decode_command as decode_command
     from .commands import encode_command as encode_command
+    from .commands import entry_version as entry_version
     from .commands import version_needed as version_needed
     from .requests import ChangeRequest as ChangeRequest
     from .rewriting import rewritten as rewritten
@@ -102,6 +103,7 @@ _NAMES = {
         "SkipCommand",
         "decode_command",
         "encode_command",
+        "entry_version",
         "version_needed",
     ),
     "requests": ("ChangeRequest",),

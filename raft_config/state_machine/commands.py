@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from ..exceptions import InvalidCommandError, UnknownCommandError
+from .packing import PACKED_VERSION, is_packed, pack, unpack
 from .state import NO_NOTE, Note
 from .values import SALTED, has_conditions
 
@@ -229,10 +230,17 @@ def version_needed(command: AnyCommand) -> int:
 _ENCODER: Final = json.JSONEncoder(sort_keys=True, separators=(",", ":"), ensure_ascii=False)
 
 
-def encode_command(command: AnyCommand) -> bytes:
+def encode_command(command: AnyCommand, max_bytes: int | None = None) -> bytes:
+    """The bytes of its entry. If they would be more than `max_bytes`, they are packed."""
     content = {"request_id": command.request_id, **_content_of(command)}
     # Half a surrogate pair passes here, and is refused with a message by `check_command`.
-    return _ENCODER.encode(content).encode(errors="surrogatepass")
+    data = _ENCODER.encode(content).encode(errors="surrogatepass")
+    return data if max_bytes is None or len(data) <= max_bytes else pack(data)
+
+
+def entry_version(command: AnyCommand, data: bytes) -> int:
+    """Like `version_needed`, for the command in these bytes."""
+    return max(version_needed(command), PACKED_VERSION if is_packed(data) else 1)
 
 
 def _content_of(command: AnyCommand) -> dict[str, Any]:  # noqa: PLR0911 - one for each kind
@@ -295,7 +303,7 @@ def decode_command(data: bytes) -> AnyCommand:
     `storage.check_command` checks the other types.
     """
     try:
-        found = json.loads(data)
+        found = json.loads(unpack(data))
         kind = found["kind"]
         if kind not in (*_UPDATES.values(), *_OTHER_KINDS):
             raise UnknownCommandError(kind)

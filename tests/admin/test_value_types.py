@@ -20,7 +20,7 @@ from django.utils import timezone
 
 from raft_config import config, exchange, history
 from raft_config.live.writing.plan import plan_revert
-from raft_config.schema import Conditional, Setting, declared, display, problems, stubs
+from raft_config.schema import Conditional, SchemaError, Setting, declared, display, problems, stubs
 from raft_config.signals import config_changed
 from raft_config.state_machine import load_snapshot
 
@@ -210,9 +210,9 @@ def test_type_or_a_plain_default_keeps_the_plain_value(declare):
     assert (type(config.A), type(config.B)) == (str, str)
 
 
-def test_enum_with_values_of_several_types_is_refused_in_words(declare):
-    declare(A=Setting(enum.Enum("Mixed", {"A": 1, "B": "b"}).A))
-    assert "whose values must all have one simple type" in str(problems()[0])
+def test_enum_with_values_of_several_types_is_refused_in_words():
+    with pytest.raises(SchemaError, match="whose values must all have one simple type"):
+        Setting(enum.Enum("Mixed", {"A": 1, "B": "b"}).A).clean(1)
 
 
 # -- choices and validators that query a table

@@ -2,17 +2,23 @@
 
 from __future__ import annotations
 
+import json
 from datetime import timedelta
 
 import pytest
 from django.utils import timezone
+from hypothesis import HealthCheck, given
+from hypothesis import settings as hypothesis_settings
+from hypothesis import strategies as st
 
 from raft_config import config
 from raft_config.exceptions import ConflictError, InvalidCommandError, OutcomeUnknownError
 from raft_config.live import history
 from raft_config.live.writing import large_changes, proposals
+from raft_config.node.node import get_node
 from raft_config.schema import Setting
-from raft_config.state_machine import CombineParts
+from raft_config.state_machine import CombineParts, Command, decode_command, encode_command
+from raft_config.state_machine.packing import PACKED_VERSION
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -100,3 +106,41 @@ def test_scheduled_change_that_no_entry_holds_is_refused(settings):
     later = timezone.now() + timedelta(hours=1)
     with pytest.raises(InvalidCommandError, match=r"scheduled change is too large: .* 4,000"):
         config.update(TEXTS, apply_at=later)
+
+
+ESCAPED = '"a"\\\n\t"' * 520  # 3,640 bytes, and more than twice as many as JSON within JSON
+
+
+def test_limit_counts_the_bytes_of_a_text_and_not_its_escapes():
+    config.update({"A": ESCAPED, "B": "b" * 3000})
+    assert (config.A, config.B) == (ESCAPED, "b" * 3000)
+    config.set("C", config.A, apply_at=timezone.now() + timedelta(hours=1))
+    assert len(history.scheduled()) == 1
+    with pytest.raises(InvalidCommandError, match=r"A is too large: it takes 5,0\d\d bytes"):
+        config.A = '"' * 5000
+
+
+def test_members_on_an_earlier_release_get_no_packed_command(monkeypatch):
+    config.D = "a node exists"
+    asked = []
+    node = type(get_node())
+    monkeypatch.setattr(node, "_check", spy(node._check, asked))
+    config.update(TEXTS)
+    assert max(asked) < PACKED_VERSION
+    config.A = '"' * 3000
+    assert max(asked) == PACKED_VERSION
+
+
+def spy(function, results):
+    def call(*args):
+        results.append(function(*args))
+        return results[-1]
+
+    return call
+
+
+@given(st.text(alphabet='\\"ntr\n\t\r\x01\x06ü'))
+@hypothesis_settings(suppress_health_check=[HealthCheck.function_scoped_fixture])
+def test_packed_command_is_the_same_command(text):
+    command = Command("id", {"A": json.dumps(text), "B": text})
+    assert decode_command(encode_command(command, max_bytes=1)) == command

@@ -2,12 +2,15 @@
 
 import sys
 import types
+from unittest import mock
 
 import pytest
 from django.apps import apps
+from django.core.exceptions import ValidationError
 from django.test import override_settings
 from django.utils.module_loading import autodiscover_modules
 
+from raft_config import config
 from raft_config.exceptions import ConfigurationError
 from raft_config.schema import Setting, Settings, bind, declared, groups, problems
 from raft_config.schema.declarative import Attribute, registry
@@ -186,3 +189,20 @@ def test_the_raft_settings_of_every_app_are_found(app_with_settings):
 def test_raft_settings_that_cannot_be_loaded_fail_loudly(app_with_settings, text, error):
     with pytest.raises(error):
         app_with_settings(text)
+
+
+def test_mock_replaces_a_setting_for_the_class_and_for_config():
+    class Shop(Settings):
+        PAGE = Setting(20)
+
+    class Outlet(Shop): ...
+
+    with mock.patch.object(Shop, "PAGE", 3):
+        with mock.patch.object(Outlet, "PAGE", "4"):
+            assert (Shop.PAGE, Outlet.PAGE, config.SHOP_PAGE) == (4, 4, 4)
+        with pytest.raises(ValidationError), mock.patch.object(Shop, "PAGE", "many"):
+            pass
+        with pytest.raises(AttributeError, match="read-only"):
+            Shop.PAGE = 5
+        assert (Shop.PAGE, config.SHOP_PAGE) == (3, 3)
+    assert (Shop.PAGE, Outlet.PAGE, config.SHOP_PAGE) == (20, 20, 20)

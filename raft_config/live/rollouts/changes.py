@@ -145,8 +145,9 @@ def _require_startable(state: SettingState) -> None:
 
 def _require_room(name: str, text: str) -> None:
     """Raise if a step is too large. It stores both values, and the new one once per condition."""
-    size = len(encode_command(Command("", {name: text}))) + _ENTRY_OVERHEAD_BYTES
-    if size > (limit := get_config().timing.max_command_bytes):
+    limit = get_config().timing.max_command_bytes
+    data = encode_command(Command("", {name: text}), limit - _ENTRY_OVERHEAD_BYTES)
+    if (size := len(data) + _ENTRY_OVERHEAD_BYTES) > limit:
         problem = noop(
             "%(name)s is too large for this roll-out: a step takes %(size)s bytes in the log, and "
             "an entry has room for %(limit)s (MAX_COMMAND_BYTES). Use only steps that are shares, "

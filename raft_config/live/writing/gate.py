@@ -182,7 +182,8 @@ def _request_for(command: Command | CancelSchedule, texts: Mapping[str, str | No
         requested = replace(requested, values=own_records, reset=(), expected={})
     encoded = encode_command(requested).decode()
     request = FileRequest(filing_id(command.request_id), texts, encoded, expected, deadline, note)
-    size, limit = len(encode_command(request)), get_config().timing.max_command_bytes
+    limit = get_config().timing.max_command_bytes
+    size = len(encode_command(request, limit))
     if size > limit:
         raise InvalidCommandError(
             noop(

@@ -37,6 +37,7 @@ from ...state_machine import (
     Rewrite,
     encode_command,
 )
+from ...state_machine.packing import pack
 
 NEVER: Final = 253_370_678_400.0
 """When the parts are scheduled for: almost the last day that a datetime can hold."""
@@ -57,7 +58,9 @@ def parts_of(command: Command, max_bytes: int) -> list[Command]:
     characters = sum(map(len, (*names, *command.values.values())))
     if _MAX_BYTES_PER_CHARACTER * (characters + 30 * len(names) + 3000) < max_bytes:
         return []  # Most changes are small, and need not be encoded twice to know it.
-    size = len(encode_command(command))
+    # What can be split is split rather than packed, because earlier releases can read the parts.
+    is_one_entry = command.switch or command.makes_schedule or command.replaces
+    size = len(encode_command(command, max_bytes if is_one_entry else None))
     if size <= max_bytes:
         return []
     if command.switch:
@@ -82,7 +85,7 @@ def parts_of(command: Command, max_bytes: int) -> list[Command]:
     room = max_bytes - len(encode_command(empty))
     return [
         replace(empty, request_id=uuid.uuid4().hex, values=values)
-        for values in _packed(command.values, room)
+        for values in _grouped(command.values, room)
     ]
 
 
@@ -91,8 +94,8 @@ def rewrites_of(command: Rewrite, max_bytes: int) -> list[Rewrite]:
     if len(encode_command(command)) <= max_bytes:
         return [command]
     empty = Rewrite(uuid.uuid4().hex, note=command.note)
-    packed = _packed(command.texts, max_bytes - len(encode_command(empty)))
-    parts = [replace(empty, request_id=uuid.uuid4().hex, texts=texts) for texts in packed]
+    groups = _grouped(command.texts, max_bytes - len(encode_command(empty)))
+    parts = [replace(empty, request_id=uuid.uuid4().hex, texts=texts) for texts in groups]
     return [*parts, replace(command, texts={})]
 
 
@@ -136,24 +139,26 @@ def _drop_parts(stored: Sequence[int], submit: Callable[[AnyCommand], Answer]) -
             submit(CancelSchedule(uuid.uuid4().hex, schedule_id))
 
 
-def _packed(values: Mapping[str, str], room: int) -> list[dict[str, str]]:
-    packed: list[dict[str, str]] = []
+def _grouped(values: Mapping[str, str], room: int) -> list[dict[str, str]]:
+    """The values for each entry. One that fits only if it is packed has an entry to itself."""
+    groups: list[dict[str, str]] = []
     left = 0
     for name, text in values.items():
-        size = len(json.dumps({name: text}, ensure_ascii=False).encode())
-        if size > room:
+        data = json.dumps({name: text}, ensure_ascii=False).encode()
+        size = len(data)
+        if size > room and (packed_size := len(pack(data))) > room:
             raise InvalidCommandError(
                 noop(
                     "The value of %(name)s is too large: it takes %(size)s bytes in the log, and "
                     "an entry has room for %(limit)s (MAX_COMMAND_BYTES)."
                 ),
                 name=name,
-                size=f"{size:,}",
+                size=f"{packed_size:,}",
                 limit=f"{room:,}",
             )
         if size > left:
-            packed.append({})
+            groups.append({})
             left = room
-        packed[-1][name] = text
+        groups[-1][name] = text
         left -= size
-    return packed
+    return groups

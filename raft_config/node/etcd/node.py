@@ -112,7 +112,7 @@ class EtcdNode(Node):
 
     def store(self, command: AnyCommand, _seconds: float) -> int:
         """What etcd has stored is committed. It is pulled when somebody waits for it."""
-        return self._store([encode_command(command)]).index
+        return self._store([encode_command(command, self.config.timing.max_command_bytes)]).index
 
     def latest_index(self, _seconds: float) -> int:
         return self.last_index()

@@ -1,0 +1,45 @@
+"""A shorter form of a command, so that the limit on an entry is also the limit on a value.
+
+A command is JSON, and holds each value as JSON in a string. So a quotation mark in a value takes
+four bytes, and a line break three. In a packed command, each of these escapes is one control
+character. JSON has none of those, so unpacking gives the same bytes again.
+
+Only a command that would be too large otherwise is packed: earlier releases cannot read it.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+PACKED_VERSION: Final = 4
+"""The protocol version that added it."""
+
+_PREFIX: Final = b"packed:"
+_ESCAPES: Final = {
+    b"\x01": rb"\\\\",
+    b"\x02": rb"\\\"",
+    b"\x03": rb"\\n",
+    b"\x04": rb"\\t",
+    b"\x05": rb"\\r",
+    b"\x06": rb"\"",
+}
+"""Entries in the log depend on this table: never change it."""
+
+
+def is_packed(data: bytes) -> bool:
+    return data[: len(_PREFIX)] == _PREFIX
+
+
+def pack(data: bytes) -> bytes:
+    for character, escape in _ESCAPES.items():
+        data = data.replace(escape, character)
+    return _PREFIX + data
+
+
+def unpack(data: bytes) -> bytes:
+    """The JSON of a command, whether it is packed or not."""
+    if not is_packed(data):
+        return data
+    for character, escape in _ESCAPES.items():
+        data = data.replace(character, escape)
+    return data[len(_PREFIX) :]
