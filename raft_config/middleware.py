@@ -9,6 +9,7 @@ The app itself adds `settings_for_visitor`, which settings with conditions need,
 
 from __future__ import annotations
 
+import asyncio
 import inspect
 from collections.abc import Callable
 from contextlib import suppress
@@ -58,12 +59,12 @@ def _per_request(
     on_load: Callable[[], None] = lambda: None,
     before: Callable[[HttpRequest], None] | None = None,
     after: Callable[[T, HttpRequest, HttpResponseBase], None] = lambda *_: None,
-    on_error: Callable[[T], None] = lambda _value: None,
+    on_error: Callable[[T, HttpRequest, BaseException], None] = lambda *_: None,
 ) -> Middleware:
     """Middleware that gives a context variable a value of its own for each request.
 
     `before` may ask the database. `after` gets that value, the request and the response.
-    `on_error` gets that value if there is no response.
+    `on_error` gets that value, the request and the exception if there is no response.
     """
 
     @sync_and_async_middleware
@@ -76,8 +77,8 @@ def _per_request(
             token = variable.set(value := value_for(request))
             try:
                 after(value, request, response := await get_response(request))
-            except BaseException:
-                on_error(value)
+            except BaseException as error:
+                on_error(value, request, error)
                 raise
             else:
                 return response
@@ -90,8 +91,8 @@ def _per_request(
             token = variable.set(value := value_for(request))
             try:
                 after(value, request, response := get_response(request))
-            except BaseException:
-                on_error(value)
+            except BaseException as error:
+                on_error(value, request, error)
                 raise
             else:
                 return response
@@ -123,11 +124,29 @@ def _end_visit(visitor: RequestVisitor, request: HttpRequest, response: HttpResp
         response.set_cookie(VISITOR_COOKIE, visitor.new_id, max_age=VISITOR_SECONDS, **options)
 
 
-def _fail_visit(visitor: RequestVisitor) -> None:
-    """The error page has failed too, the worker is being stopped, or the client has given up."""
+def _abort_visit(visitor: RequestVisitor, request: HttpRequest, error: BaseException) -> None:
+    """The error page has failed too, the worker is being stopped, or the client has left."""
     visitor.is_answered = True
-    if visitor.visit:
-        visitor.visit.fail()
+    if visit := visitor.visit:
+        if _is_cancellation(error) and not visitor.reports_failure:
+            visit.cancel(request)
+        else:
+            visit.fail()
+
+
+def _is_cancellation(error: BaseException) -> bool:
+    """Whether the request was cancelled, as Django does under ASGI when the client disconnects.
+
+    A view that awaits a cancelled task raises the same error, and has failed. Only Python 3.11 and
+    later can tell, and only in a coroutine.
+    """
+    if not isinstance(error, asyncio.CancelledError):
+        return False
+    try:
+        cancelling = getattr(asyncio.current_task(), "cancelling", None)
+    except RuntimeError:  # in the thread of sync middleware
+        return True
+    return cancelling is None or bool(cancelling())
 
 
 def _catch_up(request: HttpRequest) -> None:
@@ -154,7 +173,7 @@ pinned_settings: Final = _per_request(pin, lambda _request: Pin())
 """Lets a whole request see one version of all settings, the one that its first read finds."""
 
 settings_for_visitor: Final = _per_request(
-    current_visitor, RequestVisitor, on_load=_keep_time, after=_end_visit, on_error=_fail_visit
+    current_visitor, RequestVisitor, on_load=_keep_time, after=_end_visit, on_error=_abort_visit
 )
 """Lets settings with conditions have the value for the visitor who sent the request."""
 

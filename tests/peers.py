@@ -171,6 +171,7 @@ def facts(node_id):
         "is_driven": True,
         "late_ms": 0,
         "is_rolled_back": False,
+        "counts": [],
     }
 
 

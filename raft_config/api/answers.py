@@ -308,6 +308,9 @@ class RolloutSerializer(Serializer):
     index = s.IntegerField()
     steps = StepSerializer(many=True)
     step = s.IntegerField(help_text="The one in force, or the last one that was; from 1.")
+    deferred_steps = s.ListField(
+        child=s.IntegerField(), help_text="The steps that ended with too few requests to judge."
+    )
     due_at = s.DateTimeField(allow_null=True, help_text="When the time of the step is over.")
     waiting_for = s.CharField(allow_blank=True, help_text="Why it stands although it is due.")
     guard = s.BooleanField()

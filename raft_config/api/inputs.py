@@ -188,7 +188,7 @@ class StartRolloutSerializer(RequestNoteSerializer):
     value = s.JSONField(allow_null=True, help_text="The new value.")
     steps = StepSerializer(many=True, help_text="Who gets it next, and for how long.")
     guard = Flag(required=False, help_text="False: count nothing, and never take it back.")
-    min_requests = Index(required=False, help_text="With each value, before a share passes.")
+    min_requests = Index(required=False, help_text="With each value, in every step with a share.")
     expected = Index(required=False, help_text=EXPECTED)
 
 

@@ -25,6 +25,7 @@ from ..exceptions import ConflictError, RaftConfigError
 from ..live.rollouts.batch import batch, stored_rollouts
 from ..live.rollouts.changes import NEXT, TAKE_BACK, command_for
 from ..live.rollouts.guard import Outcome
+from ..live.rollouts.needs import point_of
 from ..live.rollouts.rollout import Rollout
 from ..live.rollouts.status import RolloutStatus, status
 from ..live.setting_state import state_in
@@ -176,7 +177,10 @@ def _gathered(node: Node, seen: RolloutStatus, now: float) -> Progress:
     own = Tallies(node.config.database).own(seen.rollout.id)
     own = own if own.is_for(*step) else Tally(node.node_id, *step)
     answers = collect(begin_survey(node, node.config.rpc_timeout_seconds))
-    sent = [tally for each in answers.values() if each.facts for tally in each.facts.tallies]
+    described = [answer.facts for answer in answers.values() if answer.facts]
+    sent = [tally for facts in described for tally in facts.tallies or ()]
+    outdated = {facts.node_id for facts in described if facts.tallies is None}
+    outdated.update(*(facts.without_tallies for facts in described))
     known = {each.node_id: each for each in before.others if each.is_for(*step)}
     fresh = {each.node_id: each for each in sent if each.is_for(*step)}
     # A step waits for the voters and for each node that answers: not for a learner that is down,
@@ -188,14 +192,22 @@ def _gathered(node: Node, seen: RolloutStatus, now: float) -> Progress:
     missing = awaited - {*fresh, own.node_id}
     others = tuple(each for name, each in (known | fresh).items() if name != own.node_id)
     total = sum(others, own)
-    rates = (
-        each.failed / each.requests if each.requests else None for each in (total.new, total.old)
+    return replace(
+        before,
+        total=total,
+        others=others,
+        missing=tuple(sorted(missing)),
+        outdated=tuple(sorted(missing & outdated)),
+        points=_thinned((*before.points, point_of(total, now))),
     )
-    points = (*before.points, Point(now, own.step, *rates))
-    if len(points) > MAX_POINTS:  # thin them out: keep the last point of each time slice
-        part = abs(now - points[0].at) / (MAX_POINTS / 2) or 1.0
-        points = tuple({(each.step, each.at // part): each for each in points}.values())
-    return replace(before, total=total, others=others, missing=(*sorted(missing),), points=points)
+
+
+def _thinned(points: tuple[Point, ...]) -> tuple[Point, ...]:
+    """If there are too many, keep the last point of each time slice."""
+    if len(points) <= MAX_POINTS:
+        return points
+    part = abs(points[-1].at - points[0].at) / (MAX_POINTS / 2) or 1.0
+    return tuple({(point.step, point.at // part): point for point in points}.values())
 
 
 def _clear_marker(node: Node, now: float) -> bool:

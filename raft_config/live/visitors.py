@@ -223,6 +223,10 @@ class RequestVisitor(Visitor):
     is_answered = False
     """Set once the response is ready. Later reads, as by a task of the request, are not counted."""
 
+    @property
+    def request(self) -> HttpRequest | None:
+        return self._request
+
     def served(self) -> RequestVisitor:
         return self
 

@@ -3,6 +3,10 @@
 A hash puts each visitor into a *bucket*, the same one on all nodes. On a small site a bucket is one
 visitor; on a large one it has thousands. Each value gets buckets in proportion to its chance. So
 if the value makes no difference, all buckets are alike, and what differs between them is noise.
+
+A client without cookies gets a new id, and so a new draw, with each request. Each draw is a fair
+trial of the value, so each can show harm: `Group.rows`. But a thousand of them say nothing about
+other visitors, so to show that there is no harm they count as one: `Group.by_client`.
 """
 
 from __future__ import annotations
@@ -35,7 +39,10 @@ class Bucket(NamedTuple):
     """The chance that these visitors had of getting this value, in millionths."""
     number: int
     lowest_mark: int
-    """Each visitor has a random mark below MARKS. The more visitors, the lower the lowest one."""
+    """Each visitor has a random mark below MARKS. The more visitors, the lower the lowest one.
+
+    MARKS is added to the mark of a client without cookies.
+    """
     requests: int
     failed: int
     refused: int
@@ -60,6 +67,9 @@ class Group:
     unanswered: Mapping[str, Row] = field(default_factory=dict)
     """Requests that are still running, by an id: the time from which one counts as failed, and then
     its bucket. They are stored because a process that is killed cannot report them."""
+    client_rows: tuple[Row, ...] | None = None
+    """Like `rows`, but by client instead of by id. None if that makes no difference, and from
+    release 0.1.0, which ignores this field."""
 
     @classmethod
     def of(cls, buckets: Collection[Bucket]) -> Group:
@@ -71,12 +81,21 @@ class Group:
     def buckets(self) -> Iterator[Bucket]:
         return starmap(Bucket, self.rows)
 
+    @property
+    def by_client(self) -> Group:
+        """The same requests, with each client in one bucket."""
+        if self.client_rows is None:
+            return self
+        return replace(self, rows=self.client_rows, client_rows=None)
+
     def __add__(self, other: Group) -> Group:
+        is_by_id = self.client_rows is None and other.client_rows is None
         return Group(
             self.requests + other.requests,
             self.failed + other.failed,
             _merged(chain(self.rows, other.rows)),
             {**self.unanswered, **other.unanswered},
+            None if is_by_id else _merged(chain(self.by_client.rows, other.by_client.rows)),
         )
 
     def settled(self, now: float, answered: Collection[str] = ()) -> Group:
@@ -119,6 +138,11 @@ class Tally:
         new, old = self.new.settled(now, answered), self.old.settled(now, answered)
         return replace(self, new=new, old=old)
 
+    @property
+    def by_client(self) -> Tally:
+        """See `Group.by_client`."""
+        return replace(self, new=self.new.by_client, old=self.old.by_client)
+
     def is_for(self, rollout: str, step: int) -> bool:
         return (self.rollout, self.step) == (rollout, step)
 
@@ -130,6 +154,6 @@ class Tally:
 
     def _sums(self) -> Iterator[int]:
         for group in (self.new, self.old):
-            yield from (group.requests, group.failed, len(group.rows))
+            yield from (group.requests, group.failed, len(group.rows), len(group.by_client.rows))
             for column in range(Bucket._fields.index("refused"), len(Bucket._fields)):
                 yield sum(row[column] for row in group.rows)

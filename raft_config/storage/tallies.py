@@ -42,6 +42,9 @@ class Point:
     step: int
     new: float | None
     old: float | None
+    requests: int = -1
+    visitors: int = -1
+    """Those of both values together, to tell how fast they come; -1 from release 0.1.0."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,6 +74,8 @@ class Progress:
     """It stays until a person takes the next step, whatever the counts say later."""
     notices: tuple[str, ...] = ()
     """The ids of the notices that are in the history already."""
+    outdated: tuple[str, ...] = ()
+    """Those of the `missing` nodes whose release counts in an earlier format."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,7 @@ import pytest
 from django.utils import timezone
 from django.utils.formats import date_format
 
-from raft_config import config, rollouts
+from raft_config import Conditional, config, rollouts
 from raft_config.schema import Setting
 
 from ..rollouts import Supervisor, visit
@@ -138,3 +138,29 @@ def test_viewer_sees_the_timeline_but_cannot_change_it(editor, staff):
     assert "Take back" not in viewer.text(PAGE)
     press(viewer, "take-back", 403, editor.form(PAGE))
     viewer.get(f"{LIST}rollout/?name=NONE", 404)
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "steps"),
+    [
+        ("OPEN", Conditional(False, {"50 %": True}), ["staff", "50 %"]),
+        ("OPEN", Conditional(False, {"staff": True, "20 %": True}), ["50 %"]),
+        ("OPEN", Conditional(False, {"80 %": True}), ["staff", "80 %"]),
+        ("OPEN", Conditional(True, {"100 %": False}), ["100 %"]),
+        ("LIMIT", Conditional(10, {"staff": 30, "60 %": 15}), ["4 %", "20 %"]),
+    ],
+)
+def test_suggested_steps_fit_the_rules_that_the_setting_has(editor, name, value, steps):
+    config.set(name, value)
+    start(editor, f"{LIST}rollout/?name={name}", **({"value": "20"} if name == "LIMIT" else {}))
+    assert [step.condition for step in rollouts.status(name).rollout.steps] == steps
+
+
+def test_review_says_what_the_last_step_needs_and_the_timeline_which_had_too_little(editor):
+    review = editor.send(PAGE, 200, value="20")
+    assert "To pass, step 3 needs about 180 requests with the new value" in text_of(review)
+    editor.send_again(review)
+    rollouts.next_step("LIMIT")
+    visit("LIMIT", range(9))
+    Supervisor().look(86400)
+    assert "10 % 1 day too few requests to judge 50 %" in editor.text(PAGE)

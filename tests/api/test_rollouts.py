@@ -24,6 +24,7 @@ def test_rollout_is_started_shown_and_moved_on(api):
         "index": index,
         "steps": STEPS,
         "step": 1,
+        "deferred_steps": [],
         "due_at": ANY,
         "waiting_for": "",
         "guard": True,

@@ -75,15 +75,28 @@ def test_step_needs_the_counts_of_every_node_but_not_traffic_on_each(sends, monk
     assert (rollouts.status("FLAG").rollout.step, findings()) == (1, {})
 
 
-def test_node_of_the_release_before_is_missing_and_gets_no_counts_to_pass_a_step_with(
-    sends, peers, leader
+def test_node_of_an_older_release_is_named_as_such_and_gets_no_counts_to_pass_a_step_with(
+    sends, peers, leader, monkeypatch
 ):
     sends("b", **HEALTHY)
     sends("c")
-    peers.facts["c"] = {"tallies": peers.facts["c"]["counts"]}
+    earlier = {key: fact for key, fact in fakes.facts("c").items() if key != "counts"}
+    earlier["tallies"], facts = peers.facts.pop("c")["counts"], fakes.facts
+    monkeypatch.setattr(fakes, "facts", lambda node: earlier if node == "c" else facts(node))
     Supervisor().look(HOUR)
-    assert rollouts.status("FLAG").obstacle == "The counts of these nodes are missing: c."
+    reason = "These nodes run an older release, and must be upgraded first: c."
+    assert rollouts.status("FLAG").obstacle == reason
     assert "tallies" not in json.loads(dump_json(describe(leader)))
+
+
+def test_step_with_few_requests_defers_only_with_the_counts_of_every_node(sends):
+    supervisor = Supervisor()
+    sends("b", old=group(range(3), chance=0.1, is_new=False))
+    supervisor.look(HOUR)
+    assert rollouts.status("FLAG").obstacle == "The counts of these nodes are missing: c."
+    sends("c")
+    supervisor.look()
+    assert rollouts.status("FLAG").rollout.deferred_steps == (0,)
 
 
 @pytest.mark.parametrize("is_removed", [False, True])

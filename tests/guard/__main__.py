@@ -1,9 +1,11 @@
-"""Print the table of docs/rollouts.md: `python -m tests.guard`."""
+"""Print the tables of docs/rollouts.md: `python -m tests.guard`."""
 
 from __future__ import annotations
 
 import argparse
 import os
+from collections import Counter
+from statistics import median
 
 import django
 
@@ -15,23 +17,38 @@ def main() -> None:
         "--runs",
         type=int,
         default=100,
-        help="with and without an outage each; ten times as many where at least half fail",
+        help="with and without an outage each; five times as many where at least half fail",
     )
-    runs = parser.parse_args().runs
+    parser.add_argument("--site", action="append", help="only this column; may be repeated")
+    options = parser.parse_args()
     os.environ["DJANGO_SETTINGS_MODULE"] = "tests.settings"
     django.setup()
-    from .simulation import ENDS, ends  # noqa: PLC0415 - it needs the models
+    from .simulation import ENDS, TAKEN_BACK, results  # noqa: PLC0415 - it needs the models
     from .sites import CHANGES, DISASTERS, SITES  # noqa: PLC0415 - likewise
 
-    print(f"| change | {' | '.join(SITES)} |")
+    def cost(found):
+        failed = [result.failed for result in found if result.end == TAKEN_BACK]
+        return f"{median(failed):g}" if failed else "-"
+
+    costs, runs, sites = [], options.runs, options.site or SITES
+    print(f"| change | {' | '.join(sites)} |")
     for change in CHANGES:
-        numbers = range(runs * (10 if change in DISASTERS else 1))
-        cells = []
-        for site in SITES:
-            found = ends(site, change, numbers, has_outage=False)
-            found += ends(site, change, numbers, has_outage=True)
-            cells.append(", ".join(f"{found[each]:,} {each}" for each in ENDS if found[each]))
+        numbers = range(runs * (5 if change in DISASTERS else 1))
+        cells, medians = [], []
+        for site in sites:
+            found = results(site, change, numbers, has_outage=False)
+            if change in (*DISASTERS, "tenfold"):
+                strict = results(site, change, numbers, has_outage=False, defers=False)
+                medians.append(f"{cost(found)} ({cost(strict)})")
+            found += results(site, change, numbers, has_outage=True)
+            ends = Counter(result.end for result in found)
+            cells.append(", ".join(f"{ends[end]:,} {end}" for end in ENDS if ends[end]))
         print(f"| {change} | {' | '.join(cells)} |", flush=True)
+        if medians:
+            costs.append(f"| {change} | {' | '.join(medians)} |")
+    print("\nFailed requests until the take-back: the median without an outage.")
+    print("In brackets: if each step needs evidence, as with --min-requests.")
+    print(*costs, sep="\n")
 
 
 if __name__ == "__main__":

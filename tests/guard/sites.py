@@ -20,6 +20,7 @@ class Client:
     refused: float = 0.03
     redirected: float = 0.08
     seconds: float = 0.08
+    keeps_cookies: bool = True
 
     def attribute(self, _name):
         return self.visitor_id
@@ -89,7 +90,7 @@ class Shop:
             regular = self.regulars[int(len(self.regulars) * random.random() ** 2)]
             yield regular if random.random() < 0.3 else person(random), int(1.5 * self.heavy(300))
         for _ in range(poisson(random, self.crawls * days)):
-            yield Client(new_id(random), refused=0.2), 1
+            yield Client(new_id(random), refused=0.2, keeps_cookies=False), 1
         for bot, requests in self.bots.items():
             yield bot, poisson(random, requests * days)
 
@@ -109,6 +110,17 @@ class Cookieless(SmallSite):
     visits, crawls = 0, 1000
 
 
+class Scripts(SmallSite):
+    """1,000 requests a day of 60 clients that keep no cookies, some much busier than others."""
+
+    visits, crawls = 0, 0
+
+    def make_bots(self):
+        clients = [replace(person(self.random), keeps_cookies=False) for _ in range(60)]
+        weights = {client: self.heavy(30) for client in clients}
+        return {client: 1000 * weight / sum(weights.values()) for client, weight in weights.items()}
+
+
 class Tenants(Shop):
     """20 tenants, each with at least 1,000 requests a day."""
 
@@ -119,7 +131,13 @@ class Tenants(Shop):
         return {person(self.random): 1000 * self.heavy(30) for _ in range(20)}
 
 
-SITES = {"shop": Shop, "small": SmallSite, "tenants": Tenants, "cookieless": Cookieless}
+SITES = {
+    "shop": Shop,
+    "small": SmallSite,
+    "tenants": Tenants,
+    "cookieless": Cookieless,
+    "scripts": Scripts,
+}
 
 
 @dataclass(frozen=True)

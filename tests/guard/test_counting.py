@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 import time
 from contextlib import suppress
 from contextvars import copy_context
@@ -77,7 +78,25 @@ def test_request_without_a_response_has_failed(supervisor, error):
     assert counted(supervisor) == (1, 1)
 
 
-def test_async_request_that_is_cancelled_has_failed(supervisor):
+@pytest.mark.parametrize(("seconds", "failed"), [(1, 0), (31, 1)])
+def test_request_that_the_browser_cancels_has_failed_only_after_30_seconds(
+    supervisor, clock, seconds, failed
+):
+    assert config.CART is False
+
+    async def view(_request):
+        config.CART  # noqa: B018 - the read is what counts
+        clock.now += seconds
+        asyncio.current_task().cancel()  # as Django does when the client disconnects
+        await asyncio.Event().wait()
+
+    with pytest.raises(asyncio.CancelledError):
+        asyncio.run(settings_for_visitor(view)(request_of(0)))
+    assert counted(supervisor) == (1, failed)
+
+
+@pytest.mark.skipif(sys.version_info < (3, 11), reason="needs Task.cancelling()")
+def test_view_that_raises_a_cancellation_of_its_own_has_failed(supervisor):
     assert config.CART is False
 
     async def view(_request):
@@ -167,7 +186,10 @@ def test_read_through_a_context_counts_for_the_request_and_so_does_a_failure_wit
 
 
 def test_request_that_reads_for_many_visitors_counts_for_the_first_ones(supervisor):
-    answer(lambda: HttpResponse([config.context(user=f"u{n}").CART for n in range(50)]))
+    def view(_request):
+        return HttpResponse([config.context(user=f"u{n}").CART for n in range(50)])
+
+    settings_for_visitor(view)(request_of(0))
     assert counted(supervisor) == (counting.MAX_VISITORS, 0)
 
 

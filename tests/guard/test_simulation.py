@@ -6,15 +6,15 @@ from collections import Counter
 
 import pytest
 
-from .simulation import FINISHED, HELD, TAKEN_BACK, ends
+from .simulation import FINISHED, HELD, TAKEN_BACK, results
 from .sites import CHANGES, DISASTERS, HARMLESS, SITES
 
 pytestmark = pytest.mark.long
 
 
-def both(site, change, runs, **options):
-    found = (ends(site, change, range(runs), has_outage=each, **options) for each in (False, True))
-    return sum(found, Counter())
+def both(site, change, runs):
+    found = (results(site, change, range(runs), has_outage=outage) for outage in (False, True))
+    return Counter(result.end for part in found for result in part)
 
 
 @pytest.mark.parametrize("site", SITES)

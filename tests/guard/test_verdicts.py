@@ -48,7 +48,7 @@ def test_evidence_of_a_disaster_does_not_overflow():
 
 
 CASES = {
-    "nobody came": (new(0), old(0), "waits", "Too few requests"),
+    "nobody came": (new(0), old(0), "waits", "No request has been counted"),
     "only the new value was counted": (new(9, requests=99, failed=99), old(0), "doubts", "half"),
     "no failure, but few requests": (new(100), old(100), "waits", "More requests are needed"),
     "no failure in enough requests": (new(200), old(200), "passes", "no harm"),
@@ -56,7 +56,7 @@ CASES = {
         new(4, requests=999),
         old(6, requests=999),
         "waits",
-        "from at least 5 visitors",
+        "Too few visitors: 4 with the new value and 6 with the old one. Each value needs 5.",
     ),
     "four tenants of twenty fail": (
         new(4, chance=0.2, requests=100, failed=100),

@@ -208,7 +208,7 @@ def test_the_approver_is_told_all_that_the_author_was_and_what_has_come_up(deplo
     *same, new = (each.text for each in requests.consequences_of(waiting.value.number, otto))
 
     assert same == shown
-    assert same[0].endswith("(1d). Then everybody gets 3.")
+    assert "(1d). Then everybody gets 3." in same[0]
     assert new.startswith("Another scheduled change sets FEE to 9")
 
 
@@ -303,7 +303,7 @@ def test_a_rollout_does_not_promise_its_value_to_those_whom_another_condition_ch
 
     (steps,) = plan_rollout("FEE", 3, HALF).effects().consequences
 
-    assert steps.text.endswith("gets 3. Conditions that give other values stay, and come first.")
+    assert "gets 3. Conditions that give other values stay, and come first." in steps.text
 
 
 def test_undoing_a_take_back_brings_the_rollout_back_with_its_guard():

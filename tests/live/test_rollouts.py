@@ -126,7 +126,7 @@ def test_step_with_too_few_requests_waits_says_why_and_a_person_moves_it_on(supe
     assert rollouts.status("CHECKOUT").waiting_for == ""
     with time_machine.travel(time.time() + HOUR):
         supervisor.look()
-        assert rollouts.status("CHECKOUT").waiting_for.startswith("Too few requests so far")
+        assert rollouts.status("CHECKOUT").waiting_for.startswith("Too few requests: ")
     rollouts.next_step("CHECKOUT", user="ada", comment="It is night.")
     assert (config.CHECKOUT, comments()[-1]) == (
         True,

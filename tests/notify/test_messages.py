@@ -163,8 +163,8 @@ def test_step_that_waits_and_step_that_is_held_are_one_message_each(hook):
     assert [each["type"] for each in hook.taken[1:]] == ["rollout.waiting"] * 2
     waits, held = (each["data"]["text"] for each in hook.taken[1:])
     assert "Roll-out waits: NEW_CART" in waits
-    assert "Step 1 of 1: 50 %. Too few requests so far" in waits
-    assert "Let it wait, or take the next step without evidence." in waits
+    assert "Step 1 of 1: 50 %. No request has been counted in this step." in waits
+    assert "the step will never pass. Try the new value yourself" in waits
     assert "100.0 % with the new value, 0.0 % with the old one. If that is intended" in held
     found = rollouts.status("NEW_CART")
     assert (found.index, found.due_at, len([*history.changes()])) == (index, due_at, 1)
@@ -232,7 +232,7 @@ def test_request_for_a_rollout_has_its_steps_and_its_value(hook, ask):
     send()
     (opened,) = (each["data"] for each in hook.taken)
     (steps,) = opened["request"]["consequences"]
-    assert steps["text"].endswith("(1d), 50 % (2d). Then everybody gets 2.")
+    assert "(1d), 50 % (2d). Then everybody gets 2. To pass, step 2 needs" in steps["text"]
     assert steps["text"] in opened["text"].splitlines()
 
 

@@ -14,9 +14,9 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
 from ...live.rollouts import changes
-from ...live.rollouts.rollout import MIN_REQUESTS
+from ...live.rollouts.shares import suggested_conditions
 from ...live.setting_state import SettingState
-from ...schema import Setting
+from ...schema import Conditional, Setting
 from ...schema.text import parse_decimal
 from .condition_field import BLANK, IF, ConditionField, row_numbers
 from .inputs import field_of, number_input
@@ -30,7 +30,6 @@ UNITS: Final = {
     "d": (86400, gettext_lazy("days")),
 }
 EMPTY: Final = ("", "1", "d")
-SUGGESTED: Final = (("staff", "1", "h"), ("10 %", "1", "d"), ("50 %", "1", "d"), EMPTY, EMPTY)
 
 
 class ActionForm(CommentForm):
@@ -69,10 +68,16 @@ class StartForm(CommentForm):
         value = not state.value if isinstance(state.value, bool) else state.value
         self.fields["value"] = field_of(state.name, setting, value, self.data.get("value", ""))
         self.fields["value"].label, self.fields["value"].help_text = _("New value"), ""
-        needed = Setting(MIN_REQUESTS, validators=[MinValueValidator(1)])
-        field = self.fields["min_requests"] = field_of(_("Requests needed"), needed, MIN_REQUESTS)
-        field.help_text = _("With each value, before the guard lets a step pass.")
-        suggested = {str(number): row for number, row in enumerate(SUGGESTED)}
+        needed = Setting(None, type=int, validators=[MinValueValidator(1)])
+        field = self.fields["min_requests"] = field_of(_("Requests needed"), needed, None)
+        field.help_text = _(
+            "Optional. Every step with a share then waits for so many requests with each value."
+        )
+        # Only a flag's new value is known here. Any other is taken to be one that no rule gives.
+        new = value if isinstance(value, bool) else object()
+        conditions = suggested_conditions(state.conditional or Conditional(state.value), new)
+        rows = [(text, "1", "h" if text == "staff" else "d") for text in conditions]
+        suggested = {str(number): row for number, row in enumerate([*rows, EMPTY, EMPTY])}
         self.numbers = row_numbers(data) if data else list(suggested)
         for number in self.numbers:
             self.fields |= _row(number, *suggested.get(number, EMPTY))

@@ -35,6 +35,7 @@ class Stop(NamedTuple):
     duration: str
     begins: str = ""
     stage: Literal["done", "current", "coming"] = "coming"
+    is_deferred: bool = False
 
 
 class Note(NamedTuple):
@@ -78,6 +79,8 @@ def planned_stops(steps: Sequence[Step], start: float | None) -> list[Stop]:
 def _stops(found: RolloutStatus) -> list[Stop]:
     steps, number = found.rollout.steps, found.rollout.step
     *done, current, _everybody = planned_stops(steps[: number + 1], None)
+    for step in found.rollout.deferred_steps:
+        done[step] = done[step]._replace(is_deferred=True)
     coming = planned_stops(steps[number + 1 :], None if found.waiting_for else found.due_at)
     if found.state == FINISHED:
         return [each._replace(stage="done") for each in (*done, current, *coming)]

@@ -84,12 +84,14 @@ class Facts:
     """A hash of the names that it declares with `approval=True`; None from an earlier release."""
     machine_digests: tuple[StateDigest, ...] = ()
     """The digests of its state machines. For etcd, those that the nodes have announced."""
-    tallies: tuple[Tally, ...] = field(default=(), metadata={"key": "counts"})
+    tallies: tuple[Tally, ...] | None = field(default=None, metadata={"key": "counts"})
     """Its counts for the roll-outs under way. For etcd, those that the nodes have announced.
 
-    The previous release sends another format under the key "tallies". Each release therefore sees
-    the other's counts as missing, and takes no step.
+    None from a release before 0.1.0, which sends another format under the key "tallies". Neither
+    release then takes a step.
     """
+    without_tallies: tuple[str, ...] = ()
+    """For etcd: the nodes that run such a release."""
 
     @property
     def is_in_use(self) -> bool:

@@ -8,13 +8,14 @@ import threading
 import time
 from collections import defaultdict
 from collections.abc import Collection, Iterable
+from dataclasses import replace
 from typing import Final
 
 from ...conf import get_config
 from ...process.connections import own_connections
 from ...process.forks import on_fork
 from ...state_machine import has_conditions
-from ...storage.buckets import Bucket, Group, Tally
+from ...storage.buckets import Group, Tally
 from ...storage.tallies import Tallies
 from ..cache import latest
 from ..setting_state import state_in
@@ -30,6 +31,8 @@ UNANSWERED_SECONDS: Final = 1.0
 REPORT_SECONDS: Final = 5.0
 """The extra time after ANSWER_SECONDS in which a process can record that it answered in time."""
 
+Requests = list[tuple[Draw, Counts]]
+
 
 def stored_rollouts() -> dict[str, Rollout]:
     """All roll-outs by stored name, including those of settings that this code does not declare."""
@@ -39,10 +42,18 @@ def stored_rollouts() -> dict[str, Rollout]:
 
 def tallies_of(counted: Iterable[tuple[Draw, Counts]]) -> dict[StepId, Tally]:
     """The sums of these requests."""
-    buckets: defaultdict[StepId, tuple[list[Bucket], list[Bucket]]] = defaultdict(lambda: ([], []))
+    steps: defaultdict[StepId, tuple[Requests, Requests]] = defaultdict(lambda: ([], []))
     for draw, counts in counted:
-        buckets[draw.step][not draw.is_new].append(draw.bucket(counts))
-    return {step: Tally("", *step, *map(Group.of, groups)) for step, groups in buckets.items()}
+        steps[draw.step][not draw.is_new].append((draw, counts))
+    return {step: Tally("", *step, *map(_group_of, groups)) for step, groups in steps.items()}
+
+
+def _group_of(requests: Requests) -> Group:
+    by_id = Group.of([draw.bucket(counts) for draw, counts in requests])
+    if not any(draw.client or draw.is_spare for draw, _counts in requests):
+        return by_id
+    by_client = Group.of([draw.client_bucket(c) for draw, c in requests if not draw.is_spare])
+    return replace(by_client, rows=by_id.rows, client_rows=by_client.rows)
 
 
 class Batch:
@@ -80,7 +91,7 @@ class Batch:
             logger.warning("The last counts of this process for a roll-out are lost: %r", error)
 
     def _collect(self, now: float) -> None:
-        counted: list[tuple[Draw, Counts]] = []
+        counted: Requests = []
         for _ in range(len(counting.ended)):
             visit, counts, ended_at = counting.ended.popleft()
             # A request that was stored as unanswered, and ended too late, stays a failure.
@@ -88,13 +99,13 @@ class Batch:
             if not is_late:
                 self._answered.update(visit.stored.values())
             settled = visit.stored if is_late else ()
-            counted += [(draw, counts) for draw in visit.draws if draw not in settled]
+            counted += [(draw, counts) for draw in visit.counted_draws() if draw not in settled]
         for tally in tallies_of(counted).values():
             self._add(tally)
         for visit in counting.running.copy():
             age = time.monotonic() - visit.begun_at
-            for draw in visit.draws if age >= UNANSWERED_SECONDS else ():
-                if draw not in visit.stored:
+            for draw in visit.counted_draws() if age >= UNANSWERED_SECONDS else ():
+                if not draw.is_spare and draw not in visit.stored:
                     key = visit.stored[draw] = secrets.token_hex(6)
                     failed_at = round(now - age + ANSWER_SECONDS + REPORT_SECONDS)
                     group = Group(unanswered={key: (failed_at, *draw.bucket(FAILURE))})

@@ -28,6 +28,7 @@ from ..visitors import check_attributes
 from ..writing import gate, proposals
 from ..writing.command_builder import Author, encoded, known_setting
 from ..writing.plan import ChangePlan, Encoded
+from .guard import Outcome
 from .rollout import MIN_REQUESTS, Rollout, Step, finished, widened
 from .status import OFF, RolloutStatus, status
 
@@ -57,13 +58,14 @@ def start(
     steps: Iterable[tuple[str, str | timedelta]],
     *,
     guard: bool = True,
-    min_requests: int = MIN_REQUESTS,
+    min_requests: int | None = None,
     expected_index: int | None = None,
     **options: Any,
 ) -> int:
     """Give `value` to the visitors of each step in turn, and then to everybody; return the index.
 
-    A step is a condition and how long it lasts: `("10 %", "1d")`. Raises as `config.set`.
+    A step is a condition and how long it lasts: `("10 %", "1d")`. With `min_requests`, every step
+    with a share waits for evidence. Raises as `config.set`.
     """
     if index := earlier_index(name, **options):
         return index
@@ -92,14 +94,14 @@ def plan_rollout(
     steps: Iterable[tuple[str, str | timedelta]],
     *,
     guard: bool = True,
-    min_requests: int = MIN_REQUESTS,
+    min_requests: int | None = None,
     expected_index: int | None = None,
 ) -> ChangePlan:
     """What `start` would do; it changes nothing. Raises InvalidCommandError, ValidationError."""
     setting, loaded, planned = known_setting(name), latest(), _steps(name, steps)
     state = current_states([name], loaded.stored)[name]
     _require_startable(state)
-    if isinstance(value, Conditional) or min_requests < 1:
+    if isinstance(value, Conditional) or (min_requests is not None and min_requests < 1):
         problem = noop("A roll-out needs one value without conditions, and min_requests above 0.")
         raise InvalidCommandError(problem)
     new = setting.decode(text := encoded({name: value})[name])
@@ -114,7 +116,8 @@ def plan_rollout(
         before = with_salt(before, present.salt)
     elif before and not state.problem:
         before = setting.encode(present.value)  # it may be encrypted with a key that goes away
-    rollout = Rollout("", text, before, planned, has_guard=guard, min_requests=min_requests)
+    rollout = Rollout("", text, before, planned, has_guard=guard, defers_evidence=not min_requests)
+    rollout = replace(rollout, min_requests=min_requests or MIN_REQUESTS)
     values = []
     for step in planned:  # all of them, so that a mistake in the last one is found today
         values.append(present := widened(present, step.condition, new))
@@ -222,9 +225,11 @@ def _plan_for(found: RolloutStatus, action: str) -> ChangePlan:
         )
     rollout = replace(rollout, step=rollout.step + 1, is_paused=False)
     values = {name: widened(present, rollout.steps[rollout.step].condition, value)}
-    return replace(
-        plan, values=values, rollouts={name: rollout}, summary=f"{rollout.step_in_words}."
-    )
+    summary = f"{rollout.step_in_words}."
+    if found.verdict.outcome is Outcome.DEFERS:
+        rollout = replace(rollout, deferred_steps=(*rollout.deferred_steps, found.rollout.step))
+        summary += " " + _("The step before had too few requests to judge, and no sign of harm.")
+    return replace(plan, values=values, rollouts={name: rollout}, summary=summary)
 
 
 def _decoded(name: str, text: str) -> Any:

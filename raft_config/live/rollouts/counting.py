@@ -26,10 +26,11 @@ from ...process.forks import on_fork
 from ...schema import Conditional
 from ...schema.conditions.conditional import VisitorFacts
 from ...schema.strict_json import parse_cases
-from ...storage.buckets import CERTAIN, Bucket, bucket_count
+from ...storage.buckets import CERTAIN, MARKS, Bucket, bucket_count
 from ..setting_state import state_in
-from ..visitors import Visitor, served_visitor
+from ..visitors import VISITOR_COOKIE, RequestVisitor, Visitor, served_visitor
 from . import on_count
+from .clients import client_of
 from .shares import chance_of, watched_case
 
 StepId = tuple[str, int]
@@ -50,6 +51,18 @@ class Draw(NamedTuple):
     is_new: bool
     chance: float
     """The chance that this visitor had of getting the new value."""
+    is_anonymous: bool = False
+    client: str = ""
+    """Who sent the request, if the id was made up for it; see `clients`."""
+    is_spare: bool = False
+    """The request counts for another draw. This one may have harmed it, and can only show that."""
+
+    def client_bucket(self, counts: Counts) -> Bucket:
+        """Its bucket in `Group.by_client`."""
+        if not self.client:
+            return self.bucket(counts)
+        bucket = self._replace(visitor_id=self.client).bucket(counts)
+        return bucket._replace(lowest_mark=bucket.lowest_mark + MARKS)
 
     def bucket(self, counts: Counts) -> Bucket:
         chance = min(max(round(self.chance * CERTAIN), 1), CERTAIN - 1)
@@ -94,7 +107,7 @@ class Counted(Conditional):
         served = cast("Visitor", visitor).served()
         if served and not served.is_answered and (draw := self.draw_of(visitor, found[0])):
             served.visit = served.visit or Visit()
-            served.visit.note(draw)
+            served.visit.note(_with_sender(draw, cast("Visitor", visitor), served))
         return found
 
     def draw_of(self, visitor: VisitorFacts, decided_by: str) -> Draw | None:
@@ -109,6 +122,15 @@ class Counted(Conditional):
         chance = chance_of(visitor, share, conditions[: self.watched])
         is_by_chance = visitor_id and chance < 1
         return Draw(self.step, visitor_id, bool(decided_by), chance) if is_by_chance else None
+
+
+def _with_sender(draw: Draw, visitor: Visitor, served: RequestVisitor) -> Draw:
+    """Add to the draw whether its id is an anonymous one, and who has sent it without a cookie."""
+    if (request := served.request) is None:
+        return draw
+    if draw.visitor_id in (visitor.new_id, served.new_id):
+        return draw._replace(is_anonymous=True, client=client_of(request))
+    return draw._replace(is_anonymous=draw.visitor_id == request.COOKIES.get(VISITOR_COOKIE))
 
 
 def counted(name: str, conditional: Conditional, text: str) -> Conditional:
@@ -150,11 +172,29 @@ class Visit:
         if draw not in self.draws and of_step < MAX_VISITORS:
             self.draws += (draw,)
 
+    def counted_draws(self) -> Iterator[Draw]:
+        """The draws, with the spare ones marked.
+
+        Middleware sees a token client as anonymous, and the view as a user. That is one request,
+        of the user.
+        """
+        taken = {draw.step for draw in self.draws if not draw.is_anonymous}
+        for draw in self.draws:
+            yield draw._replace(is_spare=True) if draw.is_anonymous and draw.step in taken else draw
+            taken.add(draw.step)
+
+    def cancel(self, request: HttpRequest) -> None:
+        """The client has left. That is not a failure, but the time that it has waited counts."""
+        self._end(request, HTTPStatus.OK)
+
+    def _end(self, request: HttpRequest, status: int) -> None:
+        if self._counts is None:
+            self._count(Counts.of(status, time.monotonic() - self.begun_at))
+        vars(request)[_VISIT] = self
+
     def answer(self, request: HttpRequest, response: HttpResponseBase) -> None:
         """Count the response. Outer middleware or a streamed body may still make it a failure."""
-        if self._counts is None:
-            self._count(Counts.of(response.status_code, time.monotonic() - self.begun_at))
-        vars(request)[_VISIT] = self
+        self._end(request, response.status_code)
         # A file is left alone, so that the server can send it without reading it.
         is_file = getattr(response, "file_to_stream", None) is not None
         if isinstance(response, StreamingHttpResponse) and not is_file:

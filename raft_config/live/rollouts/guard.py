@@ -5,13 +5,15 @@ Each of the `MEASURES` is asked the same two questions (`rates`):
     Is the new value worse?     Then it is taken back. If that may be intended, the step is held.
     Is it shown to be no worse?  Until it is, the step waits.
 
-A lack of data answers neither. tests/guard measures how often the answers are wrong.
+A lack of data answers neither. The step then waits, or defers to the next one if that is watched
+too. Each step is judged by its own counts, because harm may begin with a larger share, and the
+good counts of an earlier step would hide it. tests/guard measures how often the answers are wrong.
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -20,8 +22,8 @@ from django.utils.formats import number_format
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
-from ...storage.buckets import Tally
-from .rates import FULL_WEIGHT, Comparison, Counter, Sizes, compare, sizes
+from ...storage.buckets import MARKS, Tally
+from .rates import FULL_WEIGHT, Comparison, Counter, Sizes, compare, sizes, visitors
 from .rollout import Rollout
 from .shares import has_later_share
 
@@ -51,6 +53,7 @@ class Outcome(str, Enum):
     UNWATCHED = "unwatched"  # nothing is counted, and the step passes when its time is over
     PASSES = "passes"  # the counts show that the new value does no harm
     WAITS = "waits"  # they show nothing yet
+    DEFERS = "defers"  # they show nothing yet, and the next step will collect the evidence
     DOUBTS = "doubts"  # the new value seems worse, but it is too early to say
     HELD = "held"  # it makes a difference that a person has to judge
     FAILS = "fails"  # it fails more often, and is taken back
@@ -83,7 +86,9 @@ class Measure:
         return new > allowed + self.least
 
     def is_shown_harmless(self, found: Comparison, min_requests: int) -> bool:
-        return found.most_excess(self.factor) <= self.margin / min_requests
+        if found.most_excess(self.factor) > self.margin / min_requests:
+            return False
+        return self is not FAILED or found.new.limit(1) < HALF
 
     def in_words(self, rate: float) -> str:
         if self.is_time:
@@ -147,15 +152,27 @@ class Figure(NamedTuple):
     decides: bool
 
 
-def judge(tally: Tally, rollout: Rollout, missing: Sequence[str] = ()) -> Verdict:
-    """The verdict on a watched step. With `missing` nodes, it can show harm but cannot pass."""
-    found = _compared(tally)
+def judge(tally: Tally, rollout: Rollout, *, gap: str = "", can_defer: bool = False) -> Verdict:
+    """The verdict on a watched step.
+
+    `gap` says which counts are missing. With a gap, the rest can show harm but cannot end the step.
+    """
+    found = compared(tally)
     if harm := _harm(tally, found, rollout):
         return harm
     if is_open := bool(tally.new.unanswered or tally.old.unanswered):  # they may never end
         tally = tally.settled(math.inf)
-        found = _compared(tally)
-    verdict = _doubt(tally, found, rollout) or _lack(tally, found, rollout.min_requests, missing)
+        found = compared(tally)
+    clients = tally.by_client
+    of_clients = found if clients == tally else compared(clients)
+    verdict = _doubt(clients, of_clients, rollout) or _doubt(tally, found, rollout)
+    if not verdict and gap:
+        verdict = Verdict(Outcome.WAITS, gap)
+    elif not verdict:
+        verdict = _lack(clients, of_clients, rollout.min_requests)
+        # Without any request, nothing shows that the guard could watch the next step.
+        if verdict and can_defer and (tally.new.rows or tally.old.rows):
+            verdict = verdict._replace(outcome=Outcome.DEFERS)
     if verdict and is_open and verdict.key == FAILED.key:
         note = _("That includes requests which have no answer yet.")
         return verdict._replace(reason=f"{verdict.reason} {note}")
@@ -205,30 +222,41 @@ def _doubt(tally: Tally, found: Mapping[Measure, Comparison], rollout: Rollout) 
     return None
 
 
-def _lack(
-    tally: Tally, found: Mapping[Measure, Comparison], min_requests: int, missing: Sequence[str]
-) -> Verdict | None:
+def _lack(tally: Tally, found: Mapping[Measure, Comparison], min_requests: int) -> Verdict | None:
     """What is still needed to show that there is no harm."""
-    if missing:
-        reason = _("The counts of these nodes are missing: %s.") % ", ".join(missing)
-        return Verdict(Outcome.WAITS, reason)
-    groups = tally.new, tally.old
-    if any(each.requests < min_requests or len(each.rows) < MIN_VISITORS for each in groups):
+    if not (tally.new.rows or tally.old.rows):
         reason = _(
-            "Too few requests so far: each value needs %(requests)d, from at least "
-            "%(visitors)d visitors."
-        ) % {"requests": min_requests, "visitors": MIN_VISITORS}
+            "No request has been counted in this step. The guard counts web requests that read the "
+            "setting, but not tasks or commands."
+        )
         return Verdict(Outcome.WAITS, reason, VISITORS)
+    if min(new := visitors(tally.new), old := visitors(tally.old)) < MIN_VISITORS:
+        reason = _(
+            "Too few visitors: %(new)s with the new value and %(old)s with the old one. Each value "
+            "needs %(needed)s."
+        )
+        if any(bucket.lowest_mark >= MARKS for bucket in tally.new.buckets):
+            reason += " " + _("A client without cookies, such as a health check, counts once.")
+        return Verdict(Outcome.WAITS, _filled(reason, new, old, MIN_VISITORS), VISITORS)
+    if min(new := tally.new.requests, old := tally.old.requests) < min_requests:
+        reason = _(
+            "Too few requests: %(new)s with the new value and %(old)s with the old one. Each value "
+            "needs at least %(needed)s."
+        )
+        return Verdict(Outcome.WAITS, _filled(reason, new, old, min_requests), VISITORS)
     for measure, rates in found.items():
-        if not measure.is_shown_harmless(rates, min_requests) or (
-            measure is FAILED and rates.new.limit(1) >= HALF
-        ):
+        if not measure.is_shown_harmless(rates, min_requests):
             reason = _("More requests are needed to show that the new value does no harm.")
             return Verdict(Outcome.WAITS, f"{reason} {_both(measure, rates)}", measure.key)
     return None
 
 
-def _compared(tally: Tally) -> dict[Measure, Comparison]:
+def _filled(sentence: str, new: int, old: int, needed: int) -> str:
+    return sentence % {"new": _number(new), "old": _number(old), "needed": _number(needed)}
+
+
+def compared(tally: Tally) -> dict[Measure, Comparison]:
+    """Both rates of each measure."""
     return {each: compare(tally, each.counter, is_amount=each.is_time) for each in MEASURES}
 
 
@@ -236,9 +264,11 @@ def figures(tally: Tally, verdict: Verdict) -> tuple[Figure, ...]:
     """All that was measured; nothing if there are no counts."""
     if not (tally.new.rows or tally.old.rows):
         return ()
-    groups = sizes(tally)
-    rows = [(VISITORS, _("Visitors, about"), _number(groups.new), _number(groups.old))]
-    for measure, rates in _compared(tally).items():
+    clients = tally.by_client
+    new, old = _number(visitors(clients.new)), _number(visitors(clients.old))
+    rows = [(VISITORS, _("Visitors, about"), new, old)]
+    shows_harm = verdict.outcome in (Outcome.HELD, Outcome.FAILS)
+    for measure, rates in compared(tally if shows_harm else clients).items():
         facts = _facts(measure, rates)
         rows.append((measure.key, facts["what"], facts["new"], facts["old"]))
     return tuple(Figure(*row, decides=row[0] == verdict.key) for row in rows)

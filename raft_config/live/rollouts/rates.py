@@ -153,8 +153,9 @@ def sizes(tally: Tally) -> Sizes:
     chances |= {CERTAIN - each.chance for each in tally.old.buckets}
     new = old = expected = found_new = found_old = due_new = 0.0
     for chance in chances:
-        news, new_search, new_visitors = _search(tally.new, chance)
-        olds, old_search, old_visitors = _search(tally.old, CERTAIN - chance)
+        news, new_search, new_visitors = _search(_marks(tally.new, chance), chance)
+        rest = CERTAIN - chance
+        olds, old_search, old_visitors = _search(_marks(tally.old, rest), rest)
         new, old = new + new_visitors, old + old_visitors
         expected += (new_visitors + old_visitors) * chance / CERTAIN
         found_new, found_old = found_new + news, found_old + olds
@@ -164,13 +165,33 @@ def sizes(tally: Tally) -> Sizes:
     return Sizes(new, old, expected, either / 2)
 
 
-def _search(group: Group, chance: int) -> tuple[int, float, float]:
+def visitors(group: Group) -> int:
+    """About how many visitors a group has, by client; exact for a few.
+
+    A browser sends its first request without a cookie and the others with one. To count it once,
+    this is the number of visitors with an id, or of clients without one, whichever is larger.
+    """
+    with_id = without_id = 0.0
+    for chance in {bucket.chance for bucket in group.buckets}:
+        marks = _marks(group, chance)
+        known = [mark for mark in marks if mark < MARKS]
+        with_id += _search(known, chance)[2]
+        if unknown := [mark - MARKS for mark in marks if mark >= MARKS]:
+            without_id += _search(unknown, chance, hidden=len(known))[2]
+    return int(max(with_id, without_id))
+
+
+def _marks(group: Group, chance: int) -> list[int]:
+    return [bucket.lowest_mark for bucket in group.buckets if bucket.chance == chance]
+
+
+def _search(marks: list[int], chance: int, hidden: int = 0) -> tuple[int, float, float]:
     """Return the occupied buckets, the range of marks searched, and the estimated visitors.
 
     Each bucket is searched up to its lowest mark, and an empty one in full, which counts as 1.
+    `hidden` buckets cannot be searched.
     """
-    marks = [each.lowest_mark + 1 for each in group.buckets if each.chance == chance]
-    searched = _kept(chance) - len(marks) + sum(marks) / MARKS
+    searched = _kept(chance) - hidden - len(marks) + (sum(marks) + len(marks)) / MARKS
     return len(marks), searched, bucket_count(chance) * len(marks) / searched
 
 

@@ -49,6 +49,14 @@ class Rollout:
     has_guard: bool = True
     min_requests: int = MIN_REQUESTS
     """How many requests each of the two values needs before a guarded step may pass."""
+    defers_evidence: bool = False
+    """Whether a step may leave the evidence to the next one; see `shares.can_defer`.
+
+    Release 0.1.0 ignores this field and the next, and drops them if it changes the roll-out. Each
+    step then needs evidence, which is the stricter rule.
+    """
+    deferred_steps: tuple[int, ...] = ()
+    """The indexes of the steps that have ended with too few requests to judge."""
 
     def added_to(self, text: str) -> str:
         return with_rollout(text, json.loads(dump_json(self)))
@@ -78,14 +86,14 @@ def widened(present: Conditional, condition: str, value: Any) -> Conditional:
     """
     kept, new = finished(present, value).cases, parse_condition(condition)
     reached = [parse_condition(text) for text, _value in present.cases[len(kept) :]]
-    covered = [each for each in reached if _covers(new, each)]
+    covered = [each for each in reached if covers(new, each)]
     if new.share not in (None, ALL) and sum(each.share or 0 for each in covered) > (new.share or 0):
         # Shares add up, so a visitor who matches several may lie beyond the new share. Replace only
         # the shares with the same comparisons, or that visitor would lose the new value.
         covered = [each for each in covered if {*each.comparisons} == {*new.comparisons}]
     reached = [each for each in reached if each not in covered]
     for each in reached:
-        if _covers(each, new):
+        if covers(each, new):
             raise InvalidCommandError(
                 noop("The step “%(step)s” reaches nobody new after “%(before)s”. Leave it out."),
                 step=new,
@@ -104,7 +112,8 @@ def finished(present: Conditional, value: Any) -> Conditional:
     return replace(present, value=value, when=cases)
 
 
-def _covers(wide: Condition, narrow: Condition) -> bool:
+def covers(wide: Condition, narrow: Condition) -> bool:
+    """Whether `wide` holds for every visitor for whom `narrow` does."""
     is_larger = (wide.share or ALL) >= (narrow.share or ALL)
     is_alike = wide.share in (None, ALL) or wide.share_of == narrow.share_of
     return is_larger and is_alike and {*wide.comparisons} <= {*narrow.comparisons}

@@ -15,6 +15,7 @@ from ...conf import get_config
 from ...models import Change
 from ...schema import Setting, declared, display_text, resolve
 from ...schema.formatting import written_text
+from ...schema.strict_json import parse_cases
 from ...state_machine import Origin, Record, StrEnum
 from ...storage.buckets import Tally
 from ...storage.tallies import CURRENT_SECONDS, Progress, Tallies
@@ -23,8 +24,9 @@ from ..cache import latest
 from ..setting_state import before_and_after, is_take_back, state_of
 from . import guard
 from .guard import Outcome, Verdict
+from .needs import Estimate, estimate
 from .rollout import Rollout
-from .shares import watched_share
+from .shares import can_defer, watched_share
 
 
 class RolloutState(StrEnum):
@@ -60,6 +62,7 @@ ADVICE: Final = {
 }
 
 _OF_HARM: Final = (Outcome.HELD, Outcome.FAILS)
+_GOING_ON: Final = (Outcome.PASSES, Outcome.DEFERS, Outcome.UNWATCHED)
 
 SEARCHED_CHANGES: Final = 100
 """How many changes of a setting are searched for its last roll-out."""
@@ -85,9 +88,18 @@ class RolloutStatus:
     progress: Progress
     verdict: Verdict = field(init=False)
     """What the guard makes of the counts of this step."""
+    _estimate: Estimate = field(init=False, repr=False)
 
     def __post_init__(self) -> None:
-        object.__setattr__(self, "verdict", self._judged())
+        verdict, found = self._judged(), Estimate()
+        if verdict.outcome is Outcome.DEFERS:
+            note = _("The guard watches the next step too, so this one ends on time.")
+            verdict = verdict._replace(reason=f"{verdict.reason} {note}")
+        elif verdict.outcome is Outcome.WAITS and self.share and not self._gap:
+            found = estimate(self.tally, self.rollout, self.share, self.progress.points)
+            verdict = verdict._replace(reason=f"{verdict.reason} {found.sentence}".strip())
+        object.__setattr__(self, "verdict", verdict)
+        object.__setattr__(self, "_estimate", found)
 
     def _judged(self) -> Verdict:
         progress, hold = self.progress, self.progress.hold
@@ -95,12 +107,22 @@ class RolloutStatus:
             return Verdict(Outcome.FAILS, progress.verdict, guard.FAILED.key)
         if self.share is None:
             return Verdict(Outcome.UNWATCHED)
-        found = guard.judge(
-            self.tally, self.rollout, progress.missing if self.tally.rollout else ()
-        )
+        defers = can_defer(self.rollout, parse_cases(self.text)[2])
+        found = guard.judge(self.tally, self.rollout, gap=self._gap, can_defer=defers)
         if hold and hold.step == self.rollout.step and found.outcome not in _OF_HARM:
             return Verdict(Outcome.HELD, hold.reason, hold.key)
         return found
+
+    @property
+    def _gap(self) -> str:
+        """Which nodes have not sent their counts of this step, in words."""
+        progress, sentences = self.progress, []
+        if outdated := ", ".join(progress.outdated):
+            sentence = _("These nodes run an older release, and must be upgraded first: %s.")
+            sentences.append(sentence % outdated)
+        if silent := ", ".join(node for node in progress.missing if node not in progress.outdated):
+            sentences.append(_("The counts of these nodes are missing: %s.") % silent)
+        return " ".join(sentences) if self.tally.rollout else ""
 
     @property
     def is_over(self) -> bool:
@@ -140,8 +162,7 @@ class RolloutStatus:
     @property
     def obstacle(self) -> str:
         """Why the guard would not let the step pass now; "" if it would."""
-        passes = self.verdict.outcome in (Outcome.PASSES, Outcome.UNWATCHED)
-        return "" if passes or self.is_over else self.verdict.reason
+        return "" if self.verdict.outcome in _GOING_ON or self.is_over else self.verdict.reason
 
     @property
     def waiting_for(self) -> str:
@@ -157,7 +178,11 @@ class RolloutStatus:
     @property
     def advice(self) -> str:
         """What a person can do about the `obstacle`."""
-        return str(ADVICE.get(self.verdict.outcome, "")) if self.obstacle else ""
+        if not self.obstacle:
+            return ""
+        if self._estimate.is_never:
+            return _("Try the new value yourself, and then take the next step or take it back.")
+        return str(ADVICE.get(self.verdict.outcome, ""))
 
     def as_data(self) -> dict[str, Any]:
         """For the API, and for --json."""
@@ -169,6 +194,7 @@ class RolloutStatus:
             "index": self.index,
             "steps": [{"if": each.condition, "duration": each.duration} for each in rollout.steps],
             "step": rollout.step + 1,
+            "deferred_steps": [step + 1 for step in rollout.deferred_steps],
             "due_at": due_at and datetime.fromtimestamp(due_at, timezone.utc).isoformat(),
             "waiting_for": self.waiting_for,
             "guard": rollout.has_guard,

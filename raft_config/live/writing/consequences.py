@@ -24,6 +24,7 @@ from ...state_machine import (
 )
 from .. import history
 from ..forecast import Forecast
+from ..rollouts.needs import requirement
 from ..rollouts.rollout import Rollout
 from ..rollouts.shares import unwatched_steps
 from ..setting_state import SettingState, state_in
@@ -268,7 +269,9 @@ class _Change:
             f"{phrase(parse_condition(each.condition))} ({each.duration})" for each in to_come
         )
         facts = {"steps": ", ".join(listed), "value": self.wording.quoted(final)}
-        yield replace(self._say(Kind.ROLLOUT, text, **facts), then=final)
+        said = self._say(Kind.ROLLOUT, text, **facts)
+        needs = requirement(rollout, self.after.value_text or "")
+        yield replace(said, text=f"{said.text} {needs}".strip(), then=final)
         for gap in unwatched_steps(rollout, self.after.value_text or ""):
             yield Consequence(Kind.UNGUARDED, self.name, gap)
 

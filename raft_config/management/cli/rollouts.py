@@ -12,7 +12,6 @@ from django.utils.translation import gettext as _
 from ...exceptions import noop
 from ...live.cache import latest
 from ...live.rollouts import changes
-from ...live.rollouts.rollout import MIN_REQUESTS
 from ...live.rollouts.status import RolloutStatus, status, under_way
 from ...live.writing.plan import ChangePlan
 from .command import Action, one_version, require_setting
@@ -39,9 +38,8 @@ def _arguments(parser: ArgumentParser) -> None:
     parser.add_argument(
         "--min-requests",
         type=int,
-        default=MIN_REQUESTS,
         metavar="NUMBER",
-        help=_("how many each value needs before a step with a share passes (default: 100)"),
+        help=_("let every step with a share wait for so many requests with each value"),
     )
     actions = parser.add_mutually_exclusive_group()
     for action, text in (
@@ -64,7 +62,7 @@ def _arguments(parser: ArgumentParser) -> None:
 
 def _rollout(terminal: Terminal, options: Namespace) -> Exit:
     name, starts = options.name, options.value is not None
-    has_plan = options.step or options.no_guard or options.min_requests != MIN_REQUESTS
+    has_plan = options.step or options.no_guard or options.min_requests is not None
     if (has_plan and not starts) or (options.do and (starts or not name)):
         raise CommandError(
             _("Write NAME VALUE --step ... to start a roll-out, or NAME and what to do with it.")
@@ -121,7 +119,9 @@ def _lines(found: RolloutStatus) -> Iterator[str]:
         yield one_line(f"{found.name} = {found.value}: {found} (index {found.index})")
     for number, step in enumerate(found.rollout.steps):
         mark = ">" if number == found.rollout.step else " "
-        yield one_line(f"  {mark} {step.condition}, {step.duration}")
+        is_deferred = number in found.rollout.deferred_steps
+        note = f" ({_('too few requests to judge')})" if is_deferred else ""
+        yield one_line(f"  {mark} {step.condition}, {step.duration}{note}")
     yield from (f"  {one_line(each)}" for each in _notes(found) if each)
     if found.is_over:
         yield present_line(found.name, latest())

@@ -35,6 +35,7 @@ def describe_etcd(
     tallies = [each for id_, node in nodes.items() for each in node.tallies or [Tally(id_)]]
     return {
         **json.loads(dump_json({"machine_digests": digests, "counts": tallies})),
+        "without_tallies": [node_id for node_id, node in nodes.items() if node.tallies is None],
         "node_id": ETCD,
         "incarnation": "",
         "generation": page.identity.generation,

@@ -121,12 +121,12 @@ ROLLOUT_WAITS: Final = warning(
     "rollout-waits",
     noop("The roll-out of %(name)s is due for its next step, and waits. %(problem)s"),
     noop(
-        "Let it wait, or move it on. On node %(node)s: `manage.py raft_config rollout %(name)s "
-        "--next`"
+        "If waiting does not help, try the new value yourself and move it on. On node %(node)s: "
+        "`manage.py raft_config rollout %(name)s --next`"
     ),
 )
-"""The guard lets a step pass only once the counts of every node show that the new value does no
-harm. Do not move it on before you have tried the new value yourself.
+"""The guard needs the counts of every node, and [evidence](rollouts.md#what-a-step-needs-to-pass)
+that the new value does no harm. Do not move it on before you have tried the new value yourself.
 """
 ROLLOUT_SEEMS_HARMFUL: Final = warning(
     "rollout-seems-harmful",
