@@ -31,6 +31,7 @@ from ..models import Change, Node, ScheduledChange, StoredValue
 from . import problems
 from .carrying import fields_of, fits, is_upload, sealed, take_uploads, unseal
 from .csrf import csrf_refusal, lacks_only_token
+from .forms.media import media_of
 from .index import CLUSTER_PAGE_NAME, ReadOnlyAdmin, Request
 from .problems import PageError, PageProblem, lost_files
 from .unanswered_saves import cluster_problem, show_notices
@@ -129,6 +130,9 @@ class PageAdmin:
             "attention": self.attention(),
             "breadcrumbs_are_a_list": django.VERSION >= (6, 1),  # as in the admin's own pages
             "problem": problem or (problems.NOT_SAVED_YET if "_resumed" in request.POST else None),
+            "widget_media": media_of(
+                context.get("form", context.get("starting")), self.model_admin
+            ),
             "is_single_site": is_single_site(),
             "time_zone": timezone.get_current_timezone_name(),
             "and_list": f"&{urlencode({'list': query})}" if query else "",

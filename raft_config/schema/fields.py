@@ -2,7 +2,7 @@
 
 Django reads a text by the visitor's language and time zone. A setting has one value for everybody,
 so `setting_field` makes any field read by the one parser of its type (`text`), and by the time zone
-of the site. Below are the fields that Django does not have.
+of the site, unless the admin gives it the editor's. Below are the fields that Django does not have.
 
 The types of settings themselves are in `kinds`: add a new one there.
 """
@@ -13,7 +13,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from contextlib import AbstractContextManager, nullcontext
-from datetime import datetime
+from datetime import datetime, tzinfo
 from decimal import Decimal
 from enum import EnumMeta
 from functools import cache
@@ -108,12 +108,14 @@ class SettingField(forms.Field):
     last_validators: tuple[Callable[[Any], None], ...] = ()
     holds_container = False
     """Whether its values are lists or dicts. A text is then what somebody has typed."""
+    time_zone: tzinfo | None = None
+    """The zone in which it reads and shows a datetime; None for that of the site."""
 
     def to_python(self, value: Any) -> Any:
         if self.parser and isinstance(value, str) and not _has_own_formats(self):
             value = self._parse(self.parser, value)
         try:
-            with _site_time_zone(self):
+            with _in_time_zone(self):
                 return super().to_python(value)
         except (ValueError, RecursionError) as error:  # a project's field lets its parser fail
             raise ValidationError(_("Enter a valid value."), code="invalid") from error
@@ -127,7 +129,9 @@ class SettingField(forms.Field):
         if value in self.empty_values and not is_yes_or_no:
             return value
         try:
-            return parser(value)
+            return (
+                parse_datetime(value, self.time_zone) if parser is parse_datetime else parser(value)
+            )
         except ValueError as error:
             usual = self.default_error_messages.get("invalid")
             own = self.error_messages.get("invalid", usual)
@@ -135,7 +139,7 @@ class SettingField(forms.Field):
             raise ValidationError(problem, code="invalid") from error
 
     def clean(self, value: Any) -> Any:
-        with _site_time_zone(self):
+        with _in_time_zone(self):
             cleaned = super().clean(value)
         errors: list[ValidationError] = []
         for validate in () if cleaned in self.empty_values else self.last_validators:
@@ -154,10 +158,10 @@ class SettingField(forms.Field):
             and not isinstance(self, forms.JSONField)
         ):
             return value
-        with _site_time_zone(self):
+        with _in_time_zone(self):
             shown = super().prepare_value(plain_value(value))
         if isinstance(shown, datetime) and timezone.is_aware(shown):
-            shown = timezone.make_naive(shown, timezone.get_default_timezone())
+            shown = timezone.make_naive(shown, self.time_zone or timezone.get_default_timezone())
         is_one_text = not isinstance(self, forms.MultiValueField)
         return write(shown) if is_one_text and isinstance(shown, float | Decimal) else shown
 
@@ -170,7 +174,7 @@ class SettingField(forms.Field):
                 return False
         if isinstance(self, forms.MultipleChoiceField):  # its value need not be a list
             initial = self.prepare_value(initial)
-        with _site_time_zone(self):
+        with _in_time_zone(self):
             return super().has_changed(initial, data) or self._is_reordered(initial, data)
 
     def _is_reordered(self, initial: Any, data: Any) -> bool:
@@ -214,13 +218,13 @@ def _setting_field_class(base: Any) -> Any:
     return type(f"Setting{base.__name__}", (SettingField, base), content)
 
 
-def _site_time_zone(field: forms.Field) -> AbstractContextManager[object]:
+def _in_time_zone(field: SettingField) -> AbstractContextManager[object]:
     """Django's fields read and show times in the time zone of the visitor."""
     if isinstance(field, (forms.CharField, forms.IntegerField, forms.BooleanField)):
         return nullcontext()
-    site = timezone.get_default_timezone()
+    zone = field.time_zone or timezone.get_default_timezone()
     # It is usually active already, and activating it takes as long as cleaning a number.
-    return nullcontext() if timezone.get_current_timezone() is site else timezone.override(site)
+    return nullcontext() if timezone.get_current_timezone() is zone else timezone.override(zone)
 
 
 class DateTimeField(forms.DateTimeField):

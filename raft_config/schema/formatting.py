@@ -7,6 +7,7 @@ import json
 from collections.abc import Callable
 from typing import Any, Final, TypeVar
 
+from django.utils import timezone
 from django.utils.translation import gettext as _
 
 from ..exceptions import SchemaError
@@ -103,7 +104,7 @@ def _plain(value: object) -> str:
     if isinstance(value, bool):
         return _("on") if value else _("off")
     if isinstance(value, dt.datetime):
-        return write(value).replace("T", " ")
+        return (timezone.localtime(value) if timezone.is_aware(value) else value).isoformat(" ")
     if isinstance(value, StoredFile):
         return value.described()
     if isinstance(value, list | dict):

@@ -108,13 +108,12 @@ def parse_time(text: str) -> dt.time:
     return _matching(_CLOCK, text, dateparse.parse_time)
 
 
-def parse_datetime(text: str) -> dt.datetime:
-    """ISO 8601. Without a zone it is in the time zone of the site (TIME_ZONE)."""
+def parse_datetime(text: str, zone: dt.tzinfo | None = None) -> dt.datetime:
+    """ISO 8601. Without an offset it is in `zone`, or else in that of the site (TIME_ZONE)."""
     found = _matching(rf"{_DAY}([T ]{_CLOCK}({_ZONE})?)?", text, dateparse.parse_datetime)
     if timezone.is_naive(found):
-        first, second = (
-            found.replace(tzinfo=timezone.get_default_timezone(), fold=fold) for fold in (0, 1)
-        )
+        zone = zone or timezone.get_default_timezone()
+        first, second = (found.replace(tzinfo=zone, fold=fold) for fold in (0, 1))
         if first.utcoffset() != second.utcoffset():  # the clocks change in this hour
             raise _ambiguous(text, first.isoformat(), second.isoformat())
         found = first

@@ -12,6 +12,7 @@ from django.utils.formats import date_format
 from raft_config import Conditional, config, rollouts
 from raft_config.schema import Setting
 
+from ..html_forms import read_form
 from ..rollouts import Supervisor, visit
 from .conftest import LIMIT, LIST, markup_of, text_of
 
@@ -68,7 +69,8 @@ def test_flag_is_offered_with_its_other_value(editor):
 def test_mistake_is_shown_and_what_was_typed_is_kept(editor, typed, problem):
     response = editor.send(PAGE, 400, value="20", **typed)
     assert problem in text_of(response)
-    assert f'value="{next(iter(typed.values()))}"' in markup_of(response)
+    name, text = next(iter(typed.items()))
+    assert read_form(response.content.decode())[name.replace("__", "-")] == text
 
 
 def test_step_that_the_guard_holds_comes_first_in_the_list_and_refreshes_with_its_reason(editor):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from contextlib import suppress
 from dataclasses import astuple, replace
 from typing import Any, Final
@@ -23,13 +24,20 @@ BLANK: Final = "__number__"
 """The row number in the template of a new row; rules.js replaces it with a real one."""
 MAX_OPERANDS: Final = 30
 """A condition with more operands than this is edited as text, not in the builder."""
+_ENDS_IN_LIST: Final = re.compile(
+    r"\b(?P<operator>is( not)?( one of)?)(?=\s|$)(?!.*\sand(\s|$))", re.IGNORECASE
+)
 
 
-class ConditionInput(forms.TextInput):
-    """Submits a condition as text, or as a JSON list of clauses if the builder made it."""
+class ConditionInput(forms.Textarea):
+    """Submits a condition as text, or as a JSON list of clauses if the builder made it.
+
+    It is a textarea, because a text input would join the lines of a pasted column with spaces.
+    """
 
     def get_context(self, name: str, value: Any, attrs: dict[str, Any] | None) -> dict[str, Any]:
-        own = {"aria-label": _("For"), "dir": "ltr", "data-raft-clauses": _for_builder(value or "")}
+        clauses = _for_builder(_with_commas(value or ""))
+        own = {"aria-label": _("For"), "dir": "ltr", "rows": 1, "data-raft-clauses": clauses}
         return super().get_context(name, value, {**(attrs or {}), **own})
 
 
@@ -43,6 +51,8 @@ class ConditionField(forms.CharField):
 
     def to_python(self, value: Any) -> str:
         text = super().to_python(value) or ""
+        if text != self.initial:
+            text = _with_commas(text)
         if clauses := _built(text):
             if not all(each.attribute and all(each.operands) for each in clauses):
                 raise forms.ValidationError(_("Finish this condition, or remove it."))
@@ -57,6 +67,23 @@ def row_numbers(data: QueryDict) -> list[str]:
     """The numbers of the submitted rows, in the page's order. A moved row keeps its number."""
     numbers = (key.removeprefix(IF) for key in data if key.startswith(IF))
     return [each for each in numbers if each.isascii() and each.isdigit()]
+
+
+def _with_commas(text: str) -> str:
+    """Turn the lines of a pasted column into a list. Other line ends are spaces."""
+    found, *lines = [line.strip() for line in text.splitlines() if line.strip()] or [""]
+    is_list = _ENDS_IN_LIST.search(found)
+    for line in lines:
+        if line.lower().startswith("and ") or not is_list:
+            found += f" {line}"
+            is_list = _ENDS_IN_LIST.search(found)
+            continue
+        # A line of the column is one value, unless its commas show that it was typed as a list.
+        is_typed = found.endswith(",") or line.endswith(",") or line.startswith('"')
+        cells = line if is_typed else Clause("", "", tuple(filter(None, line.split("\t")))).listed
+        is_open = found.endswith(",") or is_list.end("operator") == len(found)
+        found += f" {cells}" if is_open else f", {cells}"
+    return found
 
 
 def _built(sent: str) -> tuple[Clause, ...]:

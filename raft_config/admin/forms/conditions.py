@@ -38,6 +38,7 @@ class Rule:
 class ConditionsForm(SettingsForm):
     """Changes only the value, unless a rule was edited too. Empty rows are ignored."""
 
+    has_editors = True
     has_rules = False
     cases: list[tuple[str, Any]] | None = None
     """The rules that were sent; None if one is wrong."""
@@ -76,7 +77,7 @@ class ConditionsForm(SettingsForm):
             self.fields |= self._row(number, text, value)
 
     def _row(self, number: str, text: str, value: Any) -> dict[str, forms.Field]:
-        field = field_of(self.name, self.setting, value, self.posted.get(THEN + number, ""))
+        field = field_of(self.name, self.setting, value, THEN + number, self.posted)
         field.widget.attrs["aria-label"] = _("Value")
         field.help_text = ""
         return {IF + number: ConditionField(label=self.name, initial=text), THEN + number: field}
@@ -101,7 +102,9 @@ class ConditionsForm(SettingsForm):
             kept = {
                 key: value
                 for key, value in self.values.items()
-                if is_untouched(self.setting, value, key, self.data)
+                if is_untouched(
+                    self.setting, value, key, self.data, with_editor=key.startswith(VALUE)
+                )
             }
             self.cleaned_data.update(kept)
             for key in kept:

@@ -14,9 +14,15 @@ from typing import Any, Final
 from django import forms
 from django.core.exceptions import ValidationError
 from django.core.validators import MinValueValidator
+from django.utils.timezone import is_aware, now
 
 from ...schema import Setting
 from ...schema.fields import add_missing_choices
+from ...schema.kinds import BUILTIN
+from ...schema.text import parse_duration
+from .datetime_field import LocalDateTimeField
+from .media import is_editor, stand_in
+from .wrapped_fields import DurationField, JSONTextField
 
 _DAY: Final = r"\d{4}-\d\d-\d\d"
 _CLOCK: Final = r"\d\d:\d\d(:\d\d)?"
@@ -31,17 +37,34 @@ PICKERS: Final = {
 CONSTRAINTS: Final = ("min", "max", "minlength", "maxlength", "pattern", "required")
 """Removed from each input: they would truncate pasted text, or reject an untouched value."""
 
+MAX_IN_TEXT_INPUT: Final = 100
+"""A longer string is edited in a textarea."""
+STANDS_IN: Final = "data-raft-stands-in"
+"""The attribute of a plain input that has the place of an editor (see `media`)."""
 
-def field_of(name: str, setting: Setting[Any], value: Any, sent: str = "") -> forms.Field:
+
+def field_of(
+    name: str,
+    setting: Setting[Any],
+    value: Any,
+    key: str = "",
+    data: Mapping[str, Any] | None = None,
+    *,
+    with_editor: bool = False,
+) -> forms.Field:
     """The form field for a setting, with `value` as its initial value unless it is secret.
 
-    `sent` is the text that was posted, if any. The widget must be able to hold that too.
+    `key` is its name in the form, and `data` what was posted: the widget must hold that too.
     """
     field = setting.formfield()
     field.label = name
     if setting.is_secret:
         return field
     field.initial = value
+    lacks_editor = not with_editor and is_editor(field.widget)
+    if lacks_editor:
+        field.widget = stand_in(field.widget)
+    field = _wrapped(field, setting, key)
     if isinstance(field, forms.MultipleChoiceField):
         add_missing_choices(field, value or ())
     elif isinstance(field, forms.ChoiceField):
@@ -50,7 +73,28 @@ def field_of(name: str, setting: Setting[Any], value: Any, sent: str = "") -> fo
         parts = zip(field.widget.widgets, _texts(field), strict=True)
         field.widget.widgets = [_holding(widget, [text]) for widget, text in parts]
     else:
-        _fit(field, setting, sent)
+        _fit(field, setting, (data or {}).get(key, ""))
+    if data and isinstance(field, LocalDateTimeField):
+        field.read_fold(data)
+    if lacks_editor:
+        field.widget.attrs[STANDS_IN] = True
+    return field
+
+
+def _wrapped(field: forms.Field, setting: Setting[Any], key: str) -> forms.Field:
+    """The field in a form that is easier to fill in, unless the project has its own widget."""
+    # With USE_TZ = False, Django ignores the editor's time zone too.
+    if isinstance(field, forms.DateTimeField | forms.SplitDateTimeField) and is_aware(now()):
+        return LocalDateTimeField(field, key)
+    if type(field.widget) not in (forms.TextInput, forms.Textarea):
+        return field
+    if isinstance(field, forms.JSONField):
+        return JSONTextField(field, setting)
+    if getattr(field, "parser", None) is parse_duration:
+        return DurationField(field, setting)
+    is_own_text = setting.kind is BUILTIN["str"] and isinstance(field, forms.CharField)
+    if is_own_text and len(field.initial or "") > MAX_IN_TEXT_INPUT:
+        field.widget = forms.Textarea(field.widget.attrs)
     return field
 
 
@@ -65,9 +109,10 @@ def _fit(field: forms.Field, setting: Setting[Any], sent: str) -> None:
     if kind == "color" and not field.required:  # a picker cannot be emptied
         widget = forms.TextInput(widget.attrs)
     elif (kind in PICKERS and not _reads_back(field)) or _lacks_year(widget, value):
-        # The picker would lose something: fractions of a second, a year that it does not offer, or
-        # the UTC offset in the repeated hour at the end of daylight saving time.
-        field.initial, widget = setting.write(value), forms.TextInput(widget.attrs)
+        # The picker would lose something: fractions of a second, or a year that it does not offer.
+        local = getattr(field, "local", None)
+        field.initial = local.isoformat() if local else setting.write(value)
+        widget = forms.TextInput(widget.attrs)
     elif kind in ("email", "url", "tel"):
         widget.attrs["inputmode"] = kind
     elif kind == "number":
@@ -125,15 +170,26 @@ def _texts(field: forms.Field) -> list[str]:
     return [str(text or "") for text in texts]
 
 
-def is_untouched(setting: Setting[Any], value: Any, key: str, data: Mapping[str, Any]) -> bool:
+def is_untouched(
+    setting: Setting[Any],
+    value: Any,
+    key: str,
+    data: Mapping[str, Any],
+    *,
+    with_editor: bool = False,
+) -> bool:
     """Whether the input of `value` came back as it was shown, or was not sent at all.
 
     The texts are compared first: reading one back may change it (white space at its ends, parts of
     a second), and an untouched field must never be saved.
     """
-    field = field_of("", setting, value)
+    field = field_of("", setting, value, key, with_editor=with_editor)
     if field.widget.value_omitted_from_data(data, {}, key):
         return True
+    if isinstance(field, LocalDateTimeField):
+        field.read_fold(data)
+        if field.has_other_fold:
+            return False
     sent = field.widget.value_from_datadict(data, {}, key)
     shown = [re.sub(r"\r\n?", "\n", text) for text in _texts(field)]
     if isinstance(field.widget, forms.MultiWidget):

@@ -66,7 +66,7 @@ class StartForm(CommentForm):
     def __init__(self, state: SettingState, setting: Setting[Any], data: QueryDict | None) -> None:
         super().__init__(data and _with_units(data), auto_id="start_%s")
         value = not state.value if isinstance(state.value, bool) else state.value
-        self.fields["value"] = field_of(state.name, setting, value, self.data.get("value", ""))
+        self.fields["value"] = field_of(state.name, setting, value, "value", self.data)
         self.fields["value"].label, self.fields["value"].help_text = _("New value"), ""
         needed = Setting(None, type=int, validators=[MinValueValidator(1)])
         field = self.fields["min_requests"] = field_of(_("Requests needed"), needed, None)

@@ -38,6 +38,9 @@ THEIRS: Final = "theirs"
 class SettingsForm(WhenForm):
     """`settings` are those that may be changed here, `stored` the values in force."""
 
+    has_editors = False
+    """Whether a value is shown in the editor that its widget has (see `media`)."""
+
     def __init__(
         self,
         settings: Mapping[str, Setting[Any]],
@@ -87,7 +90,7 @@ class SettingsForm(WhenForm):
         seen = self.seen[name]
         value = value_of(setting, seen.text)
         self.fields[VALUE + name] = field_of(
-            name, setting, value, self.posted.get(VALUE + name, "")
+            name, setting, value, VALUE + name, self.posted, with_editor=self.has_editors
         )
         if seen.index or name in self.conflicting:
             self.fields[RESET + name] = forms.BooleanField(
@@ -173,7 +176,8 @@ class SettingsForm(WhenForm):
 
     def _is_untouched(self, name: str, shown: Shown) -> bool:
         setting = self.settings[name]
-        return is_untouched(setting, value_of(setting, shown.text), VALUE + name, self.data)
+        value = value_of(setting, shown.text)
+        return is_untouched(setting, value, VALUE + name, self.data, with_editor=self.has_editors)
 
     def _keeps_theirs(self, name: str) -> bool:
         return self.cleaned_data.get(CHOICE + name) == THEIRS

@@ -12,13 +12,18 @@ from django.core.validators import BaseValidator, MaxValueValidator, MinValueVal
 from django.utils.translation import gettext as _
 
 from ...schema.fields import NOTHING
+from ..differences import truncated
+from ..forms.inputs import STANDS_IN
+from ..forms.media import is_editor
 from ..forms.settings import CHOICE, RESET, VALUE, SettingsForm
+from ..forms.wrapped_fields import DurationInput, JSONTextField
 from .details import SettingDetails
 from .summary import Summary
 
 MAX_ON_ONE_LINE: Final = 40
-MAX_IN_TEXT_AREA: Final = 200
-"""The longest values, in characters, whose inputs the list shows without folding them."""
+"""The longest value, in characters, whose input the list shows without folding it."""
+MAX_SUMMARY: Final = 200
+"""More than fits on the one line of a folded value."""
 
 
 @dataclass(frozen=True)
@@ -44,8 +49,8 @@ class Row:
         if self.value is None:
             return ""
         attributes: dict[str, str | bool] = {"aria-label": self.details.label}
-        if isinstance(self.value.field.widget, forms.Textarea):
-            attributes["rows"] = "2"
+        if self.is_short and isinstance(self.value.field.widget, forms.Textarea):
+            attributes["rows"] = "1"
         return self.value.as_widget(attrs=attributes)
 
     @cached_property
@@ -55,7 +60,35 @@ class Row:
     @property
     def folded(self) -> str:
         """The text that the list shows in place of an input that is folded away."""
-        return _("empty") if self.details.value in ("", NOTHING) else self.details.value
+        field, text = self.value and self.value.field, self.details.value
+        if isinstance(field, JSONTextField) and field.has_lines:
+            text = ", ".join(field.initial.splitlines())
+        return _("empty") if text in ("", NOTHING) else truncated(text, MAX_SUMMARY)
+
+    @property
+    def is_edited_elsewhere(self) -> bool:
+        """Whether only the setting's own page has its editor, and nothing was typed here."""
+        if self.value is None or STANDS_IN not in self.value.field.widget.attrs:
+            return False
+        form: Any = self.value.form
+        return not (form.is_bound and self.details.name in form.typed_names)
+
+    @property
+    def has_editor(self) -> bool:
+        return self.value is not None and is_editor(self.value.field.widget)
+
+    @property
+    def without_script(self) -> str:
+        """A textarea for a browser without JavaScript, if the editor has no input to see."""
+        if self.value is None or not self.has_editor:
+            return ""
+        if isinstance(self.value.field.widget, forms.Textarea | forms.SelectMultiple):
+            return ""
+        attributes: dict[str, str | bool] = {
+            "id": f"{self.value.auto_id}_plain",
+            "aria-label": self.details.label,
+        }
+        return self.value.as_widget(forms.Textarea(), attributes)
 
     @property
     def limits(self) -> str:
@@ -78,8 +111,11 @@ class Row:
             return False
         widget, length = self.value.field.widget, self.details.length
         if isinstance(widget, forms.Textarea):
-            return length <= MAX_IN_TEXT_AREA and not self.details.setting.is_secret
-        is_one_line = isinstance(widget, (forms.widgets.Input, forms.Select))
+            is_text = not (
+                isinstance(self.value.field, JSONTextField) or self.details.setting.is_secret
+            )
+            return is_text and length <= MAX_ON_ONE_LINE and "\n" not in self.details.value
+        is_one_line = isinstance(widget, (forms.widgets.Input, forms.Select, DurationInput))
         if isinstance(widget, forms.FileInput):
             return self.details.value == NOTHING
         is_shown = not isinstance(widget, (forms.PasswordInput, forms.SelectMultiple))

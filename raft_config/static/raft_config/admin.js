@@ -81,6 +81,12 @@ function gatherChanges(form) {
   }
   form.addEventListener("input", apply);
   form.addEventListener("keyup", apply); // half a date is no input yet
+  // A calendar or a colour picker fills in its field without an input event.
+  ["change", "click", "focusin"].forEach((type) => document.addEventListener(type, () => setTimeout(apply)));
+  // A widget may bring constraints of its own. Those of an untouched field must not stop a save.
+  form.addEventListener("click", ({ target }) => {
+    if (target.type === "submit") form.noValidate = !Array.from(form.querySelectorAll("[name]:invalid")).some(isChanged);
+  });
   // The browser refuses to send half a date, and can only say so where it is seen.
   form.addEventListener("invalid", ({ target }) => {
     for (let each = target; each !== form; each = each.parentElement) {

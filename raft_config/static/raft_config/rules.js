@@ -53,6 +53,17 @@
     return values.length ? values : [""];
   }
 
+  /* A text input would join the lines of a pasted column with spaces. `replace` gets its cells,
+     between the values that the input had. */
+  const onPastedColumn = (operator, replace) => (event) => {
+    const cells = event.clipboardData.getData("text").split(/[\r\n\t]+/).map((cell) => cell.trim()).filter(Boolean);
+    if (cells.length < 2) return;
+    event.preventDefault();
+    const { value, selectionStart, selectionEnd } = event.target;
+    const [before, after] = [value.slice(0, selectionStart), value.slice(selectionEnd)].map((text) => valuesIn(text, operator).filter(Boolean));
+    replace([...before, ...cells, ...after]);
+  };
+
   /* The controls of one clause. A list is never drawn again while it has the focus: it would forget
      the letters that were typed into it. */
   function clauseControls(clause, update) {
@@ -73,7 +84,7 @@
         ...operands.flatMap((operand, place) => [
           isChosen
             ? required(select(words.operand, choices, operand, setter(place, String)))
-            : input(words.operand, isSplit && valuesIn(operand, operator).length > 1 ? `"${operand}"` : operand, setter(place, (text) => (isSplit ? valuesIn(text, operator) : text))),
+            : input(words.operand, isSplit && valuesIn(operand, operator).length > 1 ? `"${operand}"` : operand, setter(place, (text) => (isSplit ? valuesIn(text, operator) : text)), isSplit && { onpaste: onPastedColumn(operator, (pasted) => changeList(() => operands.splice(place, 1, ...pasted))()) }),
           ...(operands.length > 1 ? [button("×", words.removeOperand, changeList(() => operands.splice(place, 1)))] : []),
         ]),
         ...(LISTS.includes(operator) ? [button("+", words.addOperand, changeList(() => operands.push("")))] : []),

@@ -1,0 +1,133 @@
+"""The input of a datetime, which is in the editor's time zone, as in Django's admin.
+
+When the clocks go back, an hour occurs twice. For such a time a select asks which one is meant.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime, timezone, tzinfo
+from typing import Any, Final
+
+from django import forms
+from django.core.exceptions import ValidationError
+from django.utils.timezone import get_current_timezone, is_aware, override
+from django.utils.translation import gettext as _
+
+from .wrapped_fields import WrappedField
+
+FOLD: Final = "-fold"
+"""Follows the name of the input in that of the select. Its values are those of `datetime.fold`."""
+
+
+class LocalDateTimeField(WrappedField):
+    """Wraps a DateTimeField or a SplitDateTimeField."""
+
+    inner: Any
+
+    def __init__(self, inner: forms.Field, key: str) -> None:
+        super().__init__(inner, inner.widget)
+        self.key = key
+        self.zone = self.inner.time_zone = get_current_timezone()
+        self.hint = _("Time zone: %s") % self.zone
+        is_instant = isinstance(self.initial, datetime) and is_aware(self.initial)
+        self.local = self.initial.astimezone(self.zone) if is_instant else None
+        """The time in the input."""
+        self.shown_fold = (
+            str(self.local.fold) if self.local and self._occurs_twice(self.local) else ""
+        )
+        self.fold = self.shown_fold
+
+    def read_fold(self, data: Mapping[str, Any]) -> None:
+        """Take the choice in the select from the data of the form."""
+        if not self.widget.value_omitted_from_data(data, {}, self.key):
+            self.local = self._local_time(self.widget.value_from_datadict(data, {}, self.key))
+            self.fold = data.get(self.key + FOLD, "") if self._occurs_twice(self.local) else ""
+
+    @property
+    def has_other_fold(self) -> bool:
+        """Whether the select was changed, which changes the value even if the text is the same."""
+        return bool(self.fold) and self.fold != self.shown_fold
+
+    @property
+    def fold_select(self) -> str:
+        """The select, or "" unless the time occurs twice."""
+        if not self._occurs_twice(self.local):
+            return ""
+        first, second = (timezone(offset).tzname(None) for offset in self._offsets(self.local))
+        choices = [
+            ("", _("Which one?")),
+            ("0", _("Before the clocks go back (%s)") % first),
+            ("1", _("After the clocks go back (%s)") % second),
+        ]
+        select = forms.Select({"class": "raft-unit", "aria-label": _("Which one?")}, choices)
+        return select.render(self.key + FOLD, self.fold)
+
+    def prepare_value(self, value: Any) -> Any:
+        return self.inner.prepare_value(value)
+
+    def to_python(self, value: Any) -> Any:
+        return self._parse(value, self._zone_of(value))
+
+    def clean(self, value: Any) -> Any:
+        if self.disabled:
+            return self.initial
+        self.inner.time_zone = self._zone_of(value)
+        try:
+            return self.inner.clean(value)
+        finally:
+            self.inner.time_zone = self.zone
+
+    def has_changed(self, initial: Any, data: Any) -> bool:
+        try:
+            sent = self.to_python(data)
+        except ValidationError:
+            return not self.disabled
+        # Python takes a time in a repeated hour as unequal to any time in another zone.
+        before, after = (moment and moment.timestamp() for moment in (initial, sent))
+        return not self.disabled and before != after
+
+    def _zone_of(self, data: Any) -> tzinfo:
+        """The zone in which the data has one meaning. Raises ValidationError if there is none."""
+        local = self._local_time(data)
+        if local is None:
+            return self.zone
+        first, second = self._offsets(local)
+        if first == second:
+            return self.zone
+        if first < second:
+            problem = _("This time does not exist in %s, because the clocks go forward.")
+            raise ValidationError(problem % self.zone, code="nonexistent")
+        if self.fold not in ("0", "1"):
+            problem = _("This time occurs twice in %s. Choose which one you mean.")
+            raise ValidationError(problem % self.zone, code="ambiguous")
+        return timezone(second if self.fold == "1" else first)
+
+    def _local_time(self, data: Any) -> datetime | None:
+        """The submitted time on the clock; None if it is empty, invalid, or has its own offset."""
+        try:
+            in_utc, elsewhere = (self._parse(data, zone) for zone in (timezone.utc, timezone.max))
+        except (OverflowError, ValidationError):
+            return None
+        return None if in_utc == elsewhere else in_utc
+
+    def _parse(self, data: Any, zone: tzinfo) -> Any:
+        """The datetime, without running the validators."""
+        self.inner.time_zone = zone
+        try:
+            if not isinstance(self.inner, forms.MultiValueField):
+                return self.inner.to_python(data)
+            parts = zip(self.inner.fields, data, strict=False)
+            with override(zone):
+                return self.inner.compress([field.to_python(part) for field, part in parts])
+        finally:
+            self.inner.time_zone = self.zone
+
+    def _offsets(self, local: Any) -> list[Any]:
+        return [local.replace(tzinfo=self.zone, fold=fold).utcoffset() for fold in (0, 1)]
+
+    def _occurs_twice(self, local: Any) -> bool:
+        if not isinstance(local, datetime):
+            return False
+        first, second = self._offsets(local)
+        return bool(first > second)

@@ -1,0 +1,36 @@
+"""A project's widgets that have scripts or stylesheets.
+
+An editor for rich text or JSON rewrites its value even if nobody touches it. So it is shown only
+for the value on the page of its own setting. Elsewhere a plain input stands in for it.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from django import forms
+from django.contrib.admin import ModelAdmin
+
+_FILLED_IN: Final = (forms.widgets.Input, forms.widgets.ChoiceWidget, forms.MultiWidget)
+
+
+def is_editor(widget: forms.Widget) -> bool:
+    """Whether a script replaces the input. A calendar or a colour picker only fills it in."""
+    if not widget.media.render_js():
+        return False
+    is_replaced = widget.is_hidden or isinstance(widget, forms.SelectMultiple)
+    return is_replaced or not isinstance(widget, _FILLED_IN)
+
+
+def stand_in(editor: forms.Widget) -> forms.Widget:
+    """A widget without scripts that submits the same data."""
+    if isinstance(editor, forms.SelectMultiple):
+        return forms.SelectMultiple(choices=editor.choices)
+    return forms.Textarea()
+
+
+def media_of(form: forms.BaseForm | None, admin: ModelAdmin[Any]) -> forms.Media | None:
+    """The Media of a form, after what Django's admin loads for any form; None if it has none."""
+    if form is None or not (media := form.media).render():
+        return None
+    return admin.media + media

@@ -1,0 +1,211 @@
+"""Inputs for people who do not program, which still take what programs post."""
+
+from __future__ import annotations
+
+import datetime as dt
+
+import pytest
+from django import forms
+from django.contrib.admin.widgets import AdminDateWidget
+from django.utils import timezone, translation
+from django.utils.translation import gettext_lazy
+
+from raft_config import config
+from raft_config.live.states import current_state
+from raft_config.schema import Setting
+
+from .conftest import EDIT, LIST, markup_of, text_of
+
+OWN_PAGE = f"{EDIT}?name=KEY"
+UTC = dt.timezone.utc
+HALF_HOUR = dt.timedelta(minutes=30)
+
+
+@pytest.fixture
+def declare(settings):
+    def declare(setting):
+        declared = {"KEY": setting, "LIMIT": Setting(10)}
+        settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+
+    return declare
+
+
+@pytest.mark.parametrize(
+    ("default", "typed", "expected"),
+    [
+        (["a"], " ada \r\n\r\nDoe, John\r\n[draft]\r\n7\r\n", ["ada", "Doe, John", "[draft]", "7"]),
+        ([], "[::1]", ["[::1]"]),
+        (["a"], "", []),
+        ([1], "5\n-20\n2,5", [5, -20, 2.5]),
+        ([0.5], "2", [2.0]),
+        (["a"], '["b", 1]', ["b", 1]),
+        ([1], "[2, 3]", [2, 3]),
+        ({"a": 1}, '{"a":2}', {"a": 2}),
+    ],
+)
+def test_list_takes_one_item_on_each_line_or_json(editor, declare, default, typed, expected):
+    declare(Setting(default))
+    editor.send(LIST, KEY=typed)
+    assert repr(config.KEY) == repr(expected)
+
+
+@pytest.mark.parametrize(
+    ("value", "shown"),
+    [
+        (["ada", "bob"], "ada\nbob"),
+        ([5, 1.234], "5\n1.2340"),
+        ([" ada"], '[\n  " ada"\n]'),
+        (["a", ""], '[\n  "a",\n  ""\n]'),
+        (["null"], '[\n  "null"\n]'),
+        ([True], "[\n  true\n]"),
+        ({"ä": [1]}, '{\n  "ä": [\n    1\n  ]\n}'),
+    ],
+)
+def test_value_that_lines_would_alter_is_shown_as_indented_json(editor, declare, value, shown):
+    declare(Setting(value))
+    assert editor.form(LIST)["value-KEY"] == shown
+    assert "Nothing was changed." in text_of(editor.send(OWN_PAGE))
+
+
+@pytest.mark.parametrize(
+    ("default", "typed", "problem"),
+    [
+        ([1], "1\n\nmany", "Line 3: “many” is not a number."),
+        ([1], "1,500", "Line 1: “1,500” has two meanings."),
+        (["a"], "ada\tLondon", "Line 1: This has several columns."),
+        (["a"], '["ada",\n"bob"', "Line 2: This is not valid JSON."),
+        ({}, '{\n"a": 1\n"b": 2}', "Line 3: This is not valid JSON."),
+        ({}, '{"a": 1, "a": 2}', "The value has a duplicate key."),
+    ],
+)
+def test_mistake_names_its_line_and_stays_as_typed(editor, declare, default, typed, problem):
+    declare(Setting(default))
+    page = editor.send(LIST, 200, KEY=typed)
+    assert problem in text_of(page)
+    assert page.context["form"]["value-KEY"].value() == typed
+
+
+@pytest.mark.parametrize(
+    ("typed", "unit", "seconds"),
+    [
+        ("45", "m", 2700),
+        ("30", "h", 108_000),
+        ("1,5", "d", 129_600),
+        ("00:45:00", "m", 2700),
+        ("90s", "m", 90),
+        ("45", None, 45),
+    ],
+)
+def test_duration_is_a_number_and_a_unit(editor, declare, typed, unit, seconds):
+    declare(Setting(HALF_HOUR))
+    shown = editor.form(LIST)
+    assert (shown["value-KEY"], shown["value-KEY-unit"]) == ("30", "m")
+    editor.send(LIST, KEY=typed, value__KEY__unit=unit)
+    assert config.KEY.total_seconds() == seconds
+
+
+@pytest.mark.parametrize("typed", ["soon", "1e99", "nan"])
+def test_duration_that_is_not_a_number_is_refused(editor, declare, typed):
+    declare(Setting(HALF_HOUR))
+    assert "Enter a number, and choose its unit." in text_of(editor.send(LIST, 200, KEY=typed))
+
+
+@pytest.fixture(params=[dt.datetime, forms.SplitDateTimeField])
+def enter_time(request, editor, declare):
+    """An editor in Los Angeles, on a site in another zone."""
+    declare(Setting(None, type=request.param))
+
+    def enter(day, clock, status=302, **more):
+        if request.param is dt.datetime:
+            return editor.send(LIST, status, KEY=f"{day}T{clock}", **more)
+        return editor.send(LIST, status, value__KEY_0=day, value__KEY_1=clock, **more)
+
+    with timezone.override("America/Los_Angeles"):
+        yield enter
+
+
+def test_datetime_is_in_the_zone_that_its_input_names(editor, enter_time):
+    page = enter_time("2030-07-01", "09:00")
+    assert dt.datetime(2030, 7, 1, 16, tzinfo=UTC) == config.KEY
+    assert "Time zone: America/Los_Angeles" in text_of(page)
+    assert "2030-07-01 09:00:00-07:00" in text_of(page)
+    assert any(text.endswith("09:00:00") for text in editor.form(OWN_PAGE).values())
+    config.KEY = "2030-07-01T09:00"
+    assert config.KEY.astimezone(timezone.get_default_timezone()).hour == 9
+
+
+def test_hour_that_occurs_twice_asks_which_one_is_meant(editor, enter_time):
+    page = enter_time("2030-11-03", "01:30", 200)
+    assert "This time occurs twice in America/Los_Angeles." in text_of(page)
+    assert "After the clocks go back (UTC-08:00)" in text_of(page)
+    editor.send_again(page, value__KEY__fold="1")
+    assert dt.datetime(2030, 11, 3, 9, 30, tzinfo=UTC) == config.KEY
+    assert "Nothing was changed." in text_of(editor.send(LIST))
+    editor.send(OWN_PAGE, value__KEY__fold="0")
+    assert dt.datetime(2030, 11, 3, 8, 30, tzinfo=UTC) == config.KEY
+
+
+def test_hour_that_is_skipped_is_refused(enter_time):
+    assert "This time does not exist in" in text_of(enter_time("2030-03-10", "02:30", 200))
+
+
+def test_datetime_with_an_offset_keeps_it(editor, declare):
+    declare(Setting(None, type=dt.datetime))
+    with timezone.override("America/Los_Angeles"):
+        editor.send(LIST, KEY="2030-11-03T01:30+01:00")
+    assert dt.datetime(2030, 11, 3, 0, 30, tzinfo=UTC) == config.KEY
+
+
+@pytest.mark.parametrize(
+    ("typed", "condition"),
+    [
+        ("user is one of ada\r\nbob\r\n", "user is one of ada, bob"),
+        ("user is one of\nada\nDoe, John", 'user is one of ada, "Doe, John"'),
+        ("user is not ada,\nbob, eve\nand staff", "user is not ada, bob, eve and staff"),
+        ("user is ada and\nstaff", "user is ada and staff"),
+    ],
+)
+def test_column_pasted_into_a_condition_is_a_list(editor, declare, typed, condition):
+    declare(Setting(default=False))
+    editor.send(OWN_PAGE, if__0=typed)
+    assert current_state("KEY").conditional.cases == ((condition, True),)
+
+
+class RichText(forms.Textarea):
+    class Media:
+        js = ("shop/rich.js",)
+
+
+def test_editor_is_loaded_only_on_the_page_of_its_setting(editor, declare):
+    declare(Setting("Be kind", type=lambda: forms.CharField(widget=RichText({"class": "rich"}))))
+    own = markup_of(editor.get(OWN_PAGE))
+    assert (own.count("shop/rich.js"), own.count('class="rich"')) == (1, 1)
+    for url in (LIST, f"{EDIT}?group="):
+        assert "rich" not in markup_of(editor.get(url))
+    editor.send(LIST, KEY="Be brief")
+    assert config.KEY == "Be brief"
+
+
+def test_calendar_is_loaded_with_the_scripts_that_it_needs(editor, declare):
+    declare(Setting(None, type=lambda: forms.DateField(widget=AdminDateWidget)))
+    for url in (LIST, OWN_PAGE):
+        page = markup_of(editor.get(url))
+        assert page.index("jsi18n") < page.index("DateTimeShortcuts.js")
+        assert "core.js" in page
+
+
+def test_label_is_shown_and_found_beside_the_name_in_the_code(editor, declare):
+    declare(Setting(1, label=gettext_lazy("Password")))
+    with translation.override("de"):
+        assert "Passwort KEY" in editor.text(LIST)
+    for word in ("passw", "key"):
+        assert "1 of 2" in editor.text(f"{LIST}?q={word}")
+    assert "<h1>Password</h1>" in markup_of(editor.get(OWN_PAGE))
+    assert "config.KEY" in editor.text(OWN_PAGE)
+
+
+def test_list_without_groups_has_no_heading_and_no_filter_for_them(editor, declare):
+    declare(Setting(1))
+    page = editor.text(LIST)
+    assert "Live settings" in page
+    assert "without a group" not in page.lower()
