@@ -34,7 +34,7 @@ PAGES = ["docs/architecture.md"]
 PAGES_ABOUT_THE_PROJECT = ["docs/settings.md", "docs/using.md"]
 
 RUN_BY_THEIR_OWN_TEST = {
-    "README.md": ("installed/test_quickstart.py", 3),
+    "README.md": ("installed/test_quickstart.py", 4),
     "docs/api.md": ("api/test_page.py", 8),
     "docs/approval.md": ("approval/test_page.py", 4),
     "docs/cli.md": ("cli/test_pages.py", 4),
@@ -46,8 +46,8 @@ RUN_BY_THEIR_OWN_TEST = {
     "docs/one-database.md": ("e2e/test_one_database.py", 4),
     "docs/openfeature.md": ("cli/test_pages.py", 2),
     "docs/operations.md": ("cluster/test_page.py", 8),
-    "docs/quickstart.md": ("installed/test_quickstart.py", 4),
-    "docs/recipes.md": ("test_recipes.py", 22),
+    "docs/quickstart.md": ("installed/test_quickstart.py", 5),
+    "docs/recipes.md": ("test_recipes.py", 23),
     "docs/rollouts.md": ("cli/test_pages.py", 4),
     "docs/testing.md": ("test_project_tests.py", 3),
     "docs/three-servers.md": ("installed/test_three_servers.py", 19),

@@ -42,6 +42,8 @@ def migrated(tmp_path_factory):
     other_django = "before" if django.VERSION >= (6, 1) else "from"
     lines = SITE
     for name, remark, code in FILES:
+        if "/migrations/" in name:
+            continue  # it has a test of its own
         if name != "settings.py":
             project.write(name, code)
         elif other_django not in remark:
@@ -105,3 +107,31 @@ def test_settings_of_staging_reach_production_and_the_others_stay(copy):
     found = json.loads(production.run("django", "shell", "-v0", "-c", program))
     wanted = {"WARRANTY_MONTHS": 36, "SIZES": ["XL"], "MAINTENANCE": False, "API_RATE": 5}
     assert {name: found[name] for name in wanted} == wanted
+
+
+OPTIONS = """
+from django.db import models
+class SiteOptions(models.Model):
+    warranty = models.IntegerField()
+    is_closed = models.BooleanField()
+"""
+
+
+def test_migration_copies_the_values_of_a_model_but_not_over_a_newer_one(copy):
+    site = copy()
+    settings = (site.folder / "site_settings.py").read_text()
+    site.write("site_settings.py", f'{settings}\nINSTALLED_APPS += ["options"]\n')
+    site.write("options/models.py", OPTIONS)
+    site.run("django", "makemigrations", "options")
+    site.run("django", "migrate", "raft_config", "zero")  # both arrive with one deployment
+    site.run("django", "migrate", "options")
+    site.run("django", "shell", "-c", "SiteOptions.objects.create(warranty=36, is_closed=True)")
+    site.write(*next((name, code) for name, _remark, code in FILES if "/migrations/" in name))
+    site.run("django", "migrate")
+    assert site.run("django", "raft_config", "get", "WARRANTY_MONTHS") == "36\n"
+
+    site.run("django", "raft_config", "set", "WARRANTY_MONTHS=12")
+    site.run("django", "migrate", "options", "0001")
+    site.run("django", "migrate")
+    program = "from raft_config import config; print(config.WARRANTY_MONTHS, config.MAINTENANCE)"
+    assert site.run("django", "shell", "-v0", "-c", program) == "12 True\n"

@@ -26,6 +26,7 @@ from typing import TYPE_CHECKING, Any
 from ..exceptions import SchemaError as SchemaError
 
 if TYPE_CHECKING:
+    from . import enums as enums
     from . import text as text
     from .conditions import Conditional as Conditional
     from .conditions import for_everybody as for_everybody

@@ -39,10 +39,16 @@ def printed(snippet: str) -> str:
 
 
 def test_few_lines_of_the_readme_are_enough(site: Site) -> None:
-    settings, reading = blocks("README.md", "Use it", "python")
+    settings, reading, declaring = blocks("README.md", "Use it", "python")
     site.append("settings.py", settings)
     site.follow(*blocks("README.md", "Use it", "console"))
     assert site.shell(printed(reading)) == "30\n"
+    assert blocks(PAGE, "6. Give it a type", "python") == [declaring]
+    site.manage("startapp", "shop")
+    site.append("settings.py", 'INSTALLED_APPS += ["shop"]')
+    (site.folder / "shop/raft_settings.py").write_text(declaring)
+    site.manage("raft_config", "set", "SHOP_PAGE_SIZE=12")
+    assert site.shell("from shop.raft_settings import Shop; print(Shop.PAGE_SIZE)") == "12\n"
 
 
 def test_one_node_is_set_up_in_five_steps(site: Site) -> None:
