@@ -11,15 +11,17 @@ The previous release uses a single row, ID. Its processes may still run during a
 from __future__ import annotations
 
 import json
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from dataclasses import dataclass, field, replace
-from typing import Final
+from functools import wraps
+from typing import Any, Final, TypeVar, cast
 
 from django.db.models import Q, QuerySet
 
 from ..core.encoding import Decoder, dump_json
 from ..models import RolloutCounts
 from .buckets import Tally
+from .counts_file import database_of_counts
 from .durability import relaxed_transaction
 from .queries import insert_if_missing
 
@@ -85,12 +87,33 @@ class _Own:
     tally: Tally = field(default_factory=Tally)
 
 
+Method = TypeVar("Method", bound=Callable[..., Any])
+
+
+def _in_database_of_counts(method: Method, *, for_writing: bool) -> Method:
+    @wraps(method)
+    def run(tallies: Tallies, *arguments: Any, **options: Any) -> Any:
+        with database_of_counts(tallies.alias, for_writing=for_writing) as alias:
+            return method(Tallies(alias), *arguments, **options)
+
+    return cast("Method", run)
+
+
+def _reading(method: Method) -> Method:
+    return _in_database_of_counts(method, for_writing=False)
+
+
+def _writing(method: Method) -> Method:
+    return _in_database_of_counts(method, for_writing=True)
+
+
 class Tallies:
-    """The rows of the node in the database `alias`."""
+    """The rows of the node whose database is `alias`. They may be in the `counts_file`."""
 
     def __init__(self, alias: str) -> None:
         self.alias = alias
 
+    @_writing
     def add(self, tally: Tally, now: float, answered: Collection[str] = ()) -> None:
         """Add to this node's tally, or replace that of another step. See `Group.settled`."""
         with relaxed_transaction(self.alias):
@@ -100,6 +123,7 @@ class Tallies:
             found = tally + (own if own.is_for(tally.rollout, tally.step) else Tally())
             row.update(own=dump_json(_Own(found.settled(now, answered))))
 
+    @_reading
     def own(self, rollout: str) -> Tally:
         """This node's tally, including the sums that the previous release has counted.
 
@@ -110,12 +134,14 @@ class Tallies:
         earlier = _DECODER.decode(Tally, json.loads(texts.get(rollout, "{}")))
         return own + earlier if earlier.is_for(own.rollout, own.step) else own
 
+    @_reading
     def current(self, now: float) -> tuple[Tally, ...]:
         """This node's tallies, for the other nodes."""
         rows = self._rows().filter(pk__endswith=COUNTS, looked_at__gt=now - CURRENT_SECONDS)
         keys = rows.exclude(own="{}").order_by("rollout").values_list("rollout", flat=True)
         return tuple(self.own(key.removesuffix(COUNTS)) for key in keys)
 
+    @_writing
     def claim(self, key: str, now: float, seconds: float) -> bool:
         """True for one process of the node in that many seconds, also if the clock was set back."""
         is_due = Q(looked_at__lte=now - seconds) | Q(looked_at__gt=now + CURRENT_SECONDS)
@@ -125,6 +151,7 @@ class Tallies:
                 return bool(self._row(key).filter(is_due).update(looked_at=now))
         return False
 
+    @_reading
     def progress(self, rollout: str) -> Progress:
         """The stored progress; that of the previous release until this one has stored its own."""
         rows = self._both(rollout, GUARD).exclude(progress="{}")
@@ -133,6 +160,7 @@ class Tallies:
             return _progress(text)
         return replace(_progress(texts.get(rollout, "{}")), others=(), missing=())
 
+    @_writing
     def note(self, rollout: str, progress: Progress) -> None:
         with relaxed_transaction(self.alias):
             self._row(rollout + GUARD).update(progress=dump_json(progress))
@@ -150,6 +178,7 @@ class Tallies:
         with relaxed_transaction(self.alias):
             self._row(rollout).filter(progress=text).update(progress=dump_json(found))
 
+    @_writing
     def forget(self, before: float) -> None:
         self._rows().filter(looked_at__lt=before).delete()
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import socket
 import time
 from base64 import b64encode
 from email.utils import formatdate
@@ -16,9 +17,11 @@ from standardwebhooks import Webhook
 
 from raft_config import config, metrics
 from raft_config.conf.targets import KINDS
+from raft_config.live.notify import channels
 from raft_config.live.notify import sender as sending
 
 from ..cli.conftest import run
+from ..peers import PATIENCE_SECONDS
 from .conftest import codes, look, send
 from .receivers import SECRET, TOKEN
 
@@ -150,6 +153,24 @@ def test_refused_address_is_a_finding_and_holds_up_nobody(configure, mailbox):
     assert recipients(mailbox) == 3 * [["ada@example.com"]]
     configure({**TEAM, "MAIL": TEAM["MAIL"][:1]})
     assert codes() == []
+
+
+def test_attempt_to_reach_a_silent_mail_server_ends(configure, mailbox, settings, monkeypatch):
+    """Without a timeout of the project, its thread and its socket would stay for ever."""
+    configure(TEAM)
+    config.set("LIMIT", 1)
+    monkeypatch.setattr(channels, "ANSWER_SECONDS", 0.05)
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        port = silent.getsockname()[1]
+        if django.VERSION >= (6, 1):
+            options = {"OPTIONS": {"host": "127.0.0.1", "port": port}}
+            settings.MAILERS = {"default": settings.MAILERS["default"] | options}
+        else:
+            settings.EMAIL_PORT = port
+        assert run("notify", "--send").lines[0].startswith("team: 1 waiting: failed")
+        with silent.accept()[0] as line:
+            line.settimeout(PATIENCE_SECONDS)
+            assert line.recv(1) == b""
 
 
 def test_mail_that_reaches_nobody_waits(configure, mailbox):

@@ -1,3 +1,4 @@
+import subprocess
 import sys
 from contextlib import ExitStack
 from functools import cache
@@ -14,7 +15,7 @@ from raft_config.storage.vendors import SQLite
 from ..lone import store
 from ..peers import eventually
 from .containers import Command
-from .databases import MariaDB, Network, PostgreSQL, run
+from .databases import MariaDB, Network, PostgreSQL, as_postgres, free_port, program, run
 from .stand_in import Database, pollers, refresher
 
 SERVERS = {driver: kind for kind in (PostgreSQL, MariaDB) for driver in kind.drivers}
@@ -71,6 +72,21 @@ class Site:
         container = kind(self.folder, entry, self.driver, **options).start()
         self.stack.callback(container.close)
         return container
+
+    def start_pooler(self, mode, places):
+        """Start PgBouncer before the server, and return its port."""
+        port, path = free_port(), self.server.folder / "pgbouncer.ini"
+        path.write_text(
+            f"[databases]\n* = host=127.0.0.1 port={self.server.port} user=postgres\n"
+            f"[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\n"
+            f"auth_type = any\npool_mode = {mode}\ndefault_pool_size = {places}\n"
+            "log_connections = 0\nlog_disconnections = 0\n"
+        )
+        command = [*as_postgres(), program("pgbouncer", "/usr/sbin"), path]
+        pooler = self.stack.enter_context(subprocess.Popen(command, stderr=subprocess.PIPE))  # noqa: S603
+        self.stack.callback(pooler.kill)
+        assert any(b"process up" in line for line in pooler.stderr)
+        return port
 
     def switch_off(self):
         self.editor.do("config.switch_off('SALE')")

@@ -7,7 +7,7 @@ import pytest
 
 from ..peers import eventually
 from .containers import KINDS, Command
-from .databases import as_postgres, free_port, program, run
+from .databases import run
 
 pytestmark = pytest.mark.long
 
@@ -25,16 +25,7 @@ def test_postgresql_reports_a_change_without_any_poll(site):
 
 @pytest.mark.parametrize("driver", ["psycopg"])
 def test_nobody_listens_behind_pgbouncer_and_changes_arrive(site):
-    port, path = free_port(), site.server.folder / "pgbouncer.ini"
-    path.write_text(
-        f"[databases]\nshop = host=127.0.0.1 port={site.server.port} user=postgres\n"
-        f"[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\n"
-        "auth_type = any\npool_mode = transaction\ndefault_pool_size = 1\n"
-    )
-    command = [*as_postgres(), program("pgbouncer", "/usr/sbin"), path]
-    pooler = site.stack.enter_context(subprocess.Popen(command, stderr=subprocess.PIPE))  # noqa: S603
-    site.stack.callback(pooler.kill)
-    assert any(b"process up" in line for line in pooler.stderr)
+    port = site.start_pooler("transaction", places=1)
     reader, writer = (site.start(Command, port) for _ in range(2))
     assert reader.do("config.SALE") is True
     writer.do("config.switch_off('SALE')")
@@ -42,6 +33,60 @@ def test_nobody_listens_behind_pgbouncer_and_changes_arrive(site):
     query = "SELECT pg_listening_channels() UNION ALL SELECT current_setting('lock_timeout')"
     assert writer.do(f"connection.cursor().execute({query!r}).fetchall()") == [["0"]]
     assert reader.log() == writer.log() == ""
+
+
+@pytest.mark.parametrize("driver", ["psycopg"])
+def test_idle_web_process_leaves_the_only_place_of_a_session_pooler_to_the_site(site):
+    server = site.start(KINDS["gunicorn"], port := site.start_pooler("session", places=1))
+    assert server.probe()["sale"] is True
+    other = site.start(Command, port)
+    assert other.do("connection.cursor().execute('SELECT 1').fetchall()") == [[1]]
+
+
+@pytest.mark.follows("values-not-loaded")
+@pytest.mark.parametrize("driver", ["psycopg"])
+def test_doctor_tries_the_connection_that_a_read_uses(site):
+    """Only the site's own code knows the right user, until that is put into DATABASES."""
+    script = (
+        "import django; django.setup(); from django.db import connection;"
+        "connection.settings_dict = connection.settings_dict | {'USER': 'postgres'};"
+        "from django.core.management import call_command; call_command('raft_doctor')"
+    )
+
+    def doctor(user):
+        options = Command(site.folder, site.server.entry() | {"USER": user}, site.driver).options
+        command = [sys.executable, "-c", script]
+        return subprocess.run(command, capture_output=True, text=True, check=False, **options)  # noqa: S603
+
+    wrong, right = doctor("nobody"), doctor("postgres")
+    assert (wrong.returncode, right.returncode) == (1, 0), right.stdout
+    assert "values-not-loaded" in wrong.stdout
+
+
+@pytest.mark.parametrize("driver", ["psycopg"])
+def test_own_connection_logs_in_as_the_pool_does_and_has_a_name(site):
+    script = """
+import django, psycopg
+from django.conf import settings
+
+class WithUser(psycopg.Connection):
+    @classmethod
+    def connect(cls, *arguments, **options):
+        return super().connect(*arguments, **options | {"user": "postgres"})
+
+pool = {"pool": {"connection_class": WithUser}}
+settings.DATABASES["default"] |= {"USER": "nobody", "CONN_MAX_AGE": 0, "OPTIONS": pool}
+django.setup()
+from raft_config import config
+from raft_config.conf import get_config
+from raft_config.process.refresher import refresher_of
+from raft_config.storage.queries import select
+
+name = refresher_of(get_config()).query(lambda: select("default", "SHOW application_name"))
+print(config.SALE, name)
+"""
+    options = Command(site.folder, site.server.entry(), site.driver).options
+    assert run(sys.executable, "-c", script, **options) == b"True [('raft_config',)]\n"
 
 
 @pytest.mark.parametrize("driver", ["psycopg", "mysqlclient"])

@@ -79,11 +79,13 @@ def _check_project(node: Node) -> Iterator[Finding]:
 
 
 def _check_values() -> Iterator[Finding]:
-    """What is stored or scheduled, but cannot be read. A missing key has a finding of its own."""
+    """What a read cannot load or decode. A missing key has a finding of its own."""
     try:
         loaded = latest()
     except ConfigurationError:  # the checks report it
         return
+    if (problem := loaded.refresher.problem) is not None:
+        yield findings.VALUES_NOT_LOADED("node", problem=str(problem).partition("\n")[0])
     for name, error in loaded.unreadable.items():
         if not isinstance(error, DecryptionError):
             yield findings.UNREADABLE_VALUE(name, name=name, problem=localized_message(error))

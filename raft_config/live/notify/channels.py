@@ -184,7 +184,7 @@ def _mail(target: Target, message: Message, reached: Sequence[str]) -> Outcome:
     mail = EmailMessage(message.subject, message.text, to=[*waiting.values()], headers=headers)
     try:
         # The thread ends just after the attempt is given up.
-        is_sent, refusals = send_noting_refusals(mail, ANSWER_SECONDS + 1)
+        is_sent, refusals = send_noting_refusals(mail, ANSWER_SECONDS * 1.1)
         if not is_sent:
             return Outcome("the mail backend has sent nothing", reached=reached)
         reached = [*reached, *sorted(waiting.keys() - map(_envelope, refusals))]

@@ -53,6 +53,17 @@ def map_words(path: str, count: int) -> tuple[memoryview, int]:
         os.close(descriptor)
 
 
+def create_shared(path: Path) -> None:
+    """Create an empty file for all processes of the node, unless it exists. Raises OSError."""
+    if path.exists():
+        return  # closing a descriptor would release SQLite's locks on the file
+    descriptor = os.open(path, os.O_RDWR | os.O_CREAT | getattr(os, "O_NOFOLLOW", 0), 0o600)
+    try:
+        _share_like_folder(descriptor, path.parent)
+    finally:
+        os.close(descriptor)
+
+
 def _share_like_folder(descriptor: int, folder: Path) -> None:
     """Let those who may write in the folder use the file: a web server and a worker, for example.
 

@@ -105,6 +105,20 @@ DATABASE_LOGS_STATEMENTS: Final = error(
 """MySQL and MariaDB say `impossible to write to binary log`. A node writes at `READ COMMITTED`,
 which needs a log of rows. Do not turn the binary log off: replicas and backups may depend on it.
 """
+VALUES_NOT_LOADED: Final = error(
+    "values-not-loaded",
+    noop(
+        "The site reaches its database, but the app's own connection does not, so settings have "
+        "their defaults or old values. %(problem)s"
+    ),
+    noop(
+        "Put everything that is needed to log in into the entry in DATABASES, and allow one more "
+        "connection for each process."
+    ),
+)
+"""Reads use [a connection of their own](processes.md), outside any pool. It lacks a password that
+only a third-party pool or your own code gives to the site's connection.
+"""
 DATABASE_FAULTS: Final[Mapping[str, FindingType]] = {
     WriteFault.READ_ONLY: DATABASE_READ_ONLY,
     WriteFault.FULL: DATABASE_FULL,
