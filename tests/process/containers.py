@@ -34,7 +34,7 @@ class Container:
     """Whether it has a receiver of `config_changed`, and a thread that can call it."""
     path = ""
 
-    def __init__(self, folder, entry, driver, *, times=None, code=ROOT):
+    def __init__(self, folder, entry, driver, *, times=None, code=ROOT, variables=None):
         self.folder = folder / uuid.uuid4().hex
         self.folder.mkdir()
         times = PATIENT | (times or {}) if code == ROOT else {}
@@ -47,7 +47,7 @@ class Container:
             "SITE_TIMES": json.dumps(times),
             "SITE_LISTENS": "yes" * self.listens,
         }
-        self.options = {"cwd": self.folder, "env": os.environ | own}
+        self.options = {"cwd": self.folder, "env": os.environ | own | (variables or {})}
 
     def start(self):
         return self._start(self.command())
@@ -106,23 +106,42 @@ class Command(Container):
 
 
 class Celery(Container):
-    workers, others = 2, 1
+    workers, others, pool = 2, 1, ("-c2",)
 
     def command(self):
         (self.folder / "queue").mkdir()
         quiet = ("--without-mingle", "--without-gossip", "--without-heartbeat")
-        return [sys.executable, "-m", "celery", "-A", "project.worker", "worker", "-c2", *quiet]
+        return [
+            sys.executable,
+            "-m",
+            "celery",
+            "-A",
+            "project.worker",
+            "worker",
+            *self.pool,
+            *quiet,
+        ]
 
     def probes(self):
+        return self._results("project.apps.probe")
+
+    def saves(self):
+        return self._results("project.own_work.save")
+
+    def _results(self, function):
         paths = [self.folder / uuid.uuid4().hex for _ in range(4)]
         (outbox := self.folder / "outbox").mkdir(exist_ok=True)
         with celery_in(outbox) as app:
             for path in paths:
-                app.send_task("report", [str(path)])
+                app.send_task("report", [str(path), function])
         for message in outbox.glob("*.msg"):  # the worker would take one that is half written
             message.rename(self.folder / "queue" / message.name)
         eventually(lambda: all(path.exists() for path in paths))
         return [json.loads(path.read_text()) for path in paths]
+
+
+def celery(pool):
+    return type("GreenCelery", (Celery,), {"workers": 1, "others": 0, "pool": ("-P", pool, "-c4")})
 
 
 class WebServer(Container):
@@ -141,8 +160,12 @@ class WebServer(Container):
             except requests.Timeout as error:
                 raise AssertionError(f"No answer. The log:\n{self.log_with_stacks()}") from error
 
-    def probe(self):
-        response = self.get(self.path)
+    def saves(self):
+        with ThreadPoolExecutor(4) as pool:
+            return list(pool.map(self.probe, ["save"] * 4))
+
+    def probe(self, path=None):
+        response = self.get(path or self.path)
         assert response.ok, self.log()
         return response.json()
 
@@ -178,6 +201,13 @@ class Uvicorn(WebServer):
     def command(self, descriptor):
         options = ("--fd", str(descriptor), "--lifespan", "off")
         return [sys.executable, "-m", "uvicorn", "project.asgi:application", *options]
+
+
+class Eventlet(WebServer):
+    workers = 1
+
+    def command(self, descriptor):
+        return [sys.executable, "-m", "project.eventlet_server", str(descriptor)]
 
 
 class Serverless(gunicorn()):

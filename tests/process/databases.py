@@ -9,6 +9,7 @@ import socket
 import subprocess
 import tempfile
 import threading
+import time
 from contextlib import closing, suppress
 from pathlib import Path
 
@@ -145,6 +146,7 @@ class Network:
         self.passes = threading.Event()
         """While it is not set, nothing is passed on, and nothing is refused."""
         self.passes.set()
+        self.connect_seconds = 0.0
         self.lines = {}
         """The open connections, and the server of each."""
         self._listening = socket.create_server(("127.0.0.1", 0))
@@ -159,6 +161,7 @@ class Network:
 
     def _serve(self, near):
         server = self.lines[near] = self.server
+        time.sleep(self.connect_seconds)
         with near, suppress(OSError), socket.create_connection(("127.0.0.1", server.port)) as far:
             back = threading.Thread(target=self._copy, args=[far, near], daemon=True)
             back.start()

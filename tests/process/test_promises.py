@@ -44,6 +44,14 @@ def cut_connection(site, container):
     site.switch_off()
 
 
+def slow_connect(site, container):
+    """A new connection takes longer than a query may."""
+    site.network.connect_seconds = (
+        TIMES[slow_connect]["refresher.WAIT_SECONDS"] + PROMISED_SECONDS + 1
+    )
+    cut_connection(site, container)
+
+
 def restart(site, container):
     site.server.stop()
     try:
@@ -100,6 +108,7 @@ FAULTS = [
     long_idle_time,
     sigstop,
     cut_connection,
+    slow_connect,
     restart,
     silent_database,
     other_server,
@@ -108,6 +117,7 @@ FAULTS = [
 OUTAGES = {restart, silent_database}
 TIMES = {
     long_idle_time: {"poll_connection.UNUSED_SECONDS": 2},
+    slow_connect: {"refresher.WAIT_SECONDS": 2, "poller.CONNECT_WAIT_SECONDS": 60},
     silent_database: {"refresher.WAIT_SECONDS": 2},
     other_server: {"poll_connection.RENEW_SECONDS": 2},
 }
@@ -123,7 +133,7 @@ SOME = [
     ("uwsgi", last_release, "psycopg"),
     ("uwsgi_without_threads", sigstop, "mysqlclient"),
     ("uvicorn", silent_database, "mysqlclient"),
-    ("celery", cut_connection, "psycopg"),
+    ("celery", slow_connect, "psycopg"),
     ("command", long_idle_time, "psycopg"),
     ("serverless", restart, "psycopg"),
 ]

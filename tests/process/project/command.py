@@ -1,5 +1,6 @@
 """A long-running command. It answers each line of its input, which is a Python expression."""
 
+import io
 import json
 import os
 import signal
@@ -11,7 +12,8 @@ import django
 
 django.setup()
 
-from django.db import connection  # noqa: E402 - after the set-up
+from django.core.management import call_command  # noqa: E402 - after the set-up
+from django.db import connection  # noqa: E402 - likewise
 
 from raft_config import config  # noqa: E402 - likewise
 from raft_config.storage.transaction import Transaction  # noqa: E402 - likewise
@@ -27,6 +29,11 @@ def probes():
 
 def soon():
     return datetime.now(timezone.utc) + timedelta(seconds=2)
+
+
+def roll_out(*words):
+    call_command("raft_config", "rollout", "CART", *words, "--json", stdout=(out := io.StringIO()))
+    return json.loads(out.getvalue())
 
 
 def freeze_while_locking():

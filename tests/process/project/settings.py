@@ -21,11 +21,16 @@ INSTALLED_APPS = [
     "raft_config",
     "project.apps.Shop",
 ]
-DATABASES = {"default": {**json.loads(os.environ["SITE_DATABASE"]), "CONN_MAX_AGE": None}}
+HAS_APP = not os.environ.get("SITE_LACKS_APP")
+if not HAS_APP:
+    del INSTALLED_APPS[2:]
+DATABASES = {"default": {"CONN_MAX_AGE": None, **json.loads(os.environ["SITE_DATABASE"])}}
 RAFT_CONFIG = {
-    "SETTINGS": {"SALE": Setting(False), "COUNTER": Setting(0)},
+    "SETTINGS": {"SALE": Setting(False), "COUNTER": Setting(0), "CART": Setting(False)},
     "WRITE_TIMEOUT_SECONDS": 60,
 }
+if hook := os.environ.get("SITE_HOOK"):
+    RAFT_CONFIG["NOTIFY"] = [{"SLACK": hook}]
 LOGGING = {
     "version": 1,
     "disable_existing_loggers": False,

@@ -2,6 +2,7 @@ import json
 from pathlib import Path
 
 from celery import Celery
+from django.utils.module_loading import import_string
 
 
 def celery_in(folder):
@@ -11,8 +12,6 @@ def celery_in(folder):
     return app
 
 
-def report(path):
-    from .apps import probe  # noqa: PLC0415 - the test imports this module too, without Django
-
-    Path(f"{path}.new").write_text(json.dumps(probe()))
+def report(path, function):
+    Path(f"{path}.new").write_text(json.dumps(import_string(function)()))
     Path(f"{path}.new").rename(path)
