@@ -10,7 +10,6 @@ from django.db import connection
 
 from raft_config import config
 from raft_config.process import refresher as module
-from raft_config.process.loader import Loader
 from raft_config.process.refresher import Refresher
 from raft_config.storage import queries
 
@@ -87,10 +86,10 @@ def test_late_answer_of_an_abandoned_attempt_does_not_count(database, monkeypatc
     monkeypatch.setattr(module, "GIVE_UP_SECONDS", -math.inf)
     change_in_another_container(40)
     assert config.LIMIT == 40
+    current = refresher().stored()
     may_arrive.set()
     hung.join()
-    monkeypatch.setattr(Loader, "load", lambda *_: 1 / 0)  # a new load would hide the old values
-    assert (config.LIMIT, refresher().problem) == (40, None)
+    assert refresher().stored() is current
 
 
 @pytest.mark.filterwarnings("ignore:.*is multi-threaded, use of fork:DeprecationWarning")

@@ -83,7 +83,10 @@ def test_other_error_than_a_lock_is_raised_at_once(path):
 
 
 @pytest.mark.parametrize("is_poll_waiting", [False, True])
-def test_read_in_a_large_import_uses_the_connection_that_has_the_lock(path, is_poll_waiting):
+def test_read_in_a_large_import_uses_the_connection_that_has_the_lock(
+    path, monkeypatch, is_poll_waiting
+):
+    monkeypatch.setattr("raft_config.process.poller.wait", pytest.fail)
     refresher = refresher_of(get_config())
     execute("default", "PRAGMA cache_size=1")
     with transaction.atomic():
