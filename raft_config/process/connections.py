@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
-from typing import Any
+from typing import Any, Final
+from weakref import WeakSet
 
 from django.core.exceptions import SynchronousOnlyOperation
 from django.db import Error as DatabaseFailure
@@ -19,6 +20,8 @@ from django.db.utils import load_backend
 from ..compat import connect_like_pool
 from ..storage.vendors import vendor_class
 from .forks import fork_gate
+
+_own: Final[WeakSet[BaseDatabaseWrapper]] = WeakSet()
 
 
 @contextmanager
@@ -58,6 +61,12 @@ def in_place(connection: BaseDatabaseWrapper) -> Iterator[None]:
         connections[alias] = before
 
 
+def close_if_own(alias: str) -> None:
+    """Before a long wait: close this thread's connection, unless it is the site's."""
+    if connections[alias] in _own:
+        close(connections[alias])
+
+
 def close(connection: BaseDatabaseWrapper) -> None:
     with suppress(DatabaseFailure):  # the connection may be lost already
         try:
@@ -87,6 +96,7 @@ def new_connection(alias: str) -> BaseDatabaseWrapper:
     if isinstance(pool, dict):
         connect_like_pool(connection, pool)
     connection.connect = fork_gate.passing()(connection.connect)  # type: ignore[method-assign]
+    _own.add(connection)
     return connection
 
 

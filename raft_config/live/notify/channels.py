@@ -28,7 +28,8 @@ from django.utils.translation import gettext as _
 from ...compat import send_noting_refusals
 from ...conf import get_config, name_of
 from ...conf.options import Target
-from ...process.forks import fork_gate
+from ...process.connections import close_if_own
+from ...process.forks import fork_gate, on_fork
 from ...process.queries import query_in_thread
 from ...schema.callables import load_callable
 from .messages import Message
@@ -37,6 +38,9 @@ logger = logging.getLogger("raft_config")
 
 ANSWER_SECONDS: Final = 15.0
 """How long a receiver of any kind may take."""
+
+MAX_RUNNING: Final = 3
+"""How many attempts to reach a target may hang. Each keeps a thread, and perhaps a connection."""
 
 MAX_BODY_BYTES: Final = 1_000_000
 """The largest body of a webhook: less than nginx and Django accept by default."""
@@ -70,18 +74,32 @@ class Outcome:
 
 DELIVERED: Final = Outcome()
 
+_running: Final[dict[str, set[object]]] = {}
+"""The attempts of this process, by target. One that was given up may still run."""
+on_fork(in_child=_running.clear)
+
 
 def deliver(target: Target, message: Message, reached: Sequence[str] = ()) -> Outcome:
     """Make one attempt, without the recipients that an earlier one has `reached`.
 
     Only the type of an error is reported, because its message may contain the URL.
     """
-    channel = fork_gate.passing()(CHANNELS[target.kind])
+    running, alias = _running.setdefault(target.name, set()), get_config().database
+    if len(running) >= MAX_RUNNING:
+        return Outcome("earlier attempts have not ended", reached=reached)
+
+    @fork_gate.passing()
+    def attempt() -> Outcome:
+        running.add(attempt)
+        try:
+            return CHANNELS[target.kind](target, message, reached)
+        finally:
+            running.discard(attempt)
+
+    close_if_own(alias)
     try:
         # In a thread, because nothing else limits a callable, or a server that answers slowly.
-        return query_in_thread(
-            get_config().database, lambda: channel(target, message, reached), ANSWER_SECONDS
-        )
+        return query_in_thread(alias, attempt, ANSWER_SECONDS)
     except Exception as error:
         if target.kind == "CALL" and not isinstance(error, TimeoutError):
             logger.exception("The callable of %s has failed", target.name)
