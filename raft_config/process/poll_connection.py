@@ -44,8 +44,9 @@ close them for the parent too."""
 class PollConnection:
     """An open connection. All methods are called by the thread that has created it."""
 
-    def __init__(self, alias: str) -> None:
-        """Connect. Raises DatabaseError."""
+    def __init__(self, alias: str, on_login: Callable[[float], None]) -> None:
+        """Connect. Raises DatabaseError. `on_login` gets the seconds that logging in has taken."""
+        self._on_login = on_login
         self.listener: Listener | None = None
         self.reported_at = 0.0
         """When the listener last reported a change."""
@@ -80,6 +81,7 @@ class PollConnection:
             begun_at = time.monotonic()
             connection = log_in(parameters)
             seconds = time.monotonic() - begun_at
+            self._on_login(seconds)
             return connection
 
         vars(self._django)["get_new_connection"] = timed

@@ -6,6 +6,7 @@ thread ends with its connection. If it hangs it is abandoned, and the next query
 
 from __future__ import annotations
 
+import math
 import threading
 import time
 from collections import deque
@@ -119,11 +120,10 @@ class Poller:
 
 
 class PollThread:
-    """One thread and its connection. Other threads call only `accept` and `stop`."""
+    """One thread and its connection. Other threads use only what is above `run`."""
 
     def __init__(self, alias: str, on_change: Callable[[], None], first: Task) -> None:
         self.started_at = time.monotonic()
-        self.is_connecting = False
         self.has_answered = False
         """Whether it has finished a task."""
         self.ended = threading.Event()
@@ -133,9 +133,18 @@ class PollThread:
         self._lock = threading.RLock()
         """Guards `_tasks`, `_is_stopped` and the replacement of `_connection`."""
         self._tasks = deque([first])
+        self._connecting_until = 0.0
         self._is_stopped = False
         self._connection: PollConnection | None = None
         self._woken = threading.Event()
+
+    @property
+    def is_connecting(self) -> bool:
+        """True while it logs in, and for as long again while it prepares the connection.
+
+        Not longer: a pooler makes the first query wait for a place, which the caller may hold.
+        """
+        return time.monotonic() < self._connecting_until
 
     def accept(self, task: Task) -> bool:
         """Queue the task; False if this thread is ending, or may not run while the caller waits."""
@@ -225,11 +234,14 @@ class PollThread:
                 self._connect()
 
     def _connect(self) -> PollConnection:
-        self.is_connecting = True
+        def note_login(seconds: float) -> None:
+            self._connecting_until = time.monotonic() + seconds
+
+        self._connecting_until = math.inf
         try:
-            connection = PollConnection(self._alias)
+            connection = PollConnection(self._alias, note_login)
         finally:
-            self.is_connecting = False
+            self._connecting_until = 0.0
         self._replace_connection(connection)
         return connection
 

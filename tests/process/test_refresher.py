@@ -19,7 +19,7 @@ from raft_config.conf import get_config
 from raft_config.live.notify import channels
 from raft_config.process import forks, poll_connection, poller
 from raft_config.process import refresher as module
-from raft_config.process.connections import new_connection, own_connections
+from raft_config.process.connections import new_connection, own_connection, own_connections
 from raft_config.process.queries import query_committed, query_in_thread
 from raft_config.process.threads import start_thread, wait
 from raft_config.storage import queries
@@ -337,6 +337,33 @@ def test_pool_of_any_database_is_left_to_the_site(monkeypatch):
     assert ("pool" in found["OPTIONS"], entry["OPTIONS"]) == (False, {"pool": True})
 
 
+def test_receiver_that_hangs_keeps_few_threads_and_no_connection_of_the_sender(monkeypatch):
+    released, target = threading.Event(), SimpleNamespace(kind="CALL", name="hanging")
+    monkeypatch.setitem(channels.CHANNELS, "CALL", lambda *_: released.wait(PATIENCE_SECONDS))
+    monkeypatch.setattr(channels, "ANSWER_SECONDS", 0.001)
+    with own_connection("default"):
+        one()
+        assert channels.deliver(target, None).problem == "TimeoutError"
+        assert connection.connection is None
+    one()
+    eventually(lambda: channels.deliver(target, None).problem == "earlier attempts have not ended")
+    released.set()
+    eventually(lambda: not channels._running["hanging"])
+    assert connection.connection is not None  # the site's
+
+
+def test_wait_for_a_place_in_a_pooler_is_no_part_of_connecting(database, monkeypatch):
+    refresher().poller.stop(PATIENCE_SECONDS)
+    has_place = threading.Event()
+    monkeypatch.setattr(SQLite, "is_behind_pooler", lambda _: has_place.wait(PATIENCE_SECONDS))
+    monkeypatch.setattr(poller, "CONNECT_WAIT_SECONDS", math.inf)
+    monkeypatch.setattr(module, "WAIT_SECONDS", 0.05)
+    change_in_another_container(30)
+    found = config.LIMIT
+    has_place.set()
+    assert found == 20
+
+
 def read_with(work, _monkeypatch):
     refresher().poller.call(work, lambda _: True, poller.Patience(PATIENCE_SECONDS))
 
@@ -349,7 +376,7 @@ def connect_with(work, monkeypatch):
 
 def notify_with(work, monkeypatch):
     monkeypatch.setitem(channels.CHANNELS, "CALL", lambda *_: work())
-    channels.deliver(SimpleNamespace(kind="CALL"), None)
+    channels.deliver(SimpleNamespace(kind="CALL", name="call"), None)
 
 
 @pytest.mark.filterwarnings("ignore:.*is multi-threaded, use of fork:DeprecationWarning")

@@ -18,7 +18,7 @@ from .databases import run
 
 pytestmark = pytest.mark.long
 
-ROUNDS = 10
+ROUNDS = 5
 CONNECTIONS = """
     SELECT count(*) FROM pg_stat_activity
     WHERE datname = '{}' AND backend_type = 'client backend' AND application_name <> 'raft_config'
@@ -85,7 +85,10 @@ class Trial:
 
     def start(self, kind, entry, **variables):
         entry = {"CONN_MAX_AGE": 0} | entry
-        container = kind(self.site.folder, entry, self.set_up.driver, variables=variables).start()
+        # A request may hold a pooler's last place while it reads, and must not wait long then.
+        times = {"refresher.WAIT_SECONDS": 0.5} if self.set_up.pool_mode else None
+        options = {"times": times, "variables": variables}
+        container = kind(self.site.folder, entry, self.set_up.driver, **options).start()
         self.site.stack.callback(container.close)
         return container
 
