@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
+
 import pytest
 from django import forms
 from django.core import checks
 from django.core.management import call_command
+from django.utils import timezone
 
-from raft_config import Conditional, config
+from raft_config import Conditional, config, rollouts
 from raft_config.schema import Setting
 
-from .conftest import EDIT, HISTORY, LIST, SETTINGS
+from .conftest import EDIT, HISTORY, LIST, SCHEDULES, SETTINGS
 
 PASSWORD = "plum-tree-77"
 
@@ -37,6 +40,19 @@ def test_no_page_and_no_answer_of_the_api_has_it(editor):
         assert "********" in content, url
         assert PASSWORD not in content, url
     assert "KEY" not in editor.text(f"{LIST}?q=plum")
+
+
+def test_scheduled_value_and_that_of_a_rollout_are_masked(editor):
+    config.set("KEY", f"next-{PASSWORD}", apply_at=timezone.now() + timedelta(days=9))
+    rollouts.start("KEY", f"new-{PASSWORD}", [("10 %", timedelta(days=1))])
+    answers = ["", "KEY/rollout/", "KEY/explain/", "schedules/", "history/"]
+    for url in [
+        LIST,
+        f"{EDIT}?name=KEY",
+        SCHEDULES,
+        *(f"/api/settings/{path}" for path in answers),
+    ]:
+        assert PASSWORD not in editor.get(url).content.decode(), url
 
 
 def test_python_and_scripts_still_read_it(capsys):

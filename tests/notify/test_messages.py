@@ -10,6 +10,7 @@ from datetime import datetime, timedelta, timezone
 
 import pytest
 import time_machine
+from django import forms
 from django.views.debug import SafeExceptionReporterFilter
 from standardwebhooks import Webhook, WebhookVerificationError
 
@@ -246,6 +247,17 @@ def test_secret_is_masked_whether_it_is_set_scheduled_reset_or_no_longer_declare
     send()
     assert hook.values == 4 * ["********"]
     assert "sk_" not in json.dumps(hook.taken)
+
+
+def test_value_behind_a_password_input_is_masked(hook, configure):
+    login = Setting("", type=lambda: forms.CharField(widget=forms.PasswordInput, required=False))
+    configure(hook.target, declared={"LOGIN": login})
+    config.set("LOGIN", Conditional("pw_now", {"staff": "pw_staff"}))
+    config.set("LOGIN", "pw_next", apply_at=NOON)
+    rollouts.start("LOGIN", "pw_new", [("10 %", HOUR)])
+    send()
+    assert len(hook.taken) == 3
+    assert "pw_" not in json.dumps(hook.taken)
 
 
 def test_renamed_setting_is_one_change_and_maintenance_is_none(hook, configure):

@@ -71,7 +71,7 @@ def row_numbers(data: QueryDict) -> list[str]:
 
 def _with_commas(text: str) -> str:
     """Turn the lines of a pasted column into a list. Other line ends are spaces."""
-    found, *lines = [line.strip() for line in text.splitlines() if line.strip()] or [""]
+    found, *lines = [line.strip() for line in text.split("\n") if line.strip()] or [""]
     is_list = _ENDS_IN_LIST.search(found)
     for line in lines:
         if line.lower().startswith("and ") or not is_list:

@@ -6,18 +6,21 @@ When the clocks go back, an hour occurs twice. For such a time a select asks whi
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from datetime import datetime, timezone, tzinfo
 from typing import Any, Final
+from zoneinfo import ZoneInfo
 
 from django import forms
 from django.core.exceptions import ValidationError
-from django.utils.timezone import get_current_timezone, is_aware, override
+from django.utils.timezone import get_current_timezone, get_default_timezone, is_aware, override
 from django.utils.translation import gettext as _
 
 from .wrapped_fields import WrappedField
 
+ZONE: Final = "-zone"
 FOLD: Final = "-fold"
-"""Follows the name of the input in that of the select. Its values are those of `datetime.fold`."""
+"""Suffixes of the input's name. The values of the select are those of `datetime.fold`."""
 
 
 class LocalDateTimeField(WrappedField):
@@ -28,18 +31,25 @@ class LocalDateTimeField(WrappedField):
     def __init__(self, inner: forms.Field, key: str) -> None:
         super().__init__(inner, inner.widget)
         self.key = key
-        self.zone = self.inner.time_zone = get_current_timezone()
-        self.hint = _("Time zone: %s") % self.zone
-        is_instant = isinstance(self.initial, datetime) and is_aware(self.initial)
-        self.local = self.initial.astimezone(self.zone) if is_instant else None
-        """The time in the input."""
-        self.shown_fold = (
-            str(self.local.fold) if self.local and self._occurs_twice(self.local) else ""
-        )
-        self.fold = self.shown_fold
+        self.names_zone = True
+        """False if the posted form does not say in which zone its page showed the time."""
+        self._use_zone(get_current_timezone())
 
-    def read_fold(self, data: Mapping[str, Any]) -> None:
-        """Take the choice in the select from the data of the form."""
+    def _use_zone(self, zone: tzinfo) -> None:
+        self.zone = self.inner.time_zone = zone
+        self.hint = _("Time zone: %s") % zone
+        value = self.inner.initial
+        local = value.astimezone(zone) if isinstance(value, datetime) and is_aware(value) else None
+        self.local = local
+        """The time in the input."""
+        self.fold = self.shown_fold = str(local.fold) if local and self._occurs_twice(local) else ""
+
+    def read_extra_inputs(self, data: Mapping[str, Any]) -> None:
+        """Take the zone that the page named, and the choice in the select, from the form's data."""
+        self.names_zone = self.key + ZONE in data
+        if self.names_zone and data[self.key + ZONE] != str(self.zone):
+            with suppress(KeyError, OSError, ValueError):  # not the name of a zone
+                self._use_zone(ZoneInfo(data[self.key + ZONE]))
         if not self.widget.value_omitted_from_data(data, {}, self.key):
             self.local = self._local_time(self.widget.value_from_datadict(data, {}, self.key))
             self.fold = data.get(self.key + FOLD, "") if self._occurs_twice(self.local) else ""
@@ -50,10 +60,11 @@ class LocalDateTimeField(WrappedField):
         return bool(self.fold) and self.fold != self.shown_fold
 
     @property
-    def fold_select(self) -> str:
-        """The select, or "" unless the time occurs twice."""
+    def extra_inputs(self) -> str:
+        """The zone, because the editor's may change while the page is open; perhaps the select."""
+        zone = forms.HiddenInput().render(self.key + ZONE, str(self.zone))
         if not self._occurs_twice(self.local):
-            return ""
+            return zone
         first, second = (timezone(offset).tzname(None) for offset in self._offsets(self.local))
         choices = [
             ("", _("Which one?")),
@@ -61,7 +72,7 @@ class LocalDateTimeField(WrappedField):
             ("1", _("After the clocks go back (%s)") % second),
         ]
         select = forms.Select({"class": "raft-unit", "aria-label": _("Which one?")}, choices)
-        return select.render(self.key + FOLD, self.fold)
+        return zone + select.render(self.key + FOLD, self.fold)
 
     def prepare_value(self, value: Any) -> Any:
         return self.inner.prepare_value(value)
@@ -79,13 +90,15 @@ class LocalDateTimeField(WrappedField):
             self.inner.time_zone = self.zone
 
     def has_changed(self, initial: Any, data: Any) -> bool:
-        try:
-            sent = self.to_python(data)
-        except ValidationError:
-            return not self.disabled
+        meanings = []
+        with suppress(ValidationError):
+            meanings.append(self.to_python(data))
+        if not self.names_zone:  # a page of an earlier release, which showed the site's zone
+            with suppress(ValidationError):
+                meanings.append(self._parse(data, get_default_timezone()))
         # Python takes a time in a repeated hour as unequal to any time in another zone.
-        before, after = (moment and moment.timestamp() for moment in (initial, sent))
-        return not self.disabled and before != after
+        shown, *sent = (moment and moment.timestamp() for moment in (initial, *meanings))
+        return not self.disabled and shown not in sent
 
     def _zone_of(self, data: Any) -> tzinfo:
         """The zone in which the data has one meaning. Raises ValidationError if there is none."""

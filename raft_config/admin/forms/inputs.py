@@ -75,7 +75,7 @@ def field_of(
     else:
         _fit(field, setting, (data or {}).get(key, ""))
     if data and isinstance(field, LocalDateTimeField):
-        field.read_fold(data)
+        field.read_extra_inputs(data)
     if lacks_editor:
         field.widget.attrs[STANDS_IN] = True
     return field
@@ -84,7 +84,8 @@ def field_of(
 def _wrapped(field: forms.Field, setting: Setting[Any], key: str) -> forms.Field:
     """The field in a form that is easier to fill in, unless the project has its own widget."""
     # With USE_TZ = False, Django ignores the editor's time zone too.
-    if isinstance(field, forms.DateTimeField | forms.SplitDateTimeField) and is_aware(now()):
+    is_datetime = isinstance(field, forms.DateTimeField | forms.SplitDateTimeField)
+    if is_datetime and setting.kind.stored == "datetime" and is_aware(now()):
         return LocalDateTimeField(field, key)
     if type(field.widget) not in (forms.TextInput, forms.Textarea):
         return field
@@ -187,7 +188,7 @@ def is_untouched(
     if field.widget.value_omitted_from_data(data, {}, key):
         return True
     if isinstance(field, LocalDateTimeField):
-        field.read_fold(data)
+        field.read_extra_inputs(data)
         if field.has_other_fold:
             return False
     sent = field.widget.value_from_datadict(data, {}, key)

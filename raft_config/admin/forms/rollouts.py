@@ -21,14 +21,11 @@ from ...schema.text import parse_decimal
 from .condition_field import BLANK, IF, ConditionField, row_numbers
 from .inputs import field_of, number_input
 from .why_and_when import CommentForm
+from .wrapped_fields import DURATION_UNITS
 
 AMOUNT: Final = "for-"
 UNIT: Final = "unit-"
-UNITS: Final = {
-    "m": (60, gettext_lazy("minutes")),
-    "h": (3600, gettext_lazy("hours")),
-    "d": (86400, gettext_lazy("days")),
-}
+UNITS: Final = {key: DURATION_UNITS[key] for key in "mhd"}
 EMPTY: Final = ("", "1", "d")
 
 

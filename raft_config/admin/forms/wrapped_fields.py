@@ -24,7 +24,7 @@ from ...schema.text import parse_decimal, parse_float, parse_integer, write
 from ...schema.typed_items import Encoder
 
 MAX_ROWS: Final = 20
-UNITS: Final = {
+DURATION_UNITS: Final = {
     "s": (1, gettext_lazy("seconds")),
     "m": (60, gettext_lazy("minutes")),
     "h": (3600, gettext_lazy("hours")),
@@ -178,7 +178,7 @@ class DurationInput(forms.MultiWidget):
     use_fieldset = False
 
     def __init__(self, attrs: dict[str, Any], usual_unit: str) -> None:
-        units = [(key, label) for key, (_seconds, label) in UNITS.items()]
+        units = [(key, label) for key, (_seconds, label) in DURATION_UNITS.items()]
         number = forms.TextInput({"class": "raft-number", **attrs})
         super().__init__([number, forms.Select({"class": "raft-unit"}, units)])
         self.widgets_names = ["", "-unit"]  # no setting has a hyphen in its name
@@ -188,7 +188,9 @@ class DurationInput(forms.MultiWidget):
         if not value:
             return ["" if value is None else "0", self.usual_unit]
         unit = _unit_of(value)
-        amount = Decimal(value // _MICROSECOND) / (UNITS[unit][0] * _MICROSECONDS_PER_SECOND)
+        amount = Decimal(value // _MICROSECOND) / (
+            DURATION_UNITS[unit][0] * _MICROSECONDS_PER_SECOND
+        )
         return [write(amount), unit]
 
     def get_context(self, name: str, value: Any, attrs: dict[str, Any] | None) -> dict[str, Any]:
@@ -219,7 +221,7 @@ class DurationField(WrappedField):
         except ValueError:
             return text
         try:
-            return round(amount * UNITS[unit][0] * _MICROSECONDS_PER_SECOND) * _MICROSECOND
+            return round(amount * DURATION_UNITS[unit][0] * _MICROSECONDS_PER_SECOND) * _MICROSECOND
         except (ArithmeticError, KeyError, ValueError) as error:
             raise ValidationError(_("Enter a number, and choose its unit."), "invalid") from error
 
@@ -235,5 +237,9 @@ class DurationField(WrappedField):
 
 def _unit_of(duration: timedelta) -> str:
     """The largest unit in which the duration is a whole number; otherwise seconds."""
-    whole = (key for key in reversed(UNITS) if not duration % timedelta(seconds=UNITS[key][0]))
+    whole = (
+        key
+        for key in reversed(DURATION_UNITS)
+        if not duration % timedelta(seconds=DURATION_UNITS[key][0])
+    )
     return next(whole, "s")
