@@ -16,8 +16,7 @@ def main() -> None:
     parser.add_argument(
         "--runs",
         type=int,
-        default=100,
-        help="with and without an outage each; five times as many where at least half fail",
+        help="with and without an outage each; by default 25 to 500, by site and change",
     )
     parser.add_argument("--site", action="append", help="only this column; may be repeated")
     options = parser.parse_args()
@@ -30,12 +29,12 @@ def main() -> None:
         failed = [result.failed for result in found if result.end == TAKEN_BACK]
         return f"{median(failed):g}" if failed else "-"
 
-    costs, runs, sites = [], options.runs, options.site or SITES
+    costs, sites = [], options.site or SITES
     print(f"| change | {' | '.join(sites)} |")
     for change in CHANGES:
-        numbers = range(runs * (5 if change in DISASTERS else 1))
         cells, medians = [], []
         for site in sites:
+            numbers = range(options.runs or (500 if change in DISASTERS else SITES[site].runs))
             found = results(site, change, numbers, has_outage=False)
             if change in (*DISASTERS, "tenfold"):
                 strict = results(site, change, numbers, has_outage=False, defers=False)

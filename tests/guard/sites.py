@@ -71,6 +71,8 @@ class Shop:
 
     steps = ("10 %", "50 %")
     visits, crawls = 400, 200
+    runs = 25
+    """How many roll-outs the table has. More where the outcome is in doubt."""
 
     def __init__(self, random):
         self.random = random
@@ -99,6 +101,7 @@ class SmallSite(Shop):
     """300 requests a day."""
 
     visits, crawls = 55, 40
+    runs = 100
 
     def make_bots(self):
         return {}
@@ -108,12 +111,14 @@ class Cookieless(SmallSite):
     """1,000 requests a day, each of a new visitor."""
 
     visits, crawls = 0, 1000
+    runs = 25
 
 
 class Scripts(SmallSite):
     """1,000 requests a day of 60 clients that keep no cookies, some much busier than others."""
 
     visits, crawls = 0, 0
+    runs = 25
 
     def make_bots(self):
         clients = [replace(person(self.random), keeps_cookies=False) for _ in range(60)]
@@ -126,6 +131,7 @@ class Tenants(Shop):
 
     steps = ("25 % of tenant", "50 % of tenant")
     visits, crawls = 0, 0
+    runs = 100
 
     def make_bots(self):
         return {person(self.random): 1000 * self.heavy(30) for _ in range(20)}

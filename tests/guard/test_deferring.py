@@ -34,7 +34,7 @@ def test_step_with_too_few_requests_ends_on_time_and_the_last_one_waits_for_evid
     supervisor.look()
     found = rollouts.status("CART")
     assert (found.rollout.step, found.verdict.outcome, found.obstacle) == (0, "defers", "")
-    assert found.verdict.reason.endswith("watches the next step too, so this one ends on time.")
+    assert found.verdict.reason.endswith("so this one need not wait for more.")
     supervisor.look(HOUR)
     visit("CART", range(20))
     supervisor.look(HOUR)

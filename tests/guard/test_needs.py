@@ -86,6 +86,12 @@ def test_step_that_will_never_pass_says_so(case):
     assert (found.sentence.startswith(start), found.is_never) == (True, True), found
 
 
+@pytest.mark.parametrize(("seconds", "is_never"), [(29, False), (30, True)])
+def test_first_quiet_moments_of_a_step_are_not_taken_for_its_rate(seconds, is_never):
+    points = [needs.point_of(Tally(), at) for at in (0, seconds)]
+    assert needs.estimate(Tally(), ROLLOUT, 0.5, points).is_never is is_never
+
+
 def test_nothing_is_estimated_without_two_points_of_this_step_and_release():
     points = [Point(0, 0, None, None), Point(1, 1, None, None, 0, 0), needs.point_of(both(9), DAY)]
     assert needs.estimate(both(9), ROLLOUT, 0.5, points) == ("", False)

@@ -103,3 +103,20 @@ def test_process_of_the_release_before_passes_no_step_but_still_takes_back(site,
         assert site.rollout()["state"] == "running"
         visit_old(500, 40)
         wait_for(lambda: site.rollout()["state"] == "taken back")
+
+
+def test_release_0_1_0_keeps_its_stricter_rule_for_a_rollout_of_this_one(site, tmp_path):
+    release = code_of("07aabd2", tmp_path / "release")
+    site.rollout("on", "--step", "40 %", "1s", "--step", "50 %", "1h")
+
+    def notices():
+        with closing(sqlite3.connect(site.folder / "db.sqlite3")) as database:
+            query = "SELECT comment FROM raft_config_change WHERE origin = 'guard'"
+            return [comment for (comment,) in database.execute(query)]
+
+    with site.serving(release) as visit:
+        visit(200, 9)
+        wait_for(notices)
+        assert notices()[0].startswith("Step 1 of 2: 40 %. Too few requests so far")
+        visit(500, 80)
+        wait_for(lambda: site.rollout()["state"] == "taken back")

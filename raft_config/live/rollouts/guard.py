@@ -171,7 +171,7 @@ def judge(tally: Tally, rollout: Rollout, *, gap: str = "", can_defer: bool = Fa
     elif not verdict:
         verdict = _lack(clients, of_clients, rollout.min_requests)
         # Without any request, nothing shows that the guard could watch the next step.
-        if verdict and can_defer and (tally.new.rows or tally.old.rows):
+        if verdict and can_defer and (tally.new.requests or tally.old.requests):
             verdict = verdict._replace(outcome=Outcome.DEFERS)
     if verdict and is_open and verdict.key == FAILED.key:
         note = _("That includes requests which have no answer yet.")
@@ -224,7 +224,7 @@ def _doubt(tally: Tally, found: Mapping[Measure, Comparison], rollout: Rollout) 
 
 def _lack(tally: Tally, found: Mapping[Measure, Comparison], min_requests: int) -> Verdict | None:
     """What is still needed to show that there is no harm."""
-    if not (tally.new.rows or tally.old.rows):
+    if not (tally.new.requests or tally.old.requests):
         reason = _(
             "No request has been counted in this step. The guard counts web requests that read the "
             "setting, but not tasks or commands."

@@ -17,6 +17,9 @@ from .rates import DEVIATIONS, Comparison, Rate, visitors
 from .rollout import Rollout
 from .shares import steps_that_need_evidence
 
+TELLING_SECONDS: Final = 3600
+"""A step must have been counted for so long, or for half of its time, before it has a rate."""
+
 MAX_GROWTH: Final = 1000
 """Evidence that takes more than so many times the present requests will never be there."""
 
@@ -65,7 +68,8 @@ def estimate(tally: Tally, rollout: Rollout, share: float, points: Sequence[Poin
     `share` is the chance of the new value.
     """
     points = [point for point in points if point.step == rollout.step and point.visitors >= 0]
-    if not points or points[-1].at <= points[0].at:
+    telling_seconds = min(rollout.steps[rollout.step].seconds / 2, TELLING_SECONDS)
+    if not points or points[-1].at - points[0].at < telling_seconds:
         return Estimate()
     last, middle = points[-1], (points[0].at + points[-1].at) / 2
     first = [point for point in points if point.at <= middle][-1]

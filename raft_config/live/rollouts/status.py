@@ -92,10 +92,11 @@ class RolloutStatus:
 
     def __post_init__(self) -> None:
         verdict, found = self._judged(), Estimate()
-        if verdict.outcome is Outcome.DEFERS:
-            note = _("The guard watches the next step too, so this one ends on time.")
+        is_live = self.state in (RUNNING, PAUSED)
+        if is_live and verdict.outcome is Outcome.DEFERS:
+            note = _("The guard watches the next step too, so this one need not wait for more.")
             verdict = verdict._replace(reason=f"{verdict.reason} {note}")
-        elif verdict.outcome is Outcome.WAITS and self.share and not self._gap:
+        elif is_live and verdict.outcome is Outcome.WAITS and self.share and not self._gap:
             found = estimate(self.tally, self.rollout, self.share, self.progress.points)
             verdict = verdict._replace(reason=f"{verdict.reason} {found.sentence}".strip())
         object.__setattr__(self, "verdict", verdict)
