@@ -30,7 +30,7 @@ from ..live.writing import gate
 from ..models import Change, Node, ScheduledChange, StoredValue
 from . import problems
 from .carrying import fields_of, fits, is_upload, sealed, take_uploads, unseal
-from .csrf import csrf_refusal, lacks_only_token
+from .csrf import Continuation, csrf_refusal, lacks_only_token, renew_token
 from .forms.media import media_of
 from .index import CLUSTER_PAGE_NAME, ReadOnlyAdmin, Request
 from .problems import PageError, PageProblem, lost_files
@@ -80,6 +80,9 @@ class PageAdmin:
         refusal = csrf_refusal(request)
         if refusal and not lacks_only_token(request):
             return refusal
+        if refusal and Continuation(request).is_sent:
+            renew_token(request)
+            refusal = csrf_refusal(request)
         take_uploads(request)
         is_whole = unseal(request)
         if request.POST and not self.admin_site.has_permission(request):
@@ -97,14 +100,17 @@ class PageAdmin:
             rest = [each for each in fields_of(request.POST) if not is_upload(each[1])]
             typed = list(sealed(rest, all_values=request.user.is_anonymous))
             problem = lost_files(problem)
+        continuation = Continuation(request)
         response = self.render(
             request,
             "send_again",
             _("Not saved yet") if self.admin_site.has_permission(request) else _("Log in again"),
             problem=problem,
             typed=typed,
+            continuation=continuation.key,
             is_nav_sidebar_enabled=False,  # django-unfold's sidebar fails without a user
         )
+        continuation.set_cookie(response)
         add_never_cache_headers(response)
         return response
 
@@ -160,6 +166,7 @@ class PageAdmin:
         return cluster_problem()
 
     def _tabs(self, request: HttpRequest) -> list[Tab]:
+        """Only the pages that tabs lead to have them. A setting would seem to own them."""
         names = {
             StoredValue: _("Settings"),
             Change: _("History"),
@@ -168,10 +175,12 @@ class PageAdmin:
         }
         entries = [(self.entry(model), name) for model, name in names.items()]
         url = self.entry(StoredValue).url("requests")
-        is_request = request.path.startswith(url)
+        is_request = request.path == url
         if self.admin_site.is_registered(Request):  # a project's own site may lack it
             url = self.entry(Request).url("changelist")
             is_request |= request.path == url
+        if request.POST or not (is_request or request.path == self.url("changelist")):
+            return []
         tabs = [
             Tab(entry.url("changelist"), name, entry.model is self.model and not is_request)
             for entry, name in entries

@@ -7,10 +7,46 @@ would be lost. `PageAdmin.serve` offers to send such a form again instead; no pa
 from __future__ import annotations
 
 from copy import copy
+from typing import Final
 
 from django.conf import settings  # noqa: TID251 - one of Django's own
 from django.http import HttpRequest, HttpResponse, QueryDict
 from django.middleware.csrf import CsrfViewMiddleware, get_token
+from django.utils.crypto import constant_time_compare, get_random_string
+from django.utils.encoding import escape_uri_path
+
+COOKIE: Final = "raft_config_continue"
+
+
+class Continuation:
+    """Lets the button "Continue" work at the first press, although a login has changed the token.
+
+    Its form repeats a cookie, as the token does, but a login leaves this cookie alone. That form is
+    only shown again (`_edit`): saving it needs the new token.
+    """
+
+    def __init__(self, request: HttpRequest) -> None:
+        self.request = request
+        # Keep the key of an earlier page, which may still be open in another tab.
+        self.key = request.COOKIES.get(COOKIE) or get_random_string(32)
+
+    @property
+    def is_sent(self) -> bool:
+        posted = self.request.POST
+        return "_edit" in posted and constant_time_compare(posted.get("_resumed", ""), self.key)
+
+    def set_cookie(self, response: HttpResponse) -> None:
+        path, secure = escape_uri_path(self.request.path), self.request.is_secure()
+        response.set_cookie(
+            COOKIE, self.key, path=path, secure=secure, httponly=True, samesite="Lax"
+        )
+
+
+def renew_token(request: HttpRequest) -> None:
+    """Put the current token into the posted form."""
+    posted = request.POST.copy()
+    posted["csrfmiddlewaretoken"] = get_token(request)
+    request.POST = posted  # type: ignore[assignment]  # Django's own property takes it
 
 
 def csrf_refusal(request: HttpRequest) -> HttpResponse | None:

@@ -92,6 +92,7 @@ class SettingsAdmin(SettingsViewerAdmin):
         Route("visitors/", "visitors"),
         Route("switch-off/", "switch_off"),
         Route("resume/", "resume"),
+        Route("dismiss/", "dismiss"),
         Route("requests/", "requests"),
         Route("requests/<int:number>/", "request"),
         Route("rollout/", "rollout"),

@@ -30,7 +30,7 @@ from ..schema.differences import NEW, OLD, SAME, Part, difference, shortened
 from ..schema.formatting import written_text
 from .setting_state import SettingState, state_in
 
-MAX_SHORT: Final = 80
+MAX_SHORT: Final = 60
 """Two values up to this many characters are shown in full. Longer ones show only what differs."""
 SAME_BEGINNING_CHARACTERS: Final = 10
 """What is kept of the beginning that two long values share."""

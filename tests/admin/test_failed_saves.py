@@ -226,9 +226,9 @@ def test_typed_text_survives_the_end_of_the_session(admin_user, button):
     assert "your session has ended" in text_of(page)
     login = ada.form("/admin/login/")  # in another tab
     ada.post("/admin/login/", {**login, "username": "admin", "password": "password"})
-    page = ada.send_again(page, status=403)
-    assert "What you typed is still here." in text_of(page)
-    page = ada.send_again(page, status=200)
+    for forged in ({"_resumed": "guessed"}, {"_resumed": ""}, {"_edit": None}):
+        assert "What you typed is still here." in text_of(ada.send_again(page, 403, **forged))
+    page = ada.send_again(page, status=200)  # one "Continue" is enough
     assert history.changes() == []
     ada.send_again(page)
     assert (config.LIMIT, history.changes()[0].note.comment) == (30, "Why")

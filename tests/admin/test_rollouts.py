@@ -9,7 +9,7 @@ import pytest
 from django.utils import timezone
 from django.utils.formats import date_format
 
-from raft_config import Conditional, config, rollouts
+from raft_config import Conditional, config, history, rollouts
 from raft_config.schema import Setting
 
 from ..html_forms import read_form
@@ -166,3 +166,35 @@ def test_review_says_what_the_last_step_needs_and_the_timeline_which_had_too_lit
     visit("LIMIT", range(9))
     Supervisor().look(86400)
     assert "10 % 1 day too few requests to judge 50 %" in editor.text(PAGE)
+
+
+def taken_back_by_the_guard():
+    """The address of the button that dismisses it."""
+    rollouts.start("LIMIT", 20, [("50 %", "1h")])
+    visit("LIMIT", range(200), fails=lambda limit: limit == 20)
+    Supervisor().look()
+    return f"{LIST}dismiss/?name=LIMIT&index={history.changes()[0].index}"
+
+
+def test_take_back_is_dismissed_for_every_editor_and_stays_on_the_page(editor, staff):
+    url, changes = taken_back_by_the_guard(), history.changes()
+    assert url.replace("&", "&amp;") in markup_of(editor.get(LIST))
+    page = text_of(editor.post(url, {"nonce": "x"}, follow=True))
+    assert "The take-back of LIMIT is dismissed." in page
+    colleague = staff("change_storedvalue")
+    assert "Needs attention" not in colleague.text(LIST)
+    assert "value-LIMIT" in colleague.form(LIST)
+    assert "The last roll-out: Taken back" in colleague.text(LIMIT)
+    assert history.changes() == changes
+
+
+def test_dismissal_needs_a_press_by_an_editor_who_has_seen_that_take_back(editor, staff):
+    earlier = taken_back_by_the_guard()
+    editor.post(earlier, {"nonce": "x"})
+    url, viewer = taken_back_by_the_guard(), staff("view_storedvalue")
+    assert "Dismiss" not in viewer.text(LIST)
+    viewer.post(url, {"nonce": "x"}, status=403)
+    editor.get(url, status=302)
+    editor.post(url, {"_edit": "1"})
+    assert "is not dismissed yet" in text_of(editor.post(earlier, {"nonce": "x"}, follow=True))
+    assert "Needs attention" in editor.text(LIST)

@@ -29,7 +29,7 @@ def test_each_state_is_one_line_with_one_action_and_has_its_filter(editor, setti
     found = rows(editor)
     busy = {name: cell for name, cell in found.items() if "raft-state" in cell}
     assert {name: words(cell) for name, cell in busy.items()} == {
-        "RECOMMENDATIONS": "Taken back by the guard · Off for everybody See why",
+        "RECOMMENDATIONS": "Taken back by the guard · Off for everybody See why Dismiss",
         "VAT": "19 · ada requests 21 Approve or decline",
         "NEW_CHECKOUT": "On for Beta testers and 25 % Switch off",
         "NEW_SEARCH": "Rolling out: 10 %, step 2 of 3 Switch off",
@@ -37,7 +37,7 @@ def test_each_state_is_one_line_with_one_action_and_has_its_filter(editor, setti
         "DISCOUNT": "40 for Wholesale, else 30 Give everybody 30",
         "SHIPPING_FEE": "0 · until THEN, then 4.90 Change",
         "LOYALTY_POINTS": "1 for everybody · its conditions are switched off Resume",
-        "GREETING": "Another value for “language is de” Give everybody the same",
+        "GREETING": "“Fresh bread every morning.”, and another value for “language is de” Change",
         "PAGE_SIZE": "Roll-out paused: 10 %, step 1 of 2 Give everybody 20",
         "OPENS_AT": "08:00:00 · 07:00:00 from THEN Change",
     }

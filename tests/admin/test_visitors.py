@@ -45,7 +45,7 @@ def test_conditions_are_set_and_shown_in_plain_words(editor, admin_user):
 
 def test_list_counts_the_conditions_that_it_omits_and_searches_them(editor):
     config.NOTE = Conditional("", {f"group is team{each}": f"hello{each}" for each in range(5)})
-    assert "Other values for team0, team1, team2 and 2 more" in editor.text(
+    assert "and other values for team0, team1, team2 and 2 more" in editor.text(
         f"{LIST}?q=team4+hello4"
     )
 
@@ -71,7 +71,7 @@ def test_empty_row_removes_a_condition(editor):
     config.set("OPEN", value=False)
     assert config.context(language="de").OPEN is False
     editor.post(PAGE + "OPEN", typed(editor, "OPEN", ("", None)))
-    assert "Off for everybody" in editor.text(PAGE + "OPEN")
+    assert (config.OPEN, latest().conditional) == (False, {})
 
 
 def test_what_is_wrong_is_reported_and_nothing_is_stored(editor):

@@ -135,7 +135,11 @@ OTHERS = {
         "admin storedvalue_switch_off",
     ),
     "needs a roll-out, and is tried in tests/live/test_rollouts.py": ("api PATCH rollout",),
-    "changes the meaning of no declared setting": ("cli stale", "cli reencrypt"),
+    "changes the meaning of no declared setting": (
+        "cli stale",
+        "cli reencrypt",
+        "admin storedvalue_dismiss",
+    ),
     "needs another app, and writes as `cli import` does": (
         *("cli import_constance", "cli import_waffle"),
     ),
@@ -147,6 +151,7 @@ BEHIND_THE_GATE = {
     "live/requests.py": "the answer to a request",
     "live/notify/positions.py": "how far the notifications were sent",
     "live/notify/muting.py": "where the notifications are at home",
+    "live/dismissals.py": "which take-backs were dismissed",
     "live/rollouts/changes.py": "pausing a roll-out, and taking it back",
     "cluster/rollouts.py": "the steps of a roll-out that has passed it, and its guard",
     "views.py": "what has passed the gate of another node",

@@ -32,8 +32,7 @@ def test_form_is_saved_after_a_login_in_another_tab(alone: Cluster) -> None:
         assert "your session has ended" in text_of(page)
         browser.log_in()
         page = browser.send(page)
-        assert "What you typed is still here" in text_of(page)
-        page = browser.send(page)
+        assert "Check what is below" in text_of(page)
         assert stored(alone) == {"SHOP_NAME": "old"}
         assert browser.send(page).ok
     assert stored(alone) == {"SHOP_NAME": "typed"}

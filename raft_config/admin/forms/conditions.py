@@ -91,6 +91,11 @@ class ConditionsForm(SettingsForm):
         return [Rule(number, self[IF + number], self[THEN + number]) for number in self.numbers]
 
     @property
+    def shows_rules(self) -> bool:
+        """Whether a row is filled in, or has an error. Empty rows alone are folded away."""
+        return any(rule.condition.value() or rule.condition.errors for rule in self.rules)
+
+    @property
     def blank_rule(self) -> Rule:
         blank = forms.Form(use_required_attribute=False)
         blank.fields = self._row(BLANK, "", self.new_value)

@@ -18,6 +18,8 @@ from ..forms.why_and_when import moment_field
 
 FIRST_DAY, LAST_DAY = dt.date(1970, 1, 2), dt.date(9998, 12, 31)
 """What every database and time zone can compare with."""
+MAIN_FILTERS: Final = ("q", "name")
+"""The filters that are always shown."""
 
 
 def _day(label: Any) -> forms.DateField:
@@ -54,7 +56,7 @@ class HistoryForm(forms.Form):
     """The filters; `settings` are those that this user may see."""
 
     q = forms.CharField(
-        required=False, label=_("Text"), help_text=_("In names, values and comments")
+        required=False, label=_("Search"), help_text=_("In names, values and comments")
     )
     user = forms.CharField(required=False, label=_("User"))
     origin = forms.ChoiceField(
@@ -72,7 +74,20 @@ class HistoryForm(forms.Form):
         groups = dict.fromkeys(setting.group for setting in settings.values() if setting.group)
         self.fields["name"] = _one_of(_("Setting"), settings)
         self.fields["group"] = _one_of(_("Group"), groups)
-        self.order_fields(["q", "name", "group"])
+        self.order_fields([*MAIN_FILTERS, "group"])
+
+    @property
+    def main_fields(self) -> list[forms.BoundField]:
+        return [self[name] for name in MAIN_FILTERS]
+
+    @property
+    def folded_fields(self) -> list[forms.BoundField]:
+        return [field for field in self.visible_fields() if field.name not in MAIN_FILTERS]
+
+    @property
+    def uses_folded_fields(self) -> bool:
+        """A filter that is in use must be in view."""
+        return any(field.value() for field in self.folded_fields)
 
     def clean(self) -> dict[str, Any]:
         found = self.cleaned_data

@@ -15,10 +15,12 @@ from django.utils.translation import gettext as _
 from ... import permissions
 from ...live import history, requests
 from ...live.cache import latest
+from ...live.dismissals import TAKE_BACK_SECONDS, is_dismissed
 from ...live.rollouts.status import RolloutStatus, status
-from ...live.setting_state import SettingState, before_and_after
+from ...live.setting_state import SettingState, is_take_back
 from ...live.states import current_states
 from ...schema import Conditional, Setting, display, display_text, for_everybody
+from ...schema.conditions.words import phrase
 from ...state_machine import ChangeRequest, Value
 from ..changes import Author, author_of, value_display
 from ..differences import truncated
@@ -27,8 +29,6 @@ from ..problems import not_found
 MAX_CHARACTERS: Final = 2000
 """A longer value is edited on the setting's own page."""
 MAX_NAMES_IN_QUERY: Final = 100
-TAKE_BACK_SECONDS: Final = 7 * 24 * 3600
-"""How long a setting is shown as "taken back" after its roll-out, unless it is changed again."""
 
 
 @dataclass(frozen=True)
@@ -41,6 +41,8 @@ class SettingDetails:
     user: Any
     to_answer: Sequence[ChangeRequest] = ()
     """The setting's open requests that this user could approve now."""
+    is_dismissed: bool = False
+    """Whether the last change is a take-back that an editor has dismissed."""
 
     @property
     def name(self) -> str:
@@ -80,12 +82,10 @@ class SettingDetails:
 
     @cached_property
     def taken_back(self) -> Author | None:
-        """Who has lately taken a roll-out back, if nothing was changed since."""
+        """Who has lately taken a roll-out back, unless it was dismissed or changed since."""
         if self.last is None or time.time() - self.last.note.changed_at > TAKE_BACK_SECONDS:
             return None
-        before, after = before_and_after(self.last)
-        is_taken_back = before.rollout and after.value_text == before.rollout.before
-        return self.author if is_taken_back else None
+        return self.author if is_take_back(self.last) and not self.is_dismissed else None
 
     @property
     def may_switch_off(self) -> bool:
@@ -121,6 +121,14 @@ class SettingDetails:
     def visitors(self) -> str:
         """All values with their conditions; "" without conditions."""
         return display(self.setting, self.conditional) if self.conditional else ""
+
+    @property
+    def rules(self) -> list[tuple[str, str]]:
+        """Each condition with its value, in words."""
+        rules = self.conditional.rules if self.conditional else ()
+        return [
+            (phrase(condition), display(self.setting, value)) for _text, condition, value in rules
+        ]
 
     @property
     def elsewhere(self) -> str:
@@ -168,6 +176,7 @@ def details_of(
             last.get(name),
             user,
             [each for each in states[name].requests if each.number in own],
+            name in last and is_dismissed(last[name], stored),
         )
         for name, setting in settings.items()
     }

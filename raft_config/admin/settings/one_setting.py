@@ -16,6 +16,7 @@ from ...live import history
 from ...live.explanation import Explanation, described_visitor, explain, explain_conditions
 from ...live.writing.advice import warnings_about
 from ...live.writing.command_builder import with_conditions
+from ...live.writing.rule_warnings import redundancy_warnings
 from ...schema import Conditional, display
 from ...schema.conditions import parse_condition
 from ...schema.conditions.words import phrase
@@ -95,7 +96,10 @@ class SettingPage(Editor):
                 "answer": self._answer(asked, whole) if is_asked else None,
             }
             if self.editable:
-                context |= vocabulary(request) | {"warnings": warnings_about(whole, request.user)}
+                warnings = warnings_about(whole, request.user)
+                if not row.details.rollout:
+                    warnings += redundancy_warnings(self.name, whole)
+                context |= vocabulary(request) | {"warnings": warnings, "is_tried": self.is_tried}
         return self.render(
             "setting",
             row.details.label,

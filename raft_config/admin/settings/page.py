@@ -21,6 +21,7 @@ from ..changes import stored_values
 from ..forms.settings import SettingsForm
 from ..problems import bad_request, not_found
 from .details import MAX_CHARACTERS, details_of
+from .dismissal import dismiss_take_back
 from .editor import Editor, Target
 from .import_export import export, import_file
 from .one_setting import SettingPage
@@ -107,6 +108,9 @@ class SettingsPages(PageAdmin):
 
     def resume(self, request: HttpRequest) -> HttpResponseBase:
         return SwitchPage(self, request, off=False).respond()
+
+    def dismiss(self, request: HttpRequest) -> HttpResponseBase:
+        return dismiss_take_back(self, request)
 
     def requests(self, request: HttpRequest) -> HttpResponseBase:
         return list_page(self, request)

@@ -24,6 +24,7 @@ from ..times import in_words, moment
 from .details import SettingDetails
 
 MAX_VALUE: Final = 24
+MAX_TEXT: Final = 60
 MAX_ON_BUTTON: Final = 12
 MAX_AUDIENCE: Final = 50
 MAX_NAMED: Final = 3
@@ -198,7 +199,8 @@ class Summary:
         is_stuck = details.rollout and details.rollout.waiting_for
         if not details.is_off and (is_stuck or details.taken_back):
             return Action("rollout", _("See why"))
-        if details.is_off or details.conditional:
+        is_text = isinstance(details.state.value, str) and not details.rollout
+        if details.is_off or (details.conditional and not is_text):
             return self.switch
         if details.state.requests:
             return self.facts[0].action
@@ -212,9 +214,9 @@ def give_label(setting: Setting[Any], state: SettingState) -> str:
     return _("Give everybody %s") % brief(setting, state.value)
 
 
-def brief(setting: Setting[Any], value: Any) -> str:
+def brief(setting: Setting[Any], value: Any, length: int = MAX_VALUE) -> str:
     """A value on one line, shortened for use in a sentence."""
-    text = isolated(truncated(" ".join(display(setting, value).split()), MAX_VALUE))
+    text = isolated(truncated(" ".join(display(setting, value).split()), length))
     return _("“%s”") % text if " " in text else text
 
 
@@ -255,8 +257,13 @@ def _cases(setting: Setting[Any], whole: Conditional) -> str:
     values = [whole.value, *(value for _text, value in whole.cases)]
     if len(whole.cases) > MAX_NAMED or any(len(display(setting, v)) > MAX_VALUE for v in values):
         count = len(whole.cases)
-        line = ngettext("Another value for %(who)s", "Other values for %(who)s", count)
-        return line % {"who": _who([text for text, _value in whole.cases])}
+        line = ngettext(
+            "%(value)s, and another value for %(who)s",
+            "%(value)s, and other values for %(who)s",
+            count,
+        )
+        who = _who([text for text, _value in whole.cases])
+        return line % {"value": brief(setting, whole.value, MAX_TEXT), "who": who}
     cases = (
         _("%(value)s for %(who)s") % {"value": brief(setting, value), "who": _who([text])}
         for text, value in whole.cases

@@ -238,6 +238,7 @@
     function draw() {
       rows().forEach((row) => (conditionOf(row).value || row.querySelector(".errorlist") ? enhanceRow(row) : row.remove()));
       builder.querySelector(".raft-builder-foot").prepend(add);
+      builder.querySelector(".raft-rule-list")?.toggleAttribute("open", true); // without rows it is empty
       builder.querySelectorAll("[data-raft-with-script]").forEach((each) => { each.hidden = each.dataset.raftWithScript === "no"; });
     }
 

@@ -1,0 +1,36 @@
+"""The button that dismisses a take-back from "Needs attention"."""
+
+from __future__ import annotations
+
+from django.contrib import messages
+from django.core.exceptions import PermissionDenied
+from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect
+from django.utils.translation import gettext as _
+
+from ...conf.translation import localized_message
+from ...exceptions import RaftConfigError
+from ...live.dismissals import dismiss
+from ..base import PageAdmin
+from ..changes import stored_values
+from .details import details_of, named_setting
+
+
+def dismiss_take_back(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
+    """Dismiss the take-back of `?name=...` at `&index=...`, and return to the list."""
+    name, setting = named_setting(request)
+    details = details_of({name: setting}, stored_values(), request.user)[name]
+    if not details.can_edit:
+        raise PermissionDenied
+    last = details.last if details.taken_back else None
+    # After a new login the form only comes back to be shown, and a later take-back was not seen.
+    is_confirmed = bool(request.POST) and "_edit" not in request.POST
+    if last and is_confirmed and request.GET.get("index") == str(last.index):
+        try:
+            dismiss(last)
+        except RaftConfigError as error:
+            messages.error(request, localized_message(error))
+        else:
+            messages.success(request, _("The take-back of %s is dismissed.") % name)
+    elif last:
+        messages.warning(request, _("The take-back of %s is not dismissed yet.") % name)
+    return HttpResponseRedirect(page.list_url(request, name))
