@@ -42,6 +42,14 @@ class Continuation:
         )
 
 
+def is_confirmation(request: HttpRequest) -> bool:
+    """Whether a form was sent to be acted on. Every page that changes something must ask this.
+
+    A form with `_edit` is only to be shown again, and may have come without a valid token.
+    """
+    return request.method == "POST" and "_edit" not in request.POST
+
+
 def renew_token(request: HttpRequest) -> None:
     """Put the current token into the posted form."""
     posted = request.POST.copy()

@@ -26,6 +26,7 @@ from ..models import Change, ScheduledChange, StoredValue
 from ..schema import setting_of
 from ..state_machine import Origin
 from .base import PageAdmin
+from .csrf import is_confirmation
 from .forms.why_and_when import CommentForm
 from .outlook import Outlook
 from .problems import INVALID, PageProblem, not_stored, problem_of, visible_errors
@@ -61,7 +62,7 @@ class SavingView:
     @property
     def is_confirmed(self) -> bool:
         """Whether the form was sent to be acted on, and not only to be shown again."""
-        return bool(self.request.POST) and "_edit" not in self.request.POST
+        return bool(self.request.POST) and is_confirmation(self.request)
 
     def respond(self) -> HttpResponseBase:
         if not self.is_confirmed:

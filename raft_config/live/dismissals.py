@@ -11,10 +11,8 @@ import json
 import time
 import uuid
 from collections.abc import Mapping
-from contextlib import suppress
 from typing import Final
 
-from ..exceptions import ConflictError
 from ..node.node import get_node
 from ..state_machine import BOOKMARKS, Bookmark, Record, Value
 from .writing import proposals
@@ -31,15 +29,15 @@ def is_dismissed(take_back: Record, stored: Mapping[str, Value]) -> bool:
 
 
 def dismiss(take_back: Record) -> None:
-    """Dismiss it for every editor, on every node. Raises like `proposals.send`."""
-    while True:
-        stored, oldest = get_node().storage.values([DISMISSED]), time.time() - TAKE_BACK_SECONDS
-        times = {name: at for name, at in _times(stored).items() if at > oldest}
-        times[take_back.name] = take_back.note.changed_at
-        expected = stored[DISMISSED].index if stored else 0
-        with suppress(ConflictError):  # somebody has dismissed another one just now
-            proposals.send(Bookmark(uuid.uuid4().hex, DISMISSED, json.dumps(times), expected))
-            return
+    """Dismiss it for every editor, on every node. Raises like `proposals.send`.
+
+    A ConflictError means that somebody has dismissed another one just now.
+    """
+    stored, oldest = get_node().storage.values([DISMISSED]), time.time() - TAKE_BACK_SECONDS
+    times = {name: at for name, at in _times(stored).items() if at > oldest}
+    times[take_back.name] = take_back.note.changed_at
+    expected = stored[DISMISSED].index if stored else 0
+    proposals.send(Bookmark(uuid.uuid4().hex, DISMISSED, json.dumps(times), expected))
 
 
 def _times(stored: Mapping[str, Value]) -> dict[str, float]:

@@ -140,6 +140,11 @@ def test_plan_is_shown_first_and_confirming_does_it_in_the_name_of_who_asked(edi
     assert done.user == "admin"
 
 
+def test_form_that_comes_back_from_a_login_only_shows_the_plan_again(editor, plans):
+    page = editor.post(f"{CLUSTER}remove/?node_id=b", {"_edit": "1"}, 200)
+    assert ("The quorum stays." in text_of(page), plans.done) == (True, ())
+
+
 def test_what_would_lose_the_quorum_is_refused_and_has_no_button(editor, plans):
     plans.plan = OperationPlan("Node b is removed.", "That is too few: bring nodes back first.")
     response = editor.get(f"{CLUSTER}remove/?node_id=b")

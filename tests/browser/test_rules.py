@@ -49,7 +49,7 @@ def test_rules_are_chosen_from_lists_moved_by_keyboard_and_tried(visit, declare,
     ada.press("Try without saving")
     condition = 'group is "R, and D" and language is not de, fr'
     assert f"{condition}: it holds for bob 0.5 %: an earlier condition decides" in ada.text()
-    assert history.changes() == []
+    assert ("Nothing is saved yet." in ada.text(), history.changes()) == (True, [])
     with ada.page.expect_event("load"):
         ada.page.get_by_label("Why?").press("Enter")
     assert latest().conditional["CHECKOUT"].cases == ((condition, True), ("0.5 %", True))
@@ -59,6 +59,21 @@ def test_rules_are_chosen_from_lists_moved_by_keyboard_and_tried(visit, declare,
     assert ada.page.evaluate("document.documentElement.scrollWidth") <= 360
     ada.page.get_by_role("link", name="Write the conditions as text").first.click()
     assert ada.page.input_value("[name=if-0]") == condition
+
+
+def test_switch_becomes_the_last_row_and_a_rule_without_effect_is_named_at_once(visit, declare):
+    declare(CHECKOUT=Setting(default=False))
+    ada = visit()
+    ada.edit("name=CHECKOUT")
+    others, switch = ada.page.locator(".raft-else"), ada.page.locator("[name=value-CHECKOUT]")
+    assert not others.is_visible()
+    switch.check()
+    rule = add_rule(ada, "Staff").locator("[name^=then-]")
+    rule.check()
+    assert others.inner_text() == "Everybody else"
+    assert others.is_visible()
+    assert switch.bounding_box()["y"] > rule.bounding_box()["y"]
+    ada.page.get_by_text("the rule for staff makes no difference").wait_for()
 
 
 def test_feature_goes_to_staff_to_a_tenth_is_stopped_resumed_and_given_to_all(visit, declare, axe):

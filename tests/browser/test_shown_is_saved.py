@@ -162,3 +162,21 @@ def test_take_back_after_the_end_of_a_session_is_said_to_be_open(ada):
     assert "The roll-out is not taken back yet." in ada.text()
     ada.press("Take back")
     assert rollouts.status("RATE").state == "taken back"
+
+
+def test_one_continue_brings_the_form_back_after_a_login_in_another_tab(ada):
+    ada.edit("name=RATE")
+    ada.type(RATE="2.5")
+    ada.context.clear_cookies(name=re.compile("sessionid"))
+    ada.press("Save")
+    with ada.context.expect_page() as opened:
+        ada.page.get_by_role("link", name="Log in", exact=True).click()
+    tab = opened.value
+    tab.fill("[name=username]", "admin")
+    tab.fill("[name=password]", "admin")
+    tab.click("[type=submit]")
+    tab.wait_for_url(ada.admin)
+    ada.press("Continue")
+    assert (ada.value("RATE"), config.RATE) == ("2.5", 1.0)
+    ada.press("Save")
+    assert config.RATE == 2.5

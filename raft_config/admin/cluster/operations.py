@@ -29,6 +29,7 @@ from ...exceptions import InvalidCommandError, MembershipError, RaftConfigError
 from ...live.writing.command_builder import username_of
 from ...node.node import get_node
 from ..base import PageAdmin
+from ..csrf import is_confirmation
 from ..problems import PageProblem
 
 logger = logging.getLogger("raft_config")
@@ -123,7 +124,7 @@ def operate(page: PageAdmin, action: OperationLabels, request: HttpRequest) -> H
     context: dict[str, Any] = {"action": action, "operation": operation, "own_url": url}
     show = partial(page.render, request, "operate", str(action.title), **context)
     try:
-        if not is_complete or request.method != "POST":
+        if not is_complete or not is_confirmation(request):
             return show(plan=cluster.plan(operation) if is_complete else None)
         _perform(operation)
     except (RaftConfigError, DatabaseFailure) as error:

@@ -8,10 +8,11 @@ from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect
 from django.utils.translation import gettext as _
 
 from ...conf.translation import localized_message
-from ...exceptions import RaftConfigError
+from ...exceptions import ConflictError, RaftConfigError
 from ...live.dismissals import dismiss
 from ..base import PageAdmin
 from ..changes import stored_values
+from ..csrf import is_confirmation
 from .details import details_of, named_setting
 
 
@@ -22,15 +23,17 @@ def dismiss_take_back(page: PageAdmin, request: HttpRequest) -> HttpResponseBase
     if not details.can_edit:
         raise PermissionDenied
     last = details.last if details.taken_back else None
-    # After a new login the form only comes back to be shown, and a later take-back was not seen.
-    is_confirmed = bool(request.POST) and "_edit" not in request.POST
-    if last and is_confirmed and request.GET.get("index") == str(last.index):
+    still_open = _("The take-back of %s is not dismissed yet.") % name
+    # The index keeps a later take-back, which the editor has not seen, from being dismissed.
+    if last and is_confirmation(request) and request.GET.get("index") == str(last.index):
         try:
             dismiss(last)
+        except ConflictError:  # its message would name the internal record
+            messages.warning(request, still_open)
         except RaftConfigError as error:
             messages.error(request, localized_message(error))
         else:
             messages.success(request, _("The take-back of %s is dismissed.") % name)
     elif last:
-        messages.warning(request, _("The take-back of %s is not dismissed yet.") % name)
+        messages.warning(request, still_open)
     return HttpResponseRedirect(page.list_url(request, name))
