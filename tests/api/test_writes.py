@@ -387,3 +387,9 @@ def test_doubtful_duration_gets_a_warning_with_what_was_stored(api, site, sent, 
     read = api.get("TTL/").data
     assert read["text"] == api.get("history/").data["changes"][0]["new"]["text"] == text
     assert "warnings" not in api.put("TTL/", {"value": read["value"], "when": []}).data
+
+
+def test_rule_that_makes_no_difference_is_saved_with_a_warning(api):
+    answer = api.put("MAX_ITEMS/", {"value": 30, "when": [{"if": "staff", "value": 30}]}).data
+    (warning,) = answer["consequences"]
+    assert (warning["kind"], warning["is_warning"]) == ("redundant_rule", True)
