@@ -3,6 +3,8 @@
 Only `raft_config.storage` writes them; the admin shows them and never edits. Structured parts (the
 fields of a role, configurations) are JSON texts in ASCII, and do not use the database's JSON type:
 that of PostgreSQL would change the order of a leader's peers, and so the order of its messages.
+
+A model has only the permissions that some page checks (`raft_config.permissions`).
 """
 
 from __future__ import annotations
@@ -80,6 +82,7 @@ class Node(models.Model):
                 name="raft_config_indexes_in_order",
             ),
         )
+        default_permissions = ("view",)
 
     def __str__(self) -> str:
         return f"{self.node_id}: {self.role} in term {self.current_term}"
@@ -97,6 +100,7 @@ class LogEntry(models.Model):
         verbose_name = _("log entry")
         verbose_name_plural = _("log entries")
         ordering = ("index",)
+        default_permissions = ("view",)
 
     def __str__(self) -> str:
         return f"{self.index} of term {self.term}"
@@ -118,6 +122,7 @@ class Member(models.Model):
         verbose_name = _("member")
         verbose_name_plural = _("members")
         ordering = ("node_id",)
+        default_permissions = ("view",)
 
     def __str__(self) -> str:
         return self.node_id
@@ -141,6 +146,7 @@ class Snapshot(models.Model):
         constraints = (
             models.CheckConstraint(condition=Q(id=NODE_ROW), name="raft_config_one_snapshot"),
         )
+        default_permissions = ("view",)
 
     def __str__(self) -> str:
         return f"through {self.last_included_index} of term {self.last_included_term}"
@@ -164,6 +170,7 @@ class SnapshotChunk(models.Model):
         constraints = (
             models.UniqueConstraint(fields=("incoming", "offset"), name="raft_config_chunk_offset"),
         )
+        default_permissions = ()
 
     def __str__(self) -> str:
         return f"from byte {self.offset}"
@@ -182,6 +189,7 @@ class StoredValue(models.Model):
         verbose_name = _("setting")
         verbose_name_plural = _("settings")
         ordering = ("name",)
+        default_permissions = ("view", "change")
 
     def __str__(self) -> str:
         return self.name
@@ -202,6 +210,7 @@ class AnsweredRequest(models.Model):
         verbose_name = _("answered request")
         verbose_name_plural = _("answered requests")
         ordering = ("index",)
+        default_permissions = ("view",)
 
     def __str__(self) -> str:
         return f"{self.request_id} at {self.index}"
@@ -239,6 +248,7 @@ class Change(Noted):
             models.UniqueConstraint(fields=("index", "name"), name="raft_config_change_once"),
         )
         indexes = (models.Index(fields=("name", "index"), name="raft_config_change_name"),)
+        default_permissions = ()
 
     def __str__(self) -> str:
         return f"{self.name} at {self.index}"
@@ -257,6 +267,7 @@ class ScheduledChange(Noted):
         verbose_name = _("scheduled change")
         verbose_name_plural = _("scheduled changes")
         ordering = ("apply_at", "schedule_id")
+        default_permissions = ()
 
     def __str__(self) -> str:
         return f"scheduled at {self.schedule_id}"
@@ -295,6 +306,7 @@ class FileContent(models.Model):
         verbose_name = _("file")
         verbose_name_plural = _("files")
         ordering = ("digest",)
+        default_permissions = ()
 
     def __str__(self) -> str:
         return self.digest
@@ -305,6 +317,9 @@ class MachineState(models.Model):
 
     name = models.CharField(max_length=MAX_NAME_CHARACTERS, primary_key=True)
     data = models.BinaryField()
+
+    class Meta:
+        default_permissions = ()
 
     def __str__(self) -> str:
         return self.name
@@ -317,6 +332,9 @@ class MachineDigest(models.Model):
     machine = models.CharField(max_length=MAX_NAME_CHARACTERS)
     index = models.PositiveBigIntegerField()
     digest = models.CharField(max_length=64)
+
+    class Meta:
+        default_permissions = ()
 
     def __str__(self) -> str:
         return f"{self.machine} at {self.index}"
@@ -354,6 +372,7 @@ class Event(models.Model):
 
     class Meta:
         ordering = ("-id",)
+        default_permissions = ()
 
     def __str__(self) -> str:
         return f"{self.kind} at {self.at}"
@@ -389,6 +408,7 @@ class Sample(models.Model):
         """Oldest first. Slots are reused, so their order says nothing."""
 
         ordering = ("at",)
+        default_permissions = ()
 
     def __str__(self) -> str:
         return f"{self.slot} from {self.at}"

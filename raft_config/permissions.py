@@ -5,6 +5,7 @@
     approve_storedvalue, approve_group_<slug>       approve requests; only with `approval=True`
     skip_approval                                   change without one, in an emergency
     view_node, operate_cluster                      view the cluster, operate it
+    view_logentry, view_member, view_snapshot, view_answeredrequest      Raft's own tables
 
 These are ordinary Django permissions of the app `raft_config`. Users and groups get them in the
 admin, or from any authentication backend. Permission to change or approve includes permission to
