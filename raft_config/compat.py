@@ -13,9 +13,11 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from functools import cache
 from importlib import import_module
+from traceback import walk_stack
 from types import FrameType, SimpleNamespace
 from typing import TYPE_CHECKING, Any, Final
 
+from django.apps import apps
 from django.conf import settings  # noqa: TID251 - before tests change them
 from django.db import connections
 
@@ -34,6 +36,19 @@ def is_under_test() -> bool:
     """Whether Django's test runner or pytest-django runs the project's tests in this process."""
     state = getattr(sys.modules.get("django.test.utils"), "_TestState", None)
     return notices_tests and hasattr(state, "saved_data")
+
+
+def is_starting_tests() -> bool:
+    """Whether a test runner is loading the apps. `is_under_test` holds only after that."""
+    if apps.ready or not notices_tests:
+        return False
+    for frame, _line in walk_stack(main_frame()):
+        module = frame.f_globals.get("__name__")
+        if module in {"pytest_django.plugin", "django.test.runner"}:  # the latter: a spawned worker
+            return True
+        if module == "django.core.management" and frame.f_locals.get("subcommand") == "test":
+            return True
+    return False
 
 
 FORBIDDEN_IN_TEST: Final = (AssertionError, RuntimeError)

@@ -38,6 +38,7 @@ urlpatterns = [path("", lambda request: HttpResponse(str(config.MAX_ITEMS)))]
 """
 
 READS_AT_START = """
+import sys
 import warnings
 from django.apps import AppConfig
 from raft_config import config
@@ -45,8 +46,9 @@ class Shop(AppConfig):
     name = "shop"
     def ready(self):
         with warnings.catch_warnings():
-            warnings.simplefilter("ignore")
-            config.MAX_ITEMS
+            is_test = "test" in sys.argv or "pytest" in sys.modules
+            warnings.simplefilter("error" if is_test else "ignore")
+            assert config.MAX_ITEMS == 20 or not is_test
 """
 
 # Each test finds the default first and last, in whatever order they run.

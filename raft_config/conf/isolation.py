@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from django.db import connections
 
-from ..compat import is_under_test, settings_at_start
+from ..compat import is_starting_tests, is_under_test, settings_at_start
 from ..exceptions import NoTestDatabaseError
 
 REAL_NODE: Final = frozenset(
@@ -30,7 +30,7 @@ def for_tests(given: Mapping[str, Any]) -> dict[str, Any]:
 def is_real_database(alias: str) -> bool:
     """Whether tests are running, and Django has not replaced this database for them."""
     if not is_under_test():
-        return False
+        return is_starting_tests()
     entry = connections.settings[alias]
     is_meant_for_tests = entry["NAME"] == entry["TEST"]["NAME"]
     return entry["NAME"] == settings_at_start().databases.get(alias) and not is_meant_for_tests
