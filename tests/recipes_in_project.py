@@ -2,20 +2,18 @@
 
 import base64
 import socketserver
-import sys
 import threading
-from importlib import import_module
 from importlib.util import find_spec
-from unittest import mock, skipUnless
+from unittest import skipUnless
 
 import site_settings
 from django.contrib import admin
-from django.contrib.auth.models import Permission, User
+from django.contrib.auth.models import Group, Permission, User
 from django.core import mail
 from django.core.management import call_command
 from django.http import HttpResponse
 from django.template import engines
-from django.test import RequestFactory, TestCase, override_settings
+from django.test import TestCase, override_settings
 from django.urls import include, path
 from django.views import View
 from rest_framework.decorators import api_view
@@ -25,6 +23,7 @@ from shop.views import behind_flag, checkout
 
 from raft_config import Conditional, config
 from raft_config.mail import EmailBackend
+from tests.html_forms import read_form
 
 HAS_WAGTAIL = find_spec("wagtail") is not None
 
@@ -143,38 +142,38 @@ class Flags(TestCase):
         assert self.client.get("/django/").text == script % "true"
 
 
+@skipUnless(HAS_WAGTAIL, "Wagtail is not installed")
 class Wagtail(TestCase):
+    LIST = "/cms/live/raft_config/storedvalue/"
+
     def setUp(self):
-        self.user = User.objects.create_user("ada", is_staff=True)
+        self.user = User.objects.create_user("ada")
+        self.user.groups.add(Group.objects.get(name="Editors"))
+        self.client.force_login(self.user)
 
     def allow(self, codename):
         self.user.user_permissions.add(Permission.objects.get(codename=codename))
-        self.user = User.objects.get()
 
-    @skipUnless(HAS_WAGTAIL, "Wagtail is not installed")
-    def test_menu_has_the_link_for_those_who_may_follow_it(self):
-        self.allow("access_admin")
-        self.client.force_login(self.user)
+    def test_editor_gets_the_settings_and_nothing_of_djangos_admin(self):
         self.assertNotContains(self.client.get("/cms/"), "Live settings")
-        self.allow("view_storedvalue")
-        self.assertContains(self.client.get("/cms/"), '"/admin/raft_config/storedvalue/"')
-        self.assertContains(self.client.get("/admin/raft_config/storedvalue/"), "MAINTENANCE")
+        assert self.client.get(self.LIST).status_code != 200
+        self.allow("change_storedvalue")
+        self.assertContains(self.client.get("/cms/"), f'"{self.LIST}"')
+        page = self.client.get(self.LIST)
+        self.assertNotContains(page, '"/admin/')
+        saved = self.client.post(self.LIST, {**read_form(page.text), "value-EMAIL_PORT": "2525"})
+        assert saved.status_code == 302, saved.text
+        assert saved.url.startswith(self.LIST)
+        assert config.EMAIL_PORT == 2525
+        assert self.client.get("/admin/wagtaildocs/document/").status_code == 302
+        assert self.client.get("/cms/live/wagtaildocs/document/").status_code == 404
 
-    def test_our_half_of_the_hook_works_with_a_double_of_wagtail(self):
-        class MenuItem:
-            def __init__(self, label, url, icon_name):
-                self.url = url
+    def test_stranger_is_sent_to_the_login_of_wagtail(self):
+        self.client.logout()
+        self.assertRedirects(self.client.get(self.LIST), f"/cms/login/?next={self.LIST}")
 
-        double = mock.Mock(MenuItem=MenuItem)
-        double.hooks.register.return_value = lambda function: function
-        with mock.patch.dict(sys.modules, {"wagtail": double, "wagtail.admin.menu": double}):
-            sys.modules.pop("shop.wagtail_hooks", None)
-            item = import_module("shop.wagtail_hooks").live_settings()
-        request = RequestFactory().get("/")
-        request.user = self.user
-        assert not item.is_shown(request)
-        self.allow("view_storedvalue")
-        request.user = self.user
-        assert item.is_shown(request)
-        self.client.force_login(self.user)
-        self.assertContains(self.client.get(item.url), "MAINTENANCE")
+    def test_permissions_are_given_in_the_groups_of_wagtail(self):
+        self.client.force_login(User.objects.create_superuser("root"))
+        page = self.client.get(f"/cms/groups/edit/{self.user.groups.get().pk}/")
+        for permission in Permission.objects.filter(content_type__app_label="raft_config"):
+            self.assertContains(page, f'value="{permission.pk}"')

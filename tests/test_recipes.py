@@ -30,7 +30,7 @@ ROOT_URLCONF = "recipes_in_project" if "test" in __import__("sys").argv else "te
 KEY = 'RAFT_CONFIG["ENCRYPTION_KEYS"] = ["for the tests only, and long enough for that"]\n'
 WAGTAIL = """
 INSTALLED_APPS += ["django.contrib.staticfiles", "taggit", "wagtail"]
-INSTALLED_APPS += [f"wagtail.{each}" for each in ("admin", "users", "search")]
+INSTALLED_APPS += [f"wagtail.{each}" for each in ("admin", "documents", "users", "search")]
 WAGTAIL_SITE_NAME, WAGTAILADMIN_BASE_URL = "Shop", "http://testserver"
 WAGTAIL_ENABLE_UPDATE_CHECK = False
 """
@@ -71,8 +71,8 @@ def test_recipes_for_mail_pages_flags_models_and_menus(copy):
     site = copy()
     shutil.copy(Path(__file__).with_name("recipes_in_project.py"), site.folder)
     said = site.run("django", "test", "recipes_in_project")
-    assert "Ran 10 tests" in said
-    assert ("skipped=1" in said) is not HAS_WAGTAIL
+    assert "Ran 11 tests" in said
+    assert ("skipped=3" in said) is not HAS_WAGTAIL
 
 
 def test_log_level_holds_in_a_new_process_until_it_ends(copy):

@@ -12,6 +12,7 @@ from django.urls import NoReverseMatch, reverse
 from .. import schema
 from ..conf import RaftConfig, did_you_mean, name_of
 from ..conf.loader import wrong_targets
+from ..conf.site import admin_path, admin_sites
 from ..exceptions import ConfigurationError
 from ..schema.callables import load_callable
 from .base import Checks
@@ -126,6 +127,18 @@ def check_passwords(_config: RaftConfig) -> Iterator[CheckMessage]:
                 "enter a new password.",
                 id="raft_config.W055",
             )
+
+
+@checks.add
+def check_admin_site(_config: RaftConfig) -> Iterator[CheckMessage]:
+    """W050: the app puts its pages only on Django's own admin site."""
+    if (sites := admin_sites()) and admin_path("storedvalue_changelist") is None:
+        yield Warning(
+            f"The settings are not on any admin site of this project ({', '.join(sites)}).",
+            hint="Call raft_config.admin.register(site) before site.urls is used. If nobody is to "
+            "edit them in the admin, silence this with SILENCED_SYSTEM_CHECKS.",
+            id="raft_config.W050",
+        )
 
 
 def _has_url_for_files() -> bool:

@@ -12,6 +12,7 @@ from urllib.parse import urlsplit
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.http.request import validate_host
+from django.urls import NoReverseMatch, get_resolver, reverse
 from django.utils.crypto import salted_hmac
 
 _DOMAIN: Final = re.compile(r"\.?([a-z0-9-]+\.)+(?!(localhost|local|internal)$)[a-z][a-z0-9-]*")
@@ -52,3 +53,17 @@ def guessed_url() -> str:
     ]
     found += [f"https://{each.removeprefix('.')}" for each in domains()]
     return (found[0].rstrip("/") + (settings.FORCE_SCRIPT_NAME or "")).rstrip("/") if found else ""
+
+
+def admin_sites() -> list[str]:
+    """The names of the admin sites in the project's URLs, Django's own first."""
+    names = get_resolver().app_dict.get("admin", ()) if hasattr(settings, "ROOT_URLCONF") else ()
+    return sorted(names, key=lambda name: name != "admin")
+
+
+def admin_path(page: str, **captured: object) -> str | None:
+    """The path of one of our pages on the first admin site that has it; None if none has."""
+    for site in admin_sites():
+        with suppress(NoReverseMatch):
+            return reverse(f"admin:raft_config_{page}", kwargs=captured, current_app=site)
+    return None

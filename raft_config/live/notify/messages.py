@@ -11,13 +11,13 @@ from hashlib import sha256
 from typing import Any, Final, cast
 
 from django.db.models import Q, QuerySet
-from django.urls import NoReverseMatch, get_script_prefix, reverse
+from django.urls import get_script_prefix
 from django.utils.timezone import localtime
 from django.utils.translation import gettext as _
 
 from ...conf import get_config
 from ...conf.options import Target
-from ...conf.site import guessed_url
+from ...conf.site import admin_path, guessed_url
 from ...exceptions import HistoryUnavailableError, noop
 from ...models import Change, PlanRecord
 from ...schema import MASK, present_names, setting_of
@@ -302,11 +302,9 @@ def _texts_at(index: int, names: Sequence[str]) -> dict[str, str | None]:
 
 def _url_of_request(number: int) -> str | None:
     """Its page in the admin; None without an admin, or if the site's address is not known."""
-    if base := get_config().site_url or guessed_url():
-        with suppress(NoReverseMatch):
-            path = reverse("admin:raft_config_storedvalue_request", kwargs={"number": number})
-            return f"{base}/{path.removeprefix(get_script_prefix())}"
-    return None
+    base = get_config().site_url or guessed_url()
+    path = base and admin_path("storedvalue_request", number=number)
+    return f"{base}/{path.removeprefix(get_script_prefix())}" if path else None
 
 
 def _is_history_full() -> bool:
