@@ -276,6 +276,14 @@ def test_a_url_that_is_not_what_peers_says_is_reported(ids):
 # -- DATABASES
 
 
+def test_build_without_any_database_is_not_refused(ids, database, monkeypatch):
+    database(ENGINE="django.db.backends.dummy")
+    assert ids(ALONE) == ["E006"]  # the project has another database, which it may have meant
+    for entry in connections.settings.values():
+        monkeypatch.setitem(entry, "ENGINE", "django.db.backends.dummy")
+    assert ids(ALONE) == []
+
+
 @pytest.mark.parametrize("vendor", ["oracle", "microsoft", "unknown"])
 @pytest.mark.parametrize("config", [CLUSTER, ALONE])
 def test_databases_that_were_never_proved_are_refused(ids, database, monkeypatch, vendor, config):

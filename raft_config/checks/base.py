@@ -51,14 +51,9 @@ def valid_config() -> RaftConfig | None:
         return None
 
 
-def may_have_peers(config: RaftConfig) -> bool:
-    """Whether it is one of several nodes, or can become one: others can join a node with a URL."""
-    return bool(config.has_peers or config.url)
-
-
 def error_or_warning(config: RaftConfig, number: int, problem: str, hint: str) -> CheckMessage:
     """An error in a cluster, and a warning for a single node, which has no votes to lose."""
-    if may_have_peers(config):
+    if config.may_have_peers:
         return Error(problem, hint=hint, id=f"raft_config.E{number:03}")
     return Warning(problem, hint=hint, id=f"raft_config.W{number:03}")
 

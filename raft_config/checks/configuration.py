@@ -13,7 +13,7 @@ from django.core.checks import CheckMessage, Error, Warning  # noqa: A004
 
 from ..conf import KEYS, RaftConfig, apps_of_tenants, name_of, problems
 from ..exceptions import ConfigurationError
-from .base import Checks, may_have_peers
+from .base import Checks
 
 checks: Final = Checks()
 
@@ -165,7 +165,7 @@ def check_tenants(_config: RaftConfig) -> Iterator[CheckMessage]:
 @checks.add
 def check_operating_system(config: RaftConfig) -> Iterator[CheckMessage]:
     """E046: on Windows, a node cannot find out whether its votes are on the disk."""
-    if may_have_peers(config) and not hasattr(os, "fork"):
+    if config.may_have_peers and not hasattr(os, "fork"):
         yield Error(
             "A node of a cluster needs Linux or macOS: on Windows, run it in WSL or a container.",
             hint="For development, leave out PEERS, JOIN and URL: a single node works on Windows.",

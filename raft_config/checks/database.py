@@ -10,7 +10,7 @@ from typing import Final
 
 from django.apps import apps
 from django.core.checks import CheckMessage, Error, Info, Warning  # noqa: A004 -- Django's name
-from django.db import router
+from django.db import connections, router
 from django.db.models import Model
 
 from ..conf import RaftConfig
@@ -19,11 +19,12 @@ from ..models import Node
 from ..storage.local.files import is_in_memory
 from ..storage.router import is_replicated
 from ..storage.vendors import PostgreSQL, SQLite, Vendor, vendor_class
-from .base import Checks, connection_of, entry_name, error_or_warning, may_have_peers, options_of
+from .base import Checks, connection_of, entry_name, error_or_warning, options_of
 
 checks: Final = Checks()
 deployment_checks: Final = Checks()
 
+_NO_DATABASE: Final = "django.db.backends.dummy"
 _OFF: Final = ("OFF", "NO", "FALSE", "0")
 _USE_HELPER: Final = (
     "Or use raft_config.storage.sqlite_database(path) for the entry, or for an alias of the node's "
@@ -45,7 +46,9 @@ WAL_RESET_FAULT: Final = (
 def check_engine(config: RaftConfig) -> Iterator[CheckMessage]:
     """E006: a node relies on locks and flushed commits, which are tested for each database."""
     connection = connection_of(config)
-    if vendor_class(connection) is Vendor:
+    # While an image is built, a project may have no database at all.
+    has_database = any(entry["ENGINE"] != _NO_DATABASE for entry in connections.settings.values())
+    if has_database and vendor_class(connection) is Vendor:
         yield Error(
             f"{entry_name(config)} is a database that raft_config does not support "
             f"({connection.display_name}).",
@@ -76,7 +79,7 @@ def check_connections_are_kept(config: RaftConfig) -> Iterator[CheckMessage]:
     """I030: each message of another node opens a connection, which takes longer than the answer."""
     # A pool keeps them too, although Django requires CONN_MAX_AGE = 0 with it.
     is_closed = connection_of(config).settings_dict.get("CONN_MAX_AGE", 0) == 0
-    if may_have_peers(config) and is_closed and not options_of(config).get("pool"):
+    if config.may_have_peers and is_closed and not options_of(config).get("pool"):
         yield Info(
             f"{entry_name(config)} opens a connection for each request, also for each message of "
             "another node.",
@@ -98,7 +101,7 @@ def check_sqlite_entry(config: RaftConfig) -> Iterator[CheckMessage]:
     """
     connection, entry = connection_of(config), entry_name(config)
     mode = str(options_of(config).get("transaction_mode") or "").upper()
-    is_member = may_have_peers(config)
+    is_member = config.may_have_peers
     if is_member and mode not in ("IMMEDIATE", "EXCLUSIVE"):
         yield Error(
             f"{entry} begins transactions without the lock: if the site and the node write at "

@@ -180,6 +180,11 @@ class RaftConfig:
         return bool(self.peers or self.join)
 
     @property
+    def may_have_peers(self) -> bool:
+        """Whether it is one of several nodes, or can become one: others can join a node's URL."""
+        return self.has_peers or bool(self.url)
+
+    @property
     def is_single_and_web_driven(self) -> bool:
         """Whether this is a node without peers, whose web processes do the driver's work."""
         return self.standby_driver and not self.has_peers and self.engine != ETCD

@@ -438,7 +438,7 @@ class RaftNode(Node):
 
 
 def raft_node(config: RaftConfig) -> RaftNode:
-    if config.has_peers or config.url:
+    if config.may_have_peers:
         return RaftNode(config, _transport_for(config))
     # It calls nobody, unless its database is that of a member.
     return RaftNode(config, cast("Transport", SimpleLazyObject(lambda: _transport_for(config))))
