@@ -56,15 +56,25 @@ def check() -> Readiness:
     """Check this node's own database, including that it is writable; no other node is asked."""
     try:
         node = get_node()
-        if node.storage.write_fault():  # first, because only this query has a lock timeout
-            return Readiness(("database",))
-        state = node.storage.load() or node.first_state()
-        halted = bool(node.storage.halted_by())
+        # A single node writes only for a change, so a probe must not take its site's write lock.
+        has_fault = node.storage.write_fault(trial=node.config.may_have_peers) is not None
+    except (DatabaseFailure, RaftConfigError):
+        has_fault = True
+    # The fault comes first, because only its queries have a lock timeout.
+    return Readiness(("database",)) if has_fault else check_state()
+
+
+def check_state() -> Readiness:
+    """Like `check`, except for whether the database is writable."""
+    try:
+        node = get_node()
+        stored, halted = node.storage.load_with_halt()
+        state = stored or node.first_state()
         is_overdue = any(
             apply_at < node.clock() - OVERDUE_SECONDS for apply_at, _ in node.storage.due_times(1)
         )
         is_copy = node.copies.standing(state, may_ask=False) is not Standing.ORIGINAL
-        differs = node.journal.rings.disagreement() == node.node_id
+        differs = not state.is_alone and node.journal.rings.disagreement() == node.node_id
     except (DatabaseFailure, RaftConfigError):
         return Readiness(("database",))
     why_behind = node.why_behind(state) if state.last_applied and state.leader_id else ""

@@ -20,6 +20,7 @@ from raft_config.state_machine import Command, encode_command
 from .lone import stop_periodic_check
 from .peers import append, elect, from_peer
 from .storage.helpers import statements
+from .storage.write_faults import locked, read_only
 
 pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.usefixtures("raft_settings")]
 
@@ -89,13 +90,13 @@ def test_node_without_its_database_is_not_ready(node, monkeypatch, failure):
     def fail():
         raise failure
 
-    monkeypatch.setattr(node.storage, "load", fail)
+    monkeypatch.setattr(node.storage, "load_with_halt", fail)
     assert ready() == (503, ["database"])
 
 
 def test_node_that_is_not_ready_is_no_server_error_to_django(node, monkeypatch, caplog):
     """Django would mail each 503 to ADMINS, and a load balancer asks every second."""
-    monkeypatch.setattr(node.storage, "load", fail_with(OperationalError("down")))
+    monkeypatch.setattr(node.storage, "load_with_halt", fail_with(OperationalError("down")))
     with caplog.at_level("INFO"):
         assert ready() == (503, ["database"])
     assert caplog.records == []
@@ -132,9 +133,20 @@ def test_ready_is_cheap_and_leaves_nothing_in_the_database(node):
     health.check()
     with statements() as found:
         health.check()
-    assert found == ["SELECT node", "SELECT node", "SELECT scheduledchange", "SELECT event"]
+    assert found == ["SELECT node", "SELECT scheduledchange", "SELECT event"]
     assert Event.objects.count() == before
     assert not connection.in_atomic_block
+
+
+def test_ready_of_a_single_node_answers_without_the_write_lock(
+    transactional_db, settings, tmp_path
+):
+    settings.RAFT_CONFIG = {"VERSION_FILE": str(tmp_path / "version")}
+    health.get_node().tick()
+    with locked():
+        assert health.check().problems == ()
+    with read_only():
+        assert health.check().problems == ("database",)
 
 
 def test_balancer_and_prometheus_are_not_sent_to_the_login(node, settings):

@@ -63,7 +63,13 @@ class Request(models.Model):  # noqa: DJ008 - there are no instances
 
 
 def _cluster_page_name() -> str:
-    from ..cluster.report.status import is_single_site  # noqa: PLC0415 - loaded with the pages
+    """Every page of the admin shows it, so a site that nobody can join loads no node for it."""
+    from ..conf import ETCD, get_config  # noqa: PLC0415 - not needed at startup
+
+    config = get_config()
+    if not (config.may_have_peers or config.engine == ETCD):
+        return _("status")
+    from ..cluster.report.status import is_single_site  # noqa: PLC0415
 
     return _("status") if is_single_site() else _("cluster")
 

@@ -64,10 +64,10 @@ def saving(request: HttpRequest, names: Iterable[str], request_id: str) -> Itera
 
 def cluster_problem() -> Finding | None:
     """What is wrong with the cluster. Other nodes are asked only if this one is in doubt."""
-    here = health.check()
+    here = health.check_state()
     if here.is_ready and not here.warnings:
         return None
-    found = overview.read()
+    found = overview.read(trial=False)
     wrong = (each for each in (found.summary, *found.findings) if each.level is not Level.OK)
     return next(wrong, None)
 

@@ -220,12 +220,18 @@ def index_at(moment: datetime) -> int:
 
 def oldest_index() -> int:
     """The first index for which the history knows what was set."""
+    return _known_indexes()[0]
+
+
+def _known_indexes() -> tuple[int, int]:
+    """`oldest_index`, and the last index that is applied."""
+    latest = stored_version(database())
     # Only the oldest changes are ever forgotten, and none of the last HISTORY_ENTRIES entries.
-    certain = stored_version(database()) - HISTORY_ENTRIES
+    certain = latest - HISTORY_ENTRIES
     if certain <= 0:
-        return 0
+        return 0, latest
     first = ChangeRow.objects.using(database()).aggregate(first=Min("index"))["first"]
-    return certain if first is None else min(certain, int(first) - 1)
+    return certain if first is None else min(certain, int(first) - 1), latest
 
 
 def texts_at(index: int) -> Texts:
@@ -248,7 +254,8 @@ def undoing(index: int) -> Reversal:
 
     If the expected index of a name is not `index`, this would override a later change.
     """
-    if not oldest_index() < index <= stored_version(database()):
+    oldest, latest = _known_indexes()
+    if not oldest < index <= latest:
         raise _unavailable(index)
     present = present_names()
     names = {
@@ -330,7 +337,8 @@ def _states_at(index: int) -> NameStates:
         else:
             present[name] = (text, at)
     # Checked last: entries that are applied meanwhile can only remove history.
-    if not oldest_index() <= index <= stored_version(database()):
+    oldest, latest = _known_indexes()
+    if not oldest <= index <= latest:
         raise _unavailable(index)
     return {
         name: (then.get(name, present.get(name, (None, 0))[0]), *present.get(name, (None, 0)))
@@ -340,7 +348,7 @@ def _states_at(index: int) -> NameStates:
 
 
 def _unavailable(index: int) -> HistoryUnavailableError:
-    return HistoryUnavailableError(index, oldest_index(), stored_version(database()))
+    return HistoryUnavailableError(index, *_known_indexes())
 
 
 def _found(rows: QuerySet[ChangeRow]) -> list[Change]:

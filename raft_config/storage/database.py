@@ -13,6 +13,7 @@ import time
 import uuid
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
+from hashlib import sha256
 from typing import cast
 
 from django.db import OperationalError
@@ -54,7 +55,7 @@ from .node_row import (
     decode_state,
     encode_state,
 )
-from .queries import insert_if_missing, one_cursor
+from .queries import insert_if_missing, one_cursor, vendor_of
 from .recent_applies import RecentApplies
 from .state_machine import DatabaseMachine
 from .transaction import NoSnapshotError, Transaction, mirror_members
@@ -78,6 +79,11 @@ Performed = tuple[NodeState, NodeState, list[Effect]]
 """The state before the events, the state after them, and what may now be sent."""
 
 
+def _tag_of(place: str) -> str:
+    """The end of an incarnation that began in a copy at this place."""
+    return sha256(place.encode()).hexdigest()[:8]
+
+
 class DatabaseStorage:
     """The storage of one node; one object per process and alias serves all threads."""
 
@@ -92,6 +98,8 @@ class DatabaseStorage:
         self.node_defaults = node_defaults
         self.created = ""
         """The incarnation that this process created, if any. A new database cannot be a copy."""
+        self._own_incarnation = ""
+        """The incarnation that is known not to be shared with an original elsewhere."""
         self.log = DatabaseLog(alias)
         self._machine = DatabaseMachine(alias)
         self._row = NodeRow(alias)
@@ -187,10 +195,10 @@ class DatabaseStorage:
         row = self._row.lock()
         if row is not None:
             error = self._rollback_in(row)
-            if error is None:
+            if error is None and not self._is_new_copy(row):
                 may_compact = time.monotonic() >= self._compact_at
                 return Transaction(self._row, row, will_flush=will_flush, may_compact=may_compact)
-            if not self._may_begin_again(row):
+            if error is not None and not self._may_begin_again(row):
                 raise error  # it may have forgotten its vote
         if not will_flush:
             raise DurabilityNeededError
@@ -220,14 +228,31 @@ class DatabaseStorage:
         is_alone = decode_configuration(row["configuration"]).is_only_member(row["node_id"])
         return is_alone and self._rollback_detector.was_alone(row["incarnation"])
 
+    def _is_new_copy(self, row: Columns) -> bool:
+        """Whether a single node's database was copied, and still has the original's incarnation.
+
+        Both would count their saves in one file, and each take the other's for its own lost ones.
+        """
+        incarnation = row["incarnation"]
+        if incarnation == self._own_incarnation or vendor_of(self.alias).is_file:
+            return False  # a SQLite file has a saves file of its own
+        if decode_configuration(row["configuration"]).is_only_member(row["node_id"]):
+            place = place_of(self.alias)
+            if row["home"] not in ("", place) and not incarnation.endswith(_tag_of(place)):
+                return True
+        self._own_incarnation = incarnation
+        return False
+
     def _continue_from_copy(self, row: Columns) -> Columns:
-        """Continue from the older copy as another incarnation, which counts its saves from here."""
-        logger.warning(
-            "The database of node %s was replaced by an older copy. This node is the only one, so "
-            "it continues from there; later changes are lost.",
-            row["node_id"],
-        )
-        columns = {"incarnation": uuid.uuid4().hex}
+        """Continue from a copy as another incarnation, which counts its saves from here."""
+        if self._rollback_in(row) is not None:
+            logger.warning(
+                "The database of node %s was replaced by an older copy. This node is the only one, "
+                "so it continues from there; later changes are lost.",
+                row["node_id"],
+            )
+        tag = _tag_of(place_of(self.alias))
+        columns = {"incarnation": uuid.uuid4().hex[len(tag) :] + tag}
         self._row.update(columns)
         return row | columns
 
@@ -262,6 +287,13 @@ class DatabaseStorage:
         if error is not None:
             raise error
         return self._row.stored_in(row)[0] if row is not None else None
+
+    def load_with_halt(self) -> tuple[NodeState | None, bool]:
+        """`load`, and whether there is a `halted_by`, in one query."""
+        row, error = self._look(LOCKED_COLUMNS)
+        if row is None:
+            return None, False
+        return self._row.stored_in(row)[0], bool(error or row["halted_by"])
 
     def version(self) -> int:
         """last_applied of the stored values."""
@@ -344,8 +376,13 @@ class DatabaseStorage:
         row, error = self._look(("halted_by", *COUNTED_COLUMNS))
         return str(error or row["halted_by"]) if row is not None else ""
 
-    def write_fault(self) -> tuple[WriteFault, str] | None:
-        """Why this node cannot write, at most a second old; None if it can."""
+    def write_fault(self, *, trial: bool = True) -> tuple[WriteFault, str] | None:
+        """Why this node cannot write, at most a second old; None if it can.
+
+        Without `trial` nothing is written, and fewer faults are found (`write_faults`).
+        """
+        if not trial:
+            return find_fault(self.alias, trial=False)
         at, found = self._write_fault
         if at is None or time.monotonic() - at > TRIAL_SECONDS:
             found = find_fault(self.alias)

@@ -1,7 +1,8 @@
-"""Why a node cannot write to its database: from an error, or from a trial write.
+"""Why a node cannot write to its database: from an error, an inspection, or a trial write.
 
-The trial writes more than a page and rolls it back. SQLite touches the disk only at COMMIT, so the
-free space of its disk is read as well.
+The inspection only reads, so it cannot notice a lock that another program holds, or a server's full
+disk. The trial takes the write lock, writes more than a page and rolls it back. SQLite touches the
+disk only at COMMIT, so the free space of its disk is read as well.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ import os
 import secrets
 import shutil
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from pathlib import Path
 from typing import Final
 
@@ -75,8 +76,11 @@ def advising_migrate(alias: str) -> Iterator[None]:
         raise
 
 
-def find_fault(alias: str) -> tuple[WriteFault, str] | None:
-    """The fault, and what the database says; None if it can be written. Takes a second at most."""
+def find_fault(alias: str, *, trial: bool = True) -> tuple[WriteFault, str] | None:
+    """The fault, and what the database says; None if none is found. Takes a second at most.
+
+    Without `trial`, nothing is written and no write lock is taken.
+    """
     vendor = vendor_of(alias)
     try:
         if vendor.is_file and not is_in_memory(vendor.connection):
@@ -85,6 +89,8 @@ def find_fault(alias: str) -> tuple[WriteFault, str] | None:
                 return WriteFault.FULL, f"its disk has {free} bytes left"
         if tables := vendor.unprepared_tables():
             return WriteFault.NO_TABLES, f"{tables[0]} is not InnoDB with an exact collation"
+        if not trial:
+            return _inspect(alias)
         with vendor.waiting_at_most(LOCK_SECONDS), node_transaction(alias):
             _read_each_table(alias)
             Node.objects.using(alias).select_for_update().values_list("pk").first()
@@ -99,6 +105,20 @@ def find_fault(alias: str) -> tuple[WriteFault, str] | None:
         return WriteFault.AWAY, str(error)
     except DatabaseFailure as error:
         return fault_of(error), str(error).partition("\n")[0]
+    return None
+
+
+def _inspect(alias: str) -> tuple[WriteFault, str] | None:
+    vendor = vendor_of(alias)
+    with nullcontext() if vendor.is_file else vendor.waiting_at_most(LOCK_SECONDS):
+        _read_each_table(alias)
+    is_protected = (
+        vendor.is_file
+        and not is_in_memory(vendor.connection)
+        and not os.access(database_file(alias), os.W_OK)
+    )
+    if is_protected or vendor.is_read_only():
+        return WriteFault.READ_ONLY, "it is read-only"
     return None
 
 
@@ -120,7 +140,9 @@ def require_readable(alias: str) -> None:
 
 
 def _read_each_table(alias: str) -> None:
+    """One query that names each column, so that a missing migration is found."""
+    parts = []
     for model in apps.get_app_config("raft_config").get_models():
-        # Each column is named, so a missing migration is found.
-        columns = (str(each.column) for each in model._meta.fields)  # noqa: SLF001 - Django's own API
-        select(alias, f"{Table(model, *columns).select} WHERE 1 = 0")
+        columns = (str(field.column) for field in model._meta.fields)  # noqa: SLF001 - Django's own API
+        parts.append(f"SELECT 1 FROM ({Table(model, *columns).select} WHERE 1 = 0) AS no_rows")  # noqa: S608 - our own names
+    select(alias, " UNION ALL ".join(parts))

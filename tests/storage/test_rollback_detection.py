@@ -2,6 +2,7 @@
 
 import multiprocessing
 import os
+from unittest.mock import Mock
 
 import pytest
 from django.core.management import CommandError, call_command
@@ -220,6 +221,24 @@ def test_node_that_was_always_alone_goes_on_from_a_restored_copy(lone_node):
     assert lone_node.state.incarnation != before
     assert lone_node.storage.values(["X"])["X"].text == "2"
     assert {each.level for each in verify(lone_node, ask_peers=False)} == {Level.OK}
+
+
+def test_copy_of_a_single_node_on_a_server_does_not_count_in_the_originals_file(
+    lone_node, monkeypatch, caplog
+):
+    """A staging site on the same machine would make production report lost changes."""
+    monkeypatch.setattr("raft_config.storage.database.vendor_of", lambda _: Mock(is_file=False))
+    lone_node.propose([put("X", "1")], timeout_seconds=20)
+    original = lone_node.state.incarnation
+    monkeypatch.setattr("raft_config.storage.database.place_of", lambda _: "staging")
+    incarnations = set()
+    for value in "23":
+        lone_node.storage._own_incarnation = ""  # as in a new process
+        lone_node.propose([put("X", value)], timeout_seconds=20)
+        incarnations.add(lone_node.state.incarnation)
+    assert len(incarnations) == 1
+    assert original not in incarnations
+    assert "older copy" not in caplog.text
 
 
 def test_copy_from_before_others_joined_takes_part_in_nothing(lone_node):

@@ -65,6 +65,16 @@ def test_fault_is_recognised_within_seconds_and_its_end_as_well(damaged, fault):
 
 
 @pytest.mark.usefixtures("_node")
+@pytest.mark.parametrize(("damaged", "fault"), FAULTS)
+def test_inspection_finds_what_takes_no_write_to_find(damaged, fault):
+    with damaged():
+        found = find_fault("default", trial=False)
+    is_visible = fault in (WriteFault.READ_ONLY, WriteFault.NO_TABLES)
+    assert (found and found[0]) == (fault if is_visible else None)
+    assert find_fault("default", trial=False) is None
+
+
+@pytest.mark.usefixtures("_node")
 def test_trial_within_a_transaction_leaves_it_as_it_was():
     with transaction.atomic():
         Node.objects.update(halted_by="a reason")

@@ -31,10 +31,10 @@ from . import charts, event_text, headlines
 from .operations import ACTIONS, operate
 
 
-def _overview() -> overview.ClusterOverview:
+def _overview(*, trial: bool) -> overview.ClusterOverview:
     """Raises PageError if the node's own tables cannot be read."""
     try:
-        return overview.read()
+        return overview.read(trial=trial)
     except DatabaseFailure as error:
         finding = database_finding(get_config(), error)
         problem = PageProblem(finding.text, "", finding.remedy, HTTPStatus.SERVICE_UNAVAILABLE)
@@ -62,14 +62,16 @@ class ClusterPages(PageAdmin):
 
     def banner(self, _request: HttpRequest) -> HttpResponseBase:
         """The banner of the other pages; empty unless a node is down or changes are blocked."""
-        found = _overview()
+        found = _overview(trial=False)
         is_well = all(each.is_up for each in found.nodes) and not found.summary.stops_changes
         return plain_text("" if is_well else f"{headlines.headline(found)} {found.doubt}".strip())
 
     def _context(self, request: HttpRequest) -> dict[str, Any]:
         node = get_node()
-        found = _overview()
-        if node.storage.write_fault() is None:  # the flush would block on a locked database
+        # A member of a cluster writes all the time. A single site's page leaves its database alone.
+        may_write = not is_single_site()
+        found = _overview(trial=may_write)
+        if may_write and node.storage.write_fault() is None:  # a flush would wait for a lock
             node.journal.flush(is_asked=True)
         rings, now = node.journal.rings, node.clock()
         entries = LogEntry.objects.using(node.config.database).order_by("-index")

@@ -133,7 +133,8 @@ class RolloutPage(SavingView):
         return f"{self.page.url('edit')}?{self.request.GET.urlencode()}#rollout"
 
     def show(self, problem: PageProblem | None = None) -> HttpResponseBase:
-        request, details = self.request, _details(self.request)
+        request = self.request
+        details = _details(request) if request.POST else self.details  # a save may have changed it
         context = rollout_section(details)
         if details.can_edit:
             context |= vocabulary(request)

@@ -67,7 +67,7 @@ def note_event(node: Node, operation: Operation, text: str) -> None:
 
 def view_of(node: Node) -> QuorumView:
     """Ask every member: the leader alone would still count one that died a moment ago."""
-    observed = combine(node, ask_others(node))
+    observed = combine(node, ask_others(node), trial=node.config.may_have_peers)
     sound = [each for each in observed.survivors if not each.is_rolled_back]
     return QuorumView(
         configuration=observed.configuration,

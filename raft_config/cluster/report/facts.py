@@ -128,7 +128,7 @@ class Facts:
         return self.last_log_term, self.last_log_index
 
 
-def describe(node: Node, here: status.ClusterStatus | None = None) -> Facts:
+def describe(node: Node, here: status.ClusterStatus | None = None, *, trial: bool = True) -> Facts:
     """The facts of this node: its status, and what only other nodes need to know."""
     state, here = node.state, here or status.read()
     signer = signer_for(node.config)
@@ -157,7 +157,7 @@ def describe(node: Node, here: status.ClusterStatus | None = None) -> Facts:
         lacks_key=lacks_key(scheduled=True),
         members=tuple(configuration.by_id),
         member_incarnations=tuple(each.incarnation for each in configuration.members),
-        write_fault=fault[0].value if (fault := node.storage.write_fault()) else "",
+        write_fault=fault[0].value if (fault := node.storage.write_fault(trial=trial)) else "",
         up=tuple(each.node_id for each in here.members if each.is_up) if state.is_leader else (),
     )
 

@@ -125,10 +125,11 @@ class Observation:
         return "node" if node_id == self.own.node_id else f"node {node_id}"
 
 
-def combine(node: Node, answers: Mapping[str, PeerAnswer]) -> Observation:
+def combine(node: Node, answers: Mapping[str, PeerAnswer], *, trial: bool = True) -> Observation:
     """What this node knows now, together with the answers of the others."""
     here = status.read()
-    answers = {**answers, here.node_id: PeerAnswer(describe(node, here), offset_seconds=0.0)}
+    own = describe(node, here, trial=trial)
+    answers = {**answers, here.node_id: PeerAnswer(own, offset_seconds=0.0)}
     found = observe(node.config, here, answers, node.state.configuration)
     with suppress(ConfigurationError):  # of the declarations; the checks report it
         found = replace(found, rollouts=tuple(under_way()))

@@ -69,20 +69,24 @@ class ClusterOverview(Observation):
         return self.leader_id not in (None, ETCD) and not self.summary.stops_changes
 
 
-def read() -> ClusterOverview:
-    """Ask all members, and combine the answers with what this node knows."""
+def read(*, trial: bool = True) -> ClusterOverview:
+    """Ask all members, and combine the answers with what this node knows.
+
+    Without `trial`, this node does not try a write to find out whether its database takes one.
+    """
     node = get_node()
     require_readable(node.config.database)
     with suppress(*CANNOT_TAKE_PART):  # the findings say so
         node.lead_if_alone()
-    observed = combine(node, {} if may_be_a_copy(node) else recent_survey(node))
+    answers = {} if may_be_a_copy(node, trial=trial) else recent_survey(node)
+    observed = combine(node, answers, trial=trial)
     return overview_of(observed, *check_notifications(node))
 
 
-def may_be_a_copy(node: Node) -> bool:
+def may_be_a_copy(node: Node, *, trial: bool = True) -> bool:
     """Whether the database may be a copy: the members are then not its peers."""
     # Finding out writes, and would wait for a database that is locked.
-    may_ask = node.storage.write_fault() is None
+    may_ask = trial and node.storage.write_fault() is None
     return node.copies.standing(may_ask=may_ask) is not Standing.ORIGINAL
 
 

@@ -10,7 +10,7 @@ and a promoted standby at another address are all the same node.
     any other database            in the temporary directory, named after the node's incarnation
 
 The incarnation is stored in the node's row. Two nodes never have the same one, and a copy of a
-database has that of the original.
+database has that of the original: a single node's only until its first change.
 
 Without a temporary directory there are no files. Each process then learns of changes as one on
 another machine does.

@@ -45,6 +45,7 @@ class WriteFault(str, Enum):
 class Vendor:
     """One connection to a database. With a `cursor`, all statements share it."""
 
+    read_only_query: ClassVar = "SELECT 0"
     is_file: ClassVar = False
     """Whether it is a file on this machine, which this process flushes itself."""
     errors_end_transaction: ClassVar = False
@@ -105,6 +106,10 @@ class Vendor:
 
     def relax_this_commit(self) -> None:
         """Commit the current transaction without a flush, if that can still be chosen."""
+
+    def is_read_only(self) -> bool:
+        """Whether this connection may only read, as on a standby."""
+        return bool(self.select(self.read_only_query)[0][0])
 
     def waiting_at_most(self, seconds: int) -> AbstractContextManager[None]:  # noqa: ARG002
         """Limit each wait for a lock in the block, whose changes must be rolled back."""

@@ -95,6 +95,11 @@ class MySQL(Vendor):
             self.execute("SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
             yield
 
+    def is_read_only(self) -> bool:
+        session = "tx_read_only" if is_mariadb(self.connection) else "transaction_read_only"
+        (row,) = self.select(f"SELECT @@read_only, @@{session}")
+        return any(str(flag) not in ("0", "OFF") for flag in row)
+
     def waiting_at_most(self, seconds: int) -> AbstractContextManager[None]:
         return self._limited(dict.fromkeys(_FOR_LOCKS, seconds))
 

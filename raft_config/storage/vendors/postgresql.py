@@ -42,6 +42,7 @@ _PLACE: Final = """
 class PostgreSQL(Vendor):
     """Its errors are known by their SQLSTATE."""
 
+    read_only_query: ClassVar = "SELECT current_setting('transaction_read_only') = 'on'"
     errors_end_transaction = True
     faults: ClassVar = {
         "25006": WriteFault.READ_ONLY,

@@ -62,6 +62,7 @@ _CAUSED_BY_COMMAND: Final = (
 class SQLite(Vendor):
     """Its errors are known by their texts, which are never translated."""
 
+    read_only_query: ClassVar = "PRAGMA query_only"
     is_file = True
     faults: ClassVar = {
         "readonly database": WriteFault.READ_ONLY,

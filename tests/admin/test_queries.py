@@ -1,0 +1,88 @@
+"""What it costs the site's database to open a page: few queries, and no write."""
+
+from datetime import timedelta
+
+import pytest
+from django.contrib import admin
+from django.contrib.auth.models import Permission, User
+from django.db import connection
+from django.urls import reverse
+from django.utils import timezone
+
+from raft_config import Conditional, config
+from raft_config.admin.cluster.operations import ACTIONS
+from raft_config.admin.model_admins import OPERATIONS, RoutedAdmin
+from raft_config.models import ScheduledChange
+
+from .conftest import Browser
+
+MAX_QUERIES = 15
+MAX_QUERIES_OF_STATUS = 35
+"""It reads each of the node's tables."""
+
+STATUS = ("node_changelist", "node_picture", "node_attention", *(f"node_{n}" for n in OPERATIONS))
+
+PAGES = {
+    url.name.removeprefix("raft_config_"): url
+    for model_admin in admin.site._registry.values()
+    if isinstance(model_admin, RoutedAdmin)
+    for url in model_admin.get_urls()
+}
+"""Every route, so a new page is held to the limit too."""
+
+QUERY_STRINGS = {
+    "storedvalue_edit": ("name=LIMIT", "name=OPEN", "group=Orders"),
+    "storedvalue_switch_off": ("name=OPEN",),
+    "change_changelist": ("", "name=LIMIT"),
+    "change_diff": ("from=1",),
+    "storedvalue_changelist": ("",),
+}
+
+READS = ("SELECT", "PRAGMA query_only", "SET LOCAL lock_timeout", "SET SESSION", "SET @@")
+
+
+@pytest.fixture
+def viewer():
+    """Not a superuser, because Django needs two more queries for anybody else's permissions."""
+    user = User.objects.create_user("ada", is_staff=True)
+    user.user_permissions.set(Permission.objects.filter(content_type__app_label="raft_config"))
+    config.update({"LIMIT": 20, "SITE_NAME": "Market", "COLOUR": "#ffffff"})
+    config.OPEN = Conditional(False, {"50 %": True})
+    config.set("LIMIT", 30, apply_at=timezone.now() + timedelta(hours=1))
+    return Browser(user)
+
+
+def statements_of(browser, url):
+    found = []
+
+    def note(execute, sql, *more):
+        found.append(" ".join(sql.split()))
+        return execute(sql, *more)
+
+    browser.client.get(url)  # the process loads its values, once
+    with connection.execute_wrapper(note):
+        response = browser.client.get(url)
+    assert response.status_code < 500
+    return found
+
+
+def test_every_page_takes_few_queries_and_writes_nothing(viewer, monkeypatch):
+    monkeypatch.setattr("raft_config.storage.database.TRIAL_SECONDS", -1.0)
+    captured = {"index": config.meta.index - 1, "number": 1}
+    captured["schedule_id"] = ScheduledChange.objects.get().schedule_id
+    too_many, writes = {}, {}
+    for name, route in PAGES.items():
+        arguments = {key: captured[key] for key in route.pattern.converters}
+        for query in QUERY_STRINGS.get(name, ("name=LIMIT",)):
+            url = f"{reverse(f'admin:raft_config_{name}', kwargs=arguments)}?{query}"
+            found = statements_of(viewer, url)
+            selects = [sql for sql in found if not sql.startswith("SET")]
+            if len(selects) > (MAX_QUERIES_OF_STATUS if name in STATUS else MAX_QUERIES):
+                too_many[url] = len(selects)
+            if others := [sql for sql in found if not sql.startswith(READS) or "FOR UPDATE" in sql]:
+                writes[url] = others
+    assert (too_many, writes) == ({}, {})
+
+
+def test_each_operation_has_its_route():
+    assert tuple(ACTIONS) == OPERATIONS
