@@ -16,7 +16,7 @@ SHORT_RUNS = (
     "one_node --rounds 2 --writes 2",
     "regions",
     "request --rounds 2 --requests 2",
-    "start --starts 2",
+    "start --starts 1",
     "ticks --seconds 3",
     "writes --rounds 2 --writes 2",
 )

@@ -48,6 +48,7 @@ command.check(tags=command.requires_system_checks)
 HEAVY = (
     *("celery", "kombu", "rest_framework", "urllib3", "requests"),
     *("raft_config.core.raft", "raft_config.core.messages", "raft_config.live.history"),
+    *("raft_config.core.state", "raft_config.state_machine.commands"),
     *("raft_config.storage.node_row", "raft_config.storage.database"),
     *("raft_config.node.node", "raft_config.live.writing", "raft_config.transport.client"),
 )
@@ -104,6 +105,69 @@ def loaded(tmp_path_factory):
 def test_reading_a_setting_loads_nothing_that_speaks_to_peers(loaded, module):
     assert {"raft_config.live.cache", "raft_config.live.reader"} <= loaded
     assert module not in loaded
+
+
+WEB_PROCESS = """
+import sys, time
+import django
+from django.conf import settings
+from django.core.management import call_command
+from tests import settings as given
+settings.configure(
+    **{name: getattr(given, name) for name in ("INSTALLED_APPS", "MIDDLEWARE", "TEMPLATES")},
+    DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": sys.argv[1]}},
+    RAFT_CONFIG={"SETTINGS": {"LIMIT": (10, "How many.")}},
+    ROOT_URLCONF=__name__, SECRET_KEY="key", ALLOWED_HOSTS=["*"], STATIC_URL="static/",
+)
+settings.INSTALLED_APPS = [name for name in settings.INSTALLED_APPS if name.startswith("django.")]
+settings.INSTALLED_APPS += ["raft_config"]
+django.setup()
+from django.contrib import admin
+from django.contrib.auth.models import User
+from django.http import HttpResponse
+from django.test import Client
+from django.urls import path
+from raft_config import config
+urlpatterns = [path("admin/", admin.site.urls), path("", lambda _: HttpResponse(config.LIMIT))]
+client = Client()
+"""
+EDITOR = """
+call_command("migrate", verbosity=0)
+config.LIMIT = 20
+client.force_login(User.objects.create_superuser("ada"))
+for page in ("storedvalue/", "storedvalue/edit/?name=LIMIT", "change/", "node/"):
+    assert client.get(f"/admin/raft_config/{page}").status_code == 200
+"""
+VISITOR = """
+assert client.get("/").text == "20"
+client.force_login(User.objects.get())
+assert "Status" in client.get("/admin/").text
+"""
+
+MAX_MODULES = 95
+"""Of our own, in a web process that reads. Each costs about a millisecond: benchmarks/start.py."""
+
+
+@pytest.fixture(scope="module")
+def web_processes(tmp_path_factory):
+    """The modules of a single node's process that edits settings, and of one that only reads."""
+    folder = tmp_path_factory.mktemp("site")
+    return [modules_of(WEB_PROCESS + program, folder) for program in (EDITOR, VISITOR)]
+
+
+def test_single_node_needs_no_celery_drf_or_requests_for_checks_changes_and_pages(web_processes):
+    editing, _ = web_processes
+    assert "raft_config.admin.cluster.page" in editing
+    assert not editing & {"celery", "kombu", "rest_framework", "requests", "urllib3"}
+
+
+def test_site_and_index_of_the_admin_load_no_page_and_nothing_that_writes(web_processes):
+    _, reading = web_processes
+    own = {name for name in reading if name.startswith("raft_config")}
+    pages = {name.rpartition(".")[2] for name in own if name.startswith("raft_config.admin.")}
+    assert pages == {"index", "model_admins"}
+    assert not reading & {*HEAVY}
+    assert len(own) <= MAX_MODULES, sorted(own)
 
 
 def test_driver_loads_no_pages(tmp_path):
