@@ -11,7 +11,7 @@ import pytest
 from django.test import override_settings
 from django.utils import timezone
 
-from raft_config import Setting, config, replicate
+from raft_config import Setting, config, replicate, rollouts
 from raft_config.cluster.report.doctor import examine_cluster
 from raft_config.core.state import PROTOCOL_VERSION
 from raft_config.exceptions import InvalidCommandError, NotLeaderError, UnsupportedCommandError
@@ -22,6 +22,7 @@ from raft_config.node.node import get_node
 from raft_config.tasks import leader_only
 from tests.live.test_replicate import PATH, words
 from tests.peers import eventually
+from tests.rollouts import Supervisor
 
 from .conftest import settings_for
 from .server import needs_etcd
@@ -143,6 +144,17 @@ def test_announcement_that_cannot_be_read_counts_as_the_oldest(node):
     node.etcd._txn([], [node.etcd._put("nodes/b", b"{")])
     node.etcd._txn([], [node.etcd._put("nodes/c", b'{"version":99,"of a later release":1}')])
     assert too_old() == ("b",)
+
+
+def test_rollout_tells_a_node_of_an_older_release_from_one_without_counts(node):
+    rollouts.start("LIMIT", 20, [("50 %", "1h")])
+    driver(node, "b", replace(CURRENT, tallies=()))
+    node.etcd._txn([], [node.etcd._put("nodes/c", b'{"version":3,"tallies":[]}')])
+    Supervisor().look(3600)
+    assert rollouts.status("LIMIT").obstacle == (
+        "These nodes run an older release, and must be upgraded first: c. "
+        "The counts of these nodes are missing: b."
+    )
 
 
 def test_oldest_protocol_leads_then_the_first_to_come_but_no_halted_node(node):

@@ -19,6 +19,7 @@ def main() -> None:
         help="with and without an outage each; by default 25 to 500, by site and change",
     )
     parser.add_argument("--site", action="append", help="only this column; may be repeated")
+    parser.add_argument("--change", action="append", help="only this row; may be repeated")
     options = parser.parse_args()
     os.environ["DJANGO_SETTINGS_MODULE"] = "tests.settings"
     django.setup()
@@ -31,22 +32,22 @@ def main() -> None:
 
     costs, sites = [], options.site or SITES
     print(f"| change | {' | '.join(sites)} |")
-    for change in CHANGES:
+    for change in options.change or CHANGES:
         cells, medians = [], []
         for site in sites:
-            numbers = range(options.runs or (500 if change in DISASTERS else SITES[site].runs))
+            numbers = range(options.runs or (500 if change == "half fails" else SITES[site].runs))
             found = results(site, change, numbers, has_outage=False)
             if change in (*DISASTERS, "tenfold"):
-                strict = results(site, change, numbers, has_outage=False, defers=False)
-                medians.append(f"{cost(found)} ({cost(strict)})")
+                strict = results(site, change, numbers[:100], has_outage=False, defers=False)
+                medians.append(f"{cost(found[:100])} ({cost(strict)})")
             found += results(site, change, numbers, has_outage=True)
             ends = Counter(result.end for result in found)
             cells.append(", ".join(f"{ends[end]:,} {end}" for end in ENDS if ends[end]))
         print(f"| {change} | {' | '.join(cells)} |", flush=True)
         if medians:
             costs.append(f"| {change} | {' | '.join(medians)} |")
-    print("\nFailed requests until the take-back: the median without an outage.")
-    print("In brackets: if each step needs evidence, as with --min-requests.")
+    print("\nFailed requests until the take-back: the median of up to 100 runs, no outage.")
+    print("In brackets: if each step needs evidence, as in 0.1.0 and with --min-requests.")
     print(*costs, sep="\n")
 
 

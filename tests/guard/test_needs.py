@@ -69,13 +69,11 @@ def uneven(requests):
     return Tally(new=new, old=old(5, requests=requests) + group([5], is_new=False, **counts))
 
 
-WORSE = Tally(new=group(range(9), requests=20, failed=2), old=old(9, requests=20, failed=1))
 NEVER = {
     "only tasks read it": ((Tally(), Tally()), "No request has come in the last 24 hours."),
     "the visitors have left": ((both(9), both(9)), "No request has come in the last 24 hours."),
     "a small team": ((both(3, requests=50), both(3, requests=99)), "It needs more visitors"),
     "a few tenants that differ": ((uneven(500), uneven(1000)), "It needs more visitors"),
-    "the new value is somewhat worse": ((both(2), WORSE), "If these figures stay"),
 }
 
 
@@ -83,13 +81,26 @@ NEVER = {
 def test_step_that_will_never_pass_says_so(case):
     days, start = NEVER[case]
     found = estimate(*days)
-    assert (found.sentence.startswith(start), found.is_never) == (True, True), found
+    assert (found.sentence.startswith(start), found.is_futile) == (True, True), found
 
 
-@pytest.mark.parametrize(("seconds", "is_never"), [(29, False), (30, True)])
-def test_first_quiet_moments_of_a_step_are_not_taken_for_its_rate(seconds, is_never):
-    points = [needs.point_of(Tally(), at) for at in (0, seconds)]
-    assert needs.estimate(Tally(), ROLLOUT, 0.5, points).is_never is is_never
+def test_figures_that_may_be_harm_are_no_reason_to_stop_waiting():
+    worse = Tally(new=group(range(9), requests=20, failed=2), old=old(9, requests=20, failed=1))
+    assert estimate(both(2), worse) == ("If these figures stay, the step will never pass.", False)
+
+
+def test_step_that_needs_very_many_requests_says_how_many():
+    rollout = Rollout("id", "", None, STEPS[1:], min_requests=10_000)
+    points = [needs.point_of(Tally(), 0), needs.point_of(both(9), DAY)]
+    assert needs.estimate(both(9), rollout, 0.5, points).sentence.startswith("It needs about 19,")
+
+
+@pytest.mark.parametrize(("duration", "threshold"), [(60, 30), (DAY, 3600)])
+def test_first_quiet_moments_of_a_step_are_not_taken_for_its_rate(duration, threshold):
+    rollout = Rollout("id", "", None, (Step("50 %", duration),))
+    for seconds in (threshold - 1, threshold):
+        points = [needs.point_of(Tally(), at) for at in (0, seconds)]
+        assert needs.estimate(Tally(), rollout, 0.5, points).is_futile is (seconds == threshold)
 
 
 def test_nothing_is_estimated_without_two_points_of_this_step_and_release():

@@ -17,10 +17,10 @@ from .rates import DEVIATIONS, Comparison, Rate, visitors
 from .rollout import Rollout
 from .shares import steps_that_need_evidence
 
-TELLING_SECONDS: Final = 3600
+MIN_RATE_SECONDS: Final = 3600
 """A step must have been counted for so long, or for half of its time, before it has a rate."""
 
-MAX_GROWTH: Final = 1000
+MAX_GROWTH: Final = 1_000_000
 """Evidence that takes more than so many times the present requests will never be there."""
 
 MAX_REQUESTS_PER_TRIAL: Final = 5
@@ -31,7 +31,8 @@ class Estimate(NamedTuple):
     """When a step will have its evidence, in words."""
 
     sentence: str = ""
-    is_never: bool = False
+    is_futile: bool = False
+    """Whether waiting will decide nothing, so that a person has to."""
 
 
 def requirement(rollout: Rollout, text: str) -> str:
@@ -68,8 +69,8 @@ def estimate(tally: Tally, rollout: Rollout, share: float, points: Sequence[Poin
     `share` is the chance of the new value.
     """
     points = [point for point in points if point.step == rollout.step and point.visitors >= 0]
-    telling_seconds = min(rollout.steps[rollout.step].seconds / 2, TELLING_SECONDS)
-    if not points or points[-1].at - points[0].at < telling_seconds:
+    min_seconds = min(rollout.steps[rollout.step].seconds / 2, MIN_RATE_SECONDS)
+    if not points or points[-1].at - points[0].at < min_seconds:
         return Estimate()
     last, middle = points[-1], (points[0].at + points[-1].at) / 2
     first = [point for point in points if point.at <= middle][-1]
@@ -77,7 +78,7 @@ def estimate(tally: Tally, rollout: Rollout, share: float, points: Sequence[Poin
     requests, newcomers = last.requests - first.requests, last.visitors - first.visitors
     if requests <= 0:
         sentence = _("No request has come in the last %s. At this rate, the step will never pass.")
-        return Estimate(sentence % _duration(seconds), is_never=True)
+        return Estimate(sentence % _duration(seconds), is_futile=True)
     missing_visitors = max(
         (MIN_VISITORS - visitors(clients.new)) / share,
         (MIN_VISITORS - visitors(clients.old)) / (1 - share),
@@ -88,12 +89,12 @@ def estimate(tally: Tally, rollout: Rollout, share: float, points: Sequence[Poin
             "It needs more visitors, and no new one has come in the last %s. At this rate, the "
             "step will never pass."
         )
-        return Estimate(sentence % _duration(seconds), is_never=True)
+        return Estimate(sentence % _duration(seconds), is_futile=True)
     if missing_visitors > 0:  # the rates of so few say nothing yet
         sentence = _("At the present rate, there will be enough visitors in about %s.")
         return Estimate(sentence % _duration(seconds * missing_visitors / newcomers))
-    if growth > MAX_GROWTH:
-        return Estimate(_("If these figures stay, the step will never pass."), is_never=True)
+    if growth > MAX_GROWTH:  # more requests will show whether that is chance or harm
+        return Estimate(_("If these figures stay, the step will never pass."))
     sentence = _(
         "It needs about %(requests)s more requests with the new value, which takes %(duration)s "
         "at the present rate."

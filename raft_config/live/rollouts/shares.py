@@ -49,7 +49,8 @@ def has_later_share(rollout: Rollout) -> bool:
 def can_defer(rollout: Rollout, cases: Cases) -> bool:
     """Whether the present step may end without evidence, because the next one will collect it.
 
-    The guard stops a bad value after about as many failures at 50 % as at 10 %, only sooner.
+    A larger share finds harm sooner, and leaves less of it unnoticed. But each failure proves less
+    there, so more requests fail before a take-back: see the figures in docs/rollouts.md.
     """
     steps = _remaining_steps(rollout, cases)
     return rollout.defers_evidence and _hands_over(next(steps), next(steps, None))

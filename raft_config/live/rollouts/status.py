@@ -181,7 +181,7 @@ class RolloutStatus:
         """What a person can do about the `obstacle`."""
         if not self.obstacle:
             return ""
-        if self._estimate.is_never:
+        if self._estimate.is_futile:
             return _("Try the new value yourself, and then take the next step or take it back.")
         return str(ADVICE.get(self.verdict.outcome, ""))
 
