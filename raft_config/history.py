@@ -11,6 +11,7 @@ from .live.history import (
     texts_at,
     undoing,
 )
+from .live.states import timeline
 
 __all__ = [
     "changes",
@@ -21,5 +22,6 @@ __all__ = [
     "restoring",
     "scheduled",
     "texts_at",
+    "timeline",
     "undoing",
 ]

@@ -1,7 +1,6 @@
 """Changing settings from code, where `config.set` is not enough."""
 
 from .live.writing.proposals import (
-    cancel_schedule,
     catch_up,
     earlier_answer,
     propose,
@@ -9,11 +8,15 @@ from .live.writing.proposals import (
     read_latest,
     submit,
 )
+from .live.writing.schedule_changes import cancel_schedule, edit_schedule, end_now, keep_for_good
 
 __all__ = [
     "cancel_schedule",
     "catch_up",
     "earlier_answer",
+    "edit_schedule",
+    "end_now",
+    "keep_for_good",
     "propose",
     "read_index",
     "read_latest",

@@ -130,7 +130,7 @@ class ScheduledAdmin(SettingsViewerAdmin):
     """The scheduled changes."""
 
     pages = "raft_config.admin.history.schedules.ScheduledPages"
-    routes = (Route("<int:schedule_id>/cancel/", "cancel"),)
+    routes = tuple(Route(f"<int:schedule_id>/{verb}/", verb) for verb in ("edit", "cancel", "end"))
 
 
 class ClusterAdmin(RoutedAdmin):

@@ -15,7 +15,8 @@ from ..conf import get_config
 from ..core.state import Leader
 from ..live.change_summary import Style, summarize
 from ..live.setting_state import state_in
-from ..live.writing.consequences import MAX_QUOTED, Consequence, Kind, Wording
+from ..live.timeline_text import MAX_QUOTED, Wording
+from ..live.writing.consequences import Consequence, Kind
 from ..live.writing.plan import ChangePlan
 from ..live.writing.trial import Present
 from ..schema import declared, display
@@ -65,8 +66,11 @@ class Outlook:
     @property
     def warnings(self) -> list[str]:
         """The warnings, except the one about a muted node: `SavingView.save` adds that."""
-        found = (each for each in self.consequences if each.kind is not Kind.MUTED)
-        return [each.text for each in found if each.is_warning]
+        return self.warnings_except()
+
+    def warnings_except(self, *kinds: Kind) -> list[str]:
+        found = (said for said in self.consequences if said.kind not in (Kind.MUTED, *kinds))
+        return [said.text for said in found if said.is_warning]
 
     def steps(self) -> list[Step]:
         return [
@@ -83,7 +87,11 @@ class Outlook:
 
     def sentence(self) -> str:
         """The consequences other than warnings; "" for a permanent change that applies at once."""
-        return " ".join(each.text for each in self.consequences if not each.is_warning)
+        # Unless another plan interferes, the period and the returning value are the whole timeline.
+        is_involved = any(said.clash or said.kind is Kind.OVERWRITTEN for said in self.consequences)
+        left_out = Kind.RETURNS if is_involved else Kind.TIMELINE
+        found = (said for said in self.consequences if said.kind is not left_out)
+        return " ".join(said.text for said in found if not said.is_warning)
 
 
 def _line(name: str, old_text: str | None, new_text: str | None) -> str:

@@ -68,7 +68,7 @@ class PlanReview(SavingView):
 
     def review_of(self, names: Sequence[str]) -> Review | None:
         """Leave out settings that are only switched off: that needs no reason and no approval."""
-        changed = {*self.plan.values, *self.plan.reset}
+        changed = {*self.plan.values, *self.plan.texts, *self.plan.reset}
         return super().review_of([n for n in names if n in changed or not self.plan.switch.get(n)])
 
     def refused(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
@@ -92,7 +92,7 @@ class PlanReview(SavingView):
             },
             **dict.fromkeys(plan.unknown, _("There is no such setting.")),
         }
-        self.plan = plan.only({*plan.values, *plan.reset, *plan.switch})
+        self.plan = plan.only({*plan.names} - plan.unreadable.keys())
         self.outlook = Outlook(self.plan, Period(), stored_values(), self.request.user)
 
     def _expected(self) -> str:

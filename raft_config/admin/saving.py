@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
 from http import HTTPStatus
@@ -19,16 +19,19 @@ from django.utils.translation import gettext as _
 from .. import permissions
 from ..conf.translation import localized_message
 from ..exceptions import AwaitingApprovalError, RaftConfigError
+from ..live.states import timeline
+from ..live.timeline_text import timeline_in_words
 from ..live.writing import gate
 from ..live.writing.command_builder import username_of
-from ..live.writing.consequences import if_muted
+from ..live.writing.consequences import Kind, if_muted
+from ..live.writing.plan import ChangePlan
 from ..models import Change, ScheduledChange, StoredValue
 from ..schema import setting_of
 from ..state_machine import Origin
 from .base import PageAdmin
 from .csrf import is_confirmation
 from .forms.why_and_when import CommentForm
-from .outlook import Outlook
+from .outlook import WORDING, Outlook
 from .problems import INVALID, PageProblem, not_stored, problem_of, visible_errors
 from .unanswered_saves import saving
 
@@ -148,7 +151,13 @@ class SavingView:
             messages.warning(self.request, consequence.text)
         return HttpResponseRedirect(self.next_url(names))
 
-    def save_plan(self, outlook: Outlook, request_id: str, effect: str = "") -> HttpResponseBase:
+    def save_plan(
+        self,
+        outlook: Outlook,
+        request_id: str,
+        effect: str = "",
+        afterwards: Sequence[ChangePlan] = (),
+    ) -> HttpResponseBase:
         """Propose the plan. The message says what has changed, with a link to undo it."""
         names, period = outlook.plan.names, outlook.period
 
@@ -156,7 +165,13 @@ class SavingView:
             index = outlook.plan.propose(**options).index
             user = options["user"]
             logger.info("User %.300r changed %s at index %d", user, ", ".join(names), index)
-            for warning in outlook.warnings:
+            said, warnings = effect, outlook.warnings
+            if afterwards and self._schedule_all(afterwards, options):
+                said = " ".join(timeline_in_words(timeline(name), WORDING) for name in names)
+                warnings = outlook.warnings_except(
+                    Kind.CUT_SHORT, Kind.OVERWRITTEN, Kind.END_DROPPED
+                )
+            for warning in warnings:
                 messages.warning(self.request, warning)
             if period.apply_at:
                 text, undo = _("Scheduled: %s."), _("Cancel")
@@ -167,7 +182,18 @@ class SavingView:
             if query := self.page.list_query(self.request):
                 url += f"?{urlencode({'list': query})}"
             # A value may end with a full stop of its own.
-            saved = f"{text % '; '.join(outlook.lines()).removesuffix('.')} {effect}".strip()
+            saved = f"{text % '; '.join(outlook.lines()).removesuffix('.')} {said}".strip()
             return format_html('{} <a class="raft-undo" href="{}">{}</a>', saved, url, undo)
 
         return self.save(propose, names, request_id)
+
+    def _schedule_all(self, plans: Sequence[ChangePlan], options: Mapping[str, Any]) -> bool:
+        """Propose what follows a change that is saved. Return False, and say so, if that fails."""
+        try:
+            for number, plan in enumerate(plans):
+                plan.propose(**{**options, "request_id": f"{options['request_id']}-{number}"})
+        except (RaftConfigError, ValidationError) as error:
+            text = _("The change is saved, but the other value may not go on afterwards: %s")
+            messages.error(self.request, text % localized_message(error))
+            return False
+        return True

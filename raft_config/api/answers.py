@@ -170,11 +170,31 @@ class MetaSerializer(Serializer):
     age_seconds = s.FloatField(allow_null=True)
 
 
+class SpanSerializer(Serializer):
+    """A time during which visitors get the same."""
+
+    start = s.DateTimeField(allow_null=True, help_text="null if it is in force now.")
+    end = s.DateTimeField(allow_null=True, help_text="null if nothing is scheduled to end it.")
+    value = s.JSONField(allow_null=True)
+    when = CaseSerializer(many=True, required=False)
+    switched_off = s.BooleanField(required=False)
+    rolls_out = s.JSONField(
+        allow_null=True, required=False, help_text="The value that a roll-out brings meanwhile."
+    )
+
+
+class TimelineSerializer(Serializer):
+    name = s.CharField()
+    text = s.CharField(help_text="The timeline, for display.")
+    timeline = SpanSerializer(many=True)
+
+
 class ConsequenceSerializer(Serializer):
     kind = s.CharField(help_text=", ".join(f"`{each}`" for each in Kind))
     name = s.CharField(allow_null=True, help_text="null if it is about the whole change.")
     text = s.CharField()
     is_warning = s.BooleanField(help_text="Whether it may not be what was meant.")
+    timeline = SpanSerializer(many=True, required=False, help_text="Only for the kind `timeline`.")
 
 
 class WrittenSerializer(IndexedSerializer):
@@ -259,6 +279,9 @@ class ChangeRequestSerializer(NoteSerializer):
     apply_at = Instant(allow_null=True)
     expires_at = Instant(allow_null=True)
     cancels = s.IntegerField(allow_null=True, help_text="The schedule that would set `values`.")
+    replaces = s.ListField(
+        child=s.IntegerField(), required=False, help_text="The schedules that it replaces, if any."
+    )
     deadline = Instant()
     outdated = s.CharField(allow_null=True, help_text="Why it can no longer be approved.")
     consequences = ConsequenceSerializer(many=True, help_text="What follows from an approval.")

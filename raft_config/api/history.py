@@ -1,11 +1,10 @@
-"""The history, going back to it, and scheduled changes."""
+"""The history, and going back to it."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 from http import HTTPStatus
 
-from django.http import Http404
 from django.utils.translation import gettext as _
 from rest_framework.request import Request
 from rest_framework.response import Response
@@ -14,7 +13,8 @@ from .. import permissions
 from ..live import history
 from ..live.cache import latest
 from ..live.writing.differences import Difference
-from ..live.writing.plan import ChangePlan, plan_cancel, plan_restore, plan_revert
+from ..live.writing.plan import ChangePlan, plan_restore, plan_revert
+from ..live.writing.schedule_changes import Cancellation, plan_undo
 from . import answers, inputs
 from .base import SettingsView
 from .openapi import conditional_read, operation
@@ -99,9 +99,19 @@ class RevertView(GoBackView):
     def post(self, _request: Request) -> Response:
         """Undo the changes of the entry at `index`.
 
-        Settings that were changed again since are a conflict, unless `force` is true.
+        Settings that were changed again since are a conflict, unless `force` is true. A change that
+        the entry has scheduled is cancelled.
         """
-        return self.go_back()
+        return self.once(self._undo)
+
+    def _undo(self) -> Response:
+        plan = plan_undo(self.body["index"])
+        if not isinstance(plan, Cancellation):
+            return self.go_back()
+        if self.body.get("dry_run"):
+            return self.preview(plan.only(permissions.viewable(self.request.user)), overtaken=[])
+        self.require_all_changeable(plan.names)
+        return self.cancel(plan)
 
     def plan(self) -> ChangePlan:
         plan = plan_revert(self.body["index"])
@@ -123,33 +133,3 @@ class RestoreView(GoBackView):
             return plan.limited_to(None)
         self.require_changeable(self.body["names"])
         return plan.only(self.body["names"])
-
-
-class SchedulesView(SettingsView):
-    @conditional_read("schedules", answers.SchedulesSerializer)
-    def get(self, _request: Request) -> Response:
-        """List the scheduled changes of settings that the user may see, the next one first."""
-        index = latest().version
-        rows = [
-            replace(each, values={n: text for n, text in each.values.items() if self.may_view(n)})
-            for each in history.scheduled()
-            if any(self.may_view(name) for name in each.values)
-        ]
-        data = answers.SchedulesSerializer({"index": index, "schedules": rows}).data
-        return self.conditional_response(data, index)
-
-
-class ScheduleView(WritingView):
-    @operation("cancel", answers.WrittenSerializer, 404, query=inputs.RequestNoteSerializer)
-    def delete(self, _request: Request, schedule_id: int) -> Response:
-        """Cancel the scheduled change. The user must be allowed to change every setting in it."""
-        return self.once(lambda: self._cancel(schedule_id))
-
-    def _cancel(self, schedule_id: int) -> Response:
-        found = next((s for s in history.scheduled() if s.schedule_id == schedule_id), None)
-        if found is None or not any(self.may_view(name) for name in found.values):
-            raise Http404
-        self.require_all_changeable(found.values)
-        plan = plan_cancel(schedule_id)
-        effects = plan.effects(self.request.user)
-        return self.written(plan.propose(**self.note).index, effects)

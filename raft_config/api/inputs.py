@@ -152,6 +152,19 @@ class UpdateSerializer(RequestScheduleSerializer):
     )
 
 
+class EditScheduleSerializer(RequestNoteSerializer):
+    values = s.DictField(
+        child=s.JSONField(allow_null=True), required=False, help_text="The new values, by name."
+    )
+    when = s.DictField(
+        child=CaseSerializer(many=True),
+        required=False,
+        help_text="Values for some visitors, by name. They replace the existing conditions.",
+    )
+    apply_at = Instant(required=False, allow_null=True, help_text="Another start; null is now.")
+    expires_at = Instant(required=False, allow_null=True, help_text="Another end; null is none.")
+
+
 class SetOneSerializer(RequestScheduleSerializer):
     value = s.JSONField(allow_null=True, help_text="The new value.")
     when = CaseSerializer(many=True, required=False, help_text="Replaces the existing conditions.")

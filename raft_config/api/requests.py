@@ -83,6 +83,7 @@ def _row(user: Any, request: ChangeRequest, outdated: str, present: Present) -> 
         "apply_at": getattr(command, "apply_at", None),
         "expires_at": getattr(command, "expires_at", None),
         "cancels": getattr(command, "schedule_id", None),
+        **({"replaces": replaces} if (replaces := getattr(command, "replaces", ())) else {}),
         "outdated": outdated or None,
         "consequences": [each.as_data() for each in effects.consequences] if effects else [],
         "can_approve": is_current and requests.may_approve(user, request),

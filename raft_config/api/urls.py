@@ -5,7 +5,7 @@ A setting whose name is one of the words below is reached through the list: `?na
 
 from django.urls import path
 
-from . import history, import_export, requests, rollouts, settings
+from . import history, import_export, requests, rollouts, schedules, settings
 from .event_stream import EventsView
 from .watch import WatchView
 
@@ -19,8 +19,10 @@ urlpatterns = [
     path("diff/", history.DifferenceView.as_view(), name="diff"),
     path("revert/", history.RevertView.as_view(), name="revert"),
     path("restore/", history.RestoreView.as_view(), name="restore"),
-    path("schedules/", history.SchedulesView.as_view(), name="schedules"),
-    path("schedules/<int:schedule_id>/", history.ScheduleView.as_view(), name="schedule"),
+    path("schedules/", schedules.SchedulesView.as_view(), name="schedules"),
+    path("schedules/<int:schedule_id>/", schedules.ScheduleView.as_view(), name="schedule"),
+    path("schedules/<int:schedule_id>/end/", schedules.EndView.as_view(), name="end"),
+    path("schedules/<int:schedule_id>/keep/", schedules.KeepView.as_view(), name="keep"),
     path("change-requests/", requests.ChangeRequestsView.as_view(), name="change-requests"),
     path(
         "change-requests/<int:number>/", requests.ChangeRequestView.as_view(), name="change-request"
@@ -30,6 +32,7 @@ urlpatterns = [
     path("watch/", WatchView.as_view(), name="watch"),
     path("events/", EventsView.as_view(), name="events"),
     path("<str:name>/explain/", settings.ExplainView.as_view(), name="explain"),
+    path("<str:name>/timeline/", schedules.TimelineView.as_view(), name="timeline"),
     path("<str:name>/switch-off/", settings.SwitchOffView.as_view(), name="switch-off"),
     path("<str:name>/resume/", settings.ResumeView.as_view(), name="resume"),
     path("<str:name>/rollout/", rollouts.RolloutView.as_view(), name="rollout"),

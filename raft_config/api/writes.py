@@ -21,12 +21,13 @@ from rest_framework.response import Response
 
 from .. import permissions
 from ..conf.translation import localized_message
-from ..exceptions import AwaitingApprovalError, ConflictError
+from ..exceptions import AwaitingApprovalError, ConflictError, InvalidCommandError
 from ..live import history, requests, wait_until_applied
 from ..live.cache import latest
 from ..live.writing import gate, proposals
 from ..live.writing.consequences import Effects
 from ..live.writing.plan import ChangePlan
+from ..live.writing.schedule_changes import Cancellation
 from ..schema import MASK, Conditional, declared
 from ..schema.text import is_doubtful_duration
 from ..state_machine import Origin
@@ -108,9 +109,8 @@ class WritingView(SettingsView):
     ) -> Response:
         """Propose valid values. The answer has these warnings besides those about the plan."""
         _validate_names(plan)
-        plan = replace(
-            plan, apply_at=self.note.get("apply_at"), expires_at=self.note.get("expires_at")
-        )
+        times = {key: self.note.get(key, getattr(plan, key)) for key in ("apply_at", "expires_at")}
+        plan = replace(plan, apply_at=times["apply_at"], expires_at=times["expires_at"])
         # On a retry the change is already applied, so its effects would be computed wrongly.
         is_retry = proposals.earlier_answer(self.note.get("request_id"))
         effects = None if is_retry else plan.effects(self.request.user)
@@ -119,9 +119,13 @@ class WritingView(SettingsView):
         except ConflictError as error:
             raise _conflict(error, plan.expected, conflict_status) from error
 
-    def preview(self, plan: ChangePlan, **about: Any) -> Response:
+    def cancel(self, plan: Cancellation) -> Response:
+        effects = plan.effects()
+        return self.written(plan.propose(**self.note).index, effects)
+
+    def preview(self, plan: ChangePlan | Cancellation, **about: Any) -> Response:
         """Answer a dry run."""
-        effects = plan.effects(self.request.user)
+        effects = plan.dry_run(self.request.user)
         changes = answers.ChangedSerializer(sorted(effects.differences), many=True).data
         return Response({"dry_run": True, "changes": changes, **about, **effects.as_data()})
 
@@ -133,7 +137,7 @@ class WritingView(SettingsView):
         data |= effects.as_data() if effects else {}
         for name, texts in (warnings or {}).items():
             data.setdefault("warnings", {}).setdefault(name, []).extend(texts)
-        if "apply_at" in self.note:
+        if self.note.get("apply_at"):
             return uncached({**data, "schedule_id": index}, HTTPStatus.ACCEPTED)
         return uncached(data)
 
@@ -145,7 +149,7 @@ class WritingView(SettingsView):
         """
         try:
             return respond()
-        except (Problem, Http404) as refusal:
+        except (Problem, Http404, InvalidCommandError) as refusal:
             answer = proposals.earlier_answer(self.note.get("request_id"))
             if answer is None or getattr(refusal, "status_code", None) == HTTPStatus.FORBIDDEN:
                 raise

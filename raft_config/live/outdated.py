@@ -18,7 +18,7 @@ def outdated_among(requests: Sequence[ChangeRequest]) -> dict[int, str]:
         return {}
     loaded, oldest = latest(), history.oldest_index()
     last = history.latest({name for request in requests for name in request.names})
-    cancels = any(isinstance(request.command, CancelSchedule) for request in requests)
+    cancels = any(map(_removed_by, requests))
     scheduled = {each.schedule_id for each in history.scheduled()} if cancels else set()
 
     def reason(request: ChangeRequest) -> str:
@@ -32,9 +32,14 @@ def outdated_among(requests: Sequence[ChangeRequest]) -> dict[int, str]:
             # A reset leaves no index behind, so only the history can rule one out.
             if set_at > request.number or (oldest > request.number and not set_at):
                 return _("The history no longer shows whether %s was changed since.") % name
-        command = request.command
-        if isinstance(command, CancelSchedule) and command.schedule_id not in scheduled:
+        if not scheduled.issuperset(_removed_by(request)):
             return _("The scheduled change was made or cancelled since.")
         return ""
 
     return {request.number: reason(request) for request in requests}
+
+
+def _removed_by(request: ChangeRequest) -> tuple[int, ...]:
+    """The scheduled changes that it cancels or replaces."""
+    command = request.command
+    return (command.schedule_id,) if isinstance(command, CancelSchedule) else command.replaces

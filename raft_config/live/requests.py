@@ -36,12 +36,13 @@ from .authors import is_author
 from .cache import latest
 from .outdated import outdated_among
 from .states import pending
+from .timeline_text import PLAIN, Wording, asked_period_in_words
 from .tracebacks import hides_secrets
 from .writing import proposals
 from .writing.command_builder import expectations, move_needed, note_of, username_of
-from .writing.consequences import PLAIN, Consequence, Effects, Wording, if_muted
+from .writing.consequences import Consequence, Effects, if_muted
 from .writing.gate import account_of, needing_approval
-from .writing.plan import plan_request
+from .writing.schedule_changes import plan_request
 from .writing.trial import Present
 
 _CLOSED = {
@@ -149,11 +150,11 @@ def effect_in_words(
         return _("Cancels scheduled change %d: it will not set these values.") % command.schedule_id
     switches = {True: _("Switches %s off."), False: _("Resumes %s.")}
     parts = [switches[off] % name for name, off in request.switch.items() if name in names]
-    if command.apply_at:
-        parts.append(_("In force from %(start)s.") % {"start": write_time(command.apply_at)})
-    if command.expires_at:
-        parts.append(_("The earlier values return %s.") % write_time(command.expires_at))
-    return " ".join(parts).replace("..", ".")  # after "p.m."
+    parts += [_("Replaces scheduled change %d.") % number for number in command.replaces]
+    if command.makes_schedule:
+        wording = Wording(time=write_time)
+        parts.append(asked_period_in_words(command.apply_at, command.expires_at, wording))
+    return " ".join(parts)
 
 
 # -- who may do what

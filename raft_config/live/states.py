@@ -16,6 +16,7 @@ from ..storage.local.version_file import VERSION
 from ..storage.rows import whole_schedule
 from . import history
 from .cache import latest
+from .forecast import Timeline, timeline_of
 from .setting_state import SettingState, state_of
 
 
@@ -35,6 +36,17 @@ def current_states(
 
 def current_state(name: str) -> SettingState:
     return current_states([name])[name]
+
+
+def timeline(name: str) -> Timeline:
+    """From when until when visitors get which value of a setting. Raises KeyError.
+
+    Each of its `spans` has a `start` (None for now), an `end` (None for never), and the value in
+    `state.in_force`.
+    """
+    if name not in declared():
+        raise KeyError(name)
+    return timeline_of(current_state(name), get_node().clock())
 
 
 def may_be_scheduled(names: Collection[str]) -> bool:

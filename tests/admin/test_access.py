@@ -166,7 +166,7 @@ def test_scheduled_change_is_cancelled_only_by_who_may_change_all_of_it(staff):
     page = changer.get(SCHEDULES)
     assert "LIMIT" not in markup_of(page)
     assert f"{mixed}/cancel/" not in markup_of(page)
-    assert "You may not cancel it." in text_of(page)
+    assert "You may not change it." in text_of(page)
     changer.get(f"{SCHEDULES}{hidden}/cancel/", status=404)
     changer.post(f"{SCHEDULES}{mixed}/cancel/", {}, status=403)
     changer.send(f"{SCHEDULES}{own}/cancel/")

@@ -17,6 +17,7 @@ from raft_config.exceptions import ConflictError, NotLeaderError, OutcomeUnknown
 from raft_config.live import history
 from raft_config.live.writing import proposals
 from raft_config.models import Change
+from raft_config.proposals import cancel_schedule
 from raft_config.schema import Setting
 from raft_config.state_machine import FireSchedule
 
@@ -148,7 +149,7 @@ def test_planned_change_is_cancelled_from_its_line(editor):
     index = proposals.propose({"LIMIT": 30}, apply_at=later).index
     link = f'href="/admin/raft_config/scheduledchange/{index}/cancel/"'
     assert link in markup_of(editor.get(HISTORY))
-    proposals.cancel_schedule(index)
+    cancel_schedule(index)
     page = editor.get(HISTORY)
     assert link not in markup_of(page)
     assert "Cancelled:" in text_of(page)
@@ -202,7 +203,7 @@ def test_difference_between_no_points_is_a_clear_400(editor):
 def test_planning_and_cancelling_are_in_the_history(editor, staff):
     later = timezone.now() + timedelta(hours=1)
     planned = proposals.propose({"LIMIT": 30}, user="bob", comment="Sale", apply_at=later).index
-    proposals.cancel_schedule(planned, user="carol", comment="No sale")
+    cancel_schedule(planned, user="carol", comment="No sale")
     page = editor.text(HISTORY)
     assert re.search(rf"carol today {TIME} No sale Cancelled: from .{{5,20}} LIMIT → to 30", page)
     assert re.search(rf"bob today {TIME} Sale Planned: from .{{5,20}} LIMIT → to 30", page)
@@ -215,7 +216,7 @@ def test_planning_and_cancelling_are_in_the_history(editor, staff):
 def test_temporary_change_and_its_cancelled_end_are_shown_as_such(editor):
     index = proposals.propose({"LIMIT": 30}, expires_at=timezone.now() + timedelta(hours=1)).index
     assert "LIMIT 10 (default) → to 30 until to" in editor.text(HISTORY)
-    proposals.cancel_schedule(index)
+    cancel_schedule(index)
     assert "Cancelled the end of a temporary change: LIMIT stays 30" in editor.text(HISTORY)
 
 
@@ -223,7 +224,7 @@ def test_cancelled_end_of_a_change_that_was_scheduled_is_shown(editor):
     start = timezone.now() + timedelta(hours=1)
     plan = proposals.propose({"LIMIT": 30}, apply_at=start, expires_at=start + timedelta(hours=1))
     proposals.submit(FireSchedule.of(plan.index, start.timestamp()))
-    proposals.cancel_schedule(history.scheduled()[0].schedule_id)
+    cancel_schedule(history.scheduled()[0].schedule_id)
     assert "Cancelled the end of a temporary change: LIMIT stays 30" in editor.text(HISTORY)
 
 

@@ -52,7 +52,7 @@ def test_change_that_another_will_replace_promises_no_return(editor):
 
 def test_correction_of_a_temporary_value_says_that_it_will_not_end(editor):
     config.set("LIMIT", 20, expires_at=hours(2))
-    assert "LIMIT no longer goes back to 10" in text_of(editor.send(LIMIT, LIMIT="21"))
+    assert "LIMIT no longer goes back to 10" in text_of(editor.send(LIMIT, LIMIT="21", when="now"))
 
 
 def test_undo_names_the_default_and_an_end_that_it_prevents(editor, elsewhere):

@@ -15,6 +15,7 @@ from raft_config.live import history
 from raft_config.live.writing import proposals
 from raft_config.models import ScheduledChange
 from raft_config.node.node import get_node
+from raft_config.proposals import cancel_schedule
 from raft_config.storage.journal_tables import Measured
 
 from ..html_forms import read_form
@@ -135,7 +136,7 @@ def test_end_of_a_temporary_value_that_was_changed_since_announces_no_change(edi
 def test_cancel_asks_first_and_then_cancels(editor, plan):
     schedule_id = plan(LIMIT=30)
     page = editor.get(cancel(schedule_id))
-    assert "LIMIT 10 (default) 30" in text_of(page)
+    assert "will not be set: LIMIT 30 LIMIT stays 10." in text_of(page)
     assert len(history.scheduled()) == 1
     response = editor.send_again(page, comment="Rain")
     assert "Cancelled the scheduled change of LIMIT." in text_of(response)
@@ -158,7 +159,7 @@ def test_cancel_without_a_quorum_says_so(editor, plan, monkeypatch):
     def fail(*_, **__):
         raise NotLeaderError(None, 3)
 
-    monkeypatch.setattr(proposals, "cancel_schedule", fail)
+    monkeypatch.setattr(proposals, "submit", fail)
     page = editor.send(cancel(schedule_id), status=503, comment="kept")
     assert "No leader is known" in text_of(page)
     assert read_form(page.content.decode())["comment"] == "kept"
@@ -169,12 +170,12 @@ def test_cancel_whose_answer_was_lost_is_reported_as_done_when_it_is_sent_again(
 ):
     schedule_id = plan(LIMIT=30)
 
-    def lose(*arguments, **options):
-        really_cancel(*arguments, **options)
-        raise OutcomeUnknownError(options["request_id"])
+    def lose(command, *arguments):
+        really_cancel(command, *arguments)
+        raise OutcomeUnknownError(command.request_id)
 
-    really_cancel = proposals.cancel_schedule
-    monkeypatch.setattr(proposals, "cancel_schedule", lose)
+    really_cancel = proposals.submit
+    monkeypatch.setattr(proposals, "submit", lose)
     page = editor.send(cancel(schedule_id), status=503)
     assert "Cancelled the scheduled change." in text_of(editor.send_again(page))
     assert history.scheduled() == []
@@ -190,7 +191,7 @@ def test_cancel_of_what_is_not_pending_is_a_clear_404(editor, plan, schedule_id)
 def test_cancel_of_what_was_made_meanwhile_is_a_clear_404(editor, plan):
     schedule_id = plan(LIMIT=30)
     data = editor.form(cancel(schedule_id))
-    proposals.cancel_schedule(schedule_id)
+    cancel_schedule(schedule_id)
     assert "There is no such scheduled change." in text_of(
         editor.post(cancel(schedule_id), data, status=404)
     )

@@ -80,6 +80,23 @@ FILING = {
     ),
     "proposals.propose": lambda _: python(exchange.plan_import(FILE).propose, **WHO),
     "proposals.cancel_schedule": lambda s: python(proposals.cancel_schedule, s.schedule, **WHO),
+    "proposals.edit_schedule": lambda s: python(
+        proposals.edit_schedule, s.schedule, {"PRICE": 13}, **WHO
+    ),
+    "proposals.end_now": lambda s: python(proposals.end_now, s.sale, **WHO),
+    "proposals.keep_for_good": lambda s: python(proposals.keep_for_good, s.sale, **WHO),
+    "cli edit": lambda s: cli("edit", s.schedule, "PRICE=13"),
+    "cli end": lambda s: cli("end", s.sale),
+    "cli keep": lambda s: cli("keep", s.sale),
+    "api PATCH schedule": lambda s: api(
+        s, "PATCH", f"schedules/{s.schedule}/", {"values": {"PRICE": 13}, **WHY}
+    ),
+    "api POST end": lambda s: api(s, "POST", f"schedules/{s.sale}/end/", WHY),
+    "api POST keep": lambda s: api(s, "POST", f"schedules/{s.sale}/keep/", WHY),
+    "admin scheduledchange_edit": lambda s: page(
+        s, f"{SCHEDULES}{s.schedule}/edit/", **{"value-PRICE": 13}
+    ),
+    "admin scheduledchange_end": lambda s: page(s, f"{SCHEDULES}{s.sale}/end/"),
     "proposals.submit": lambda _: python(proposals.submit, commands.Command("r", TEXT, note=NOTE)),
     "cli rollout": lambda _: cli("rollout", "PRICE", 13, "--step", "staff", "1h"),
     "api POST rollout": lambda s: api(s, "POST", "PRICE/rollout/", {**ROLLOUT, **WHY}),
@@ -183,14 +200,15 @@ def ways_in_the_code():
 
 @pytest.fixture
 def site(ada, tmp_path):
-    """PRICE was changed and has a schedule, and CARDS is switched off."""
+    """PRICE was changed and has a schedule, TOKEN is temporary, and CARDS is switched off."""
     soon, file = timezone.now() + timedelta(hours=1), tmp_path / "settings.json"
     file.write_text(json.dumps(FILE))
     config.switch_off("CARDS")
     with approvals.without_approval("To begin with"):
         index, schedule = config.set("PRICE", 12), config.set("PRICE", 20, apply_at=soon)
+        sale = config.set("TOKEN", "for an hour", expires_at=soon)
     return SimpleNamespace(
-        browser=Browser(ada), index=index, schedule=schedule, soon=soon, file=file
+        browser=Browser(ada), index=index, schedule=schedule, sale=sale, soon=soon, file=file
     )
 
 

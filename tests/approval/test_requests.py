@@ -231,7 +231,7 @@ def test_request_says_its_times_and_switches_in_words():
     start = later(hours=1)
     period = {"apply_at": start, "expires_at": start + timedelta(seconds=60)}
     sale = filed(config.set, "PRICE", 8, **period)
-    assert words(sale) == "In force from at 0. The earlier values return at 60."
+    assert words(sale) == "Planned from at 0 until at 60."
     both = filed(proposals.propose, {"PRICE": 8}, switch={"CARDS": True})
     assert words(both) == "Switches CARDS off."
 

@@ -279,11 +279,12 @@ def test_interrupted_command_exits_as_a_shell_expects(monkeypatch):
 
 def test_scheduled_change_waits_and_one_that_expires_is_in_force_at_once():
     ended = run("set", "MAX_ITEMS=30", "--apply-at", "2999-01-31T08:00Z")
-    assert ended.lines[-1].startswith("Scheduled for 2999-01-31T08:00:00+00:00 (index ")
+    assert ended.lines[1].startswith("Scheduled for 2999-01-31T08:00:00+00:00 (index ")
     assert config.MAX_ITEMS == 20
     ended = run("set", "TAX=0.07", "--expires-at", "+3h")
     assert ended.lines[1].startswith("Set until ")
-    assert ended.lines[2:] == ["Then back to 0.19, unless somebody has changed it."]
+    end = ended.lines[1].split()[2]
+    assert ended.lines[2:] == [f"TAX is 0.07 until {end}, then 0.19."]
     assert Decimal("0.07") == config.TAX
     assert len(history.scheduled()) == 2
 
@@ -291,13 +292,13 @@ def test_scheduled_change_waits_and_one_that_expires_is_in_force_at_once():
 def test_times_are_shown_in_the_local_time_zone(settings):
     settings.TIME_ZONE = "Asia/Tokyo"
     ended = run("set", "MAX_ITEMS=30", "--apply-at", "2999-01-31T08:00Z")
-    assert "Scheduled for 2999-01-31T17:00:00+09:00 " in ended.lines[-1]
+    assert "Scheduled for 2999-01-31T17:00:00+09:00 " in ended.lines[1]
     assert " at 2999-01-31T17:00:00+09:00" in run("schedule").lines[0]
 
 
 def test_change_is_scheduled_in_a_project_without_time_zones(settings):
     settings.USE_TZ = False
-    assert run("set", "MAX_ITEMS=30", "--apply-at", "+3h").lines[-1].startswith("Scheduled for ")
+    assert run("set", "MAX_ITEMS=30", "--apply-at", "+3h").lines[1].startswith("Scheduled for ")
 
 
 @pytest.mark.parametrize("text", ["tomorrow", "+3w", "2999-13-01T00:00", "+99999999999999d", ""])

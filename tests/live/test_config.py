@@ -31,6 +31,7 @@ from raft_config.live import history
 from raft_config.live.cache import latest
 from raft_config.live.writing import proposals
 from raft_config.node.node import get_node
+from raft_config.proposals import cancel_schedule
 from raft_config.schema import Setting
 from raft_config.testing import override_config
 
@@ -236,10 +237,10 @@ def test_change_for_later_waits_and_can_be_cancelled():
     assert config.LIMIT == 10
     (planned,) = history.scheduled()
     assert planned.schedule_id == index
-    proposals.cancel_schedule(index)
+    cancel_schedule(index)
     assert history.scheduled() == []
     with pytest.raises(NotPendingError, match="no scheduled change with number"):
-        proposals.cancel_schedule(index)
+        cancel_schedule(index)
 
 
 def test_time_is_that_of_the_place_in_a_project_without_time_zones(settings):

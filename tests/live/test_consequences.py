@@ -19,11 +19,11 @@ from raft_config.live.states import current_state
 from raft_config.live.writing.large_changes import NEVER
 from raft_config.live.writing.plan import (
     ChangePlan,
-    plan_cancel,
     plan_restore,
     plan_revert,
     plan_switch,
 )
+from raft_config.live.writing.schedule_changes import plan_cancel
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
 from raft_config.state_machine import Command, Note, Origin
@@ -54,7 +54,8 @@ def after(count):
 
 def told(plan):
     """The kind of each consequence, with the value for everybody that it announces."""
-    return [(each.kind, each.then and each.then.value) for each in plan.effects().consequences]
+    found = (said for said in plan.effects().consequences if said.kind != "timeline")
+    return [(said.kind, said.then and said.then.value) for said in found]
 
 
 def sale(**options):
@@ -103,6 +104,7 @@ def start(_index):
 
 
 PERIOD, DROPPED, ENDED = ("period", None), ("end_dropped", None), ("rollout_ended", None)
+CUT = ("cut_short", None)
 KEPT, HIDDEN = ("conditions_kept", None), ("hidden", None)
 
 
@@ -112,8 +114,8 @@ KEPT, HIDDEN = ("conditions_kept", None), ("hidden", None)
         ([], lasting, []),
         ([left_over_part], lasting, []),
         ([sale], lasting, [DROPPED]),
-        ([sale], later, [PERIOD, DROPPED]),
-        ([sale], temporary, [PERIOD, ("returns", 5), DROPPED]),
+        ([sale], later, [PERIOD, DROPPED, CUT]),
+        ([sale], temporary, [PERIOD, ("returns", 5), DROPPED, CUT]),
         ([sale], plan_cancel, [("cancels", None), DROPPED]),
         ([sale], plan_revert, []),
         ([scheduled], lasting, [("overwritten", 9)]),
@@ -205,11 +207,14 @@ def test_the_approver_is_told_all_that_the_author_was_and_what_has_come_up(deplo
     with approvals.without_approval("New law"):
         scheduled()
 
-    *same, new = (each.text for each in requests.consequences_of(waiting.value.number, otto))
+    *same, new, timeline = (
+        each.text for each in requests.consequences_of(waiting.value.number, otto)
+    )
 
     assert same == shown
     assert "(1d). Then everybody gets 3." in same[0]
     assert new.startswith("Another scheduled change sets FEE to 9")
+    assert timeline.startswith("FEE is the roll-out of 3 until ")
 
 
 @pytest.mark.parametrize("value", [7, Conditional(7, {"group is tsetrs": 2})])

@@ -128,6 +128,19 @@ def test_switch_off_takes_a_feature_from_those_whom_a_new_value_leaves_it(shared
     change(shared, "reset", "SALE")
 
 
+@pytest.mark.follows("Two [plans]")
+def test_plan_that_another_one_ends_is_edited(shared: Cluster) -> None:
+    change(shared, "set", "BANNER=Flash", "--apply-at=+2h", "--expires-at=+3h")
+    answer = change(shared, "set", "BANNER=Weekend", "--apply-at=+1h", "--expires-at=+9h")
+    assert "The value Weekend of BANNER was to last until" in answer
+    weekend, _flash = json.loads(show(shared, "schedule", "--json"))
+    assert "was to last" not in change(shared, "edit", str(weekend["id"]), "--apply-at=+4h")
+    spans = json.loads(show(shared, "timeline", "BANNER", "--json"))["BANNER"]
+    assert [span["value"] for span in spans[1::2]] == ["Flash", "Weekend"]
+    for plan in json.loads(show(shared, "schedule", "--json")):
+        change(shared, "cancel", str(plan["id"]))
+
+
 @pytest.mark.follows("The time of a [scheduled change]")
 def test_change_is_scheduled_with_a_future_time_and_a_later_end(shared: Cluster) -> None:
     change(shared, "set", "BANNER=Open")

@@ -9,6 +9,8 @@ from __future__ import annotations
 from copy import deepcopy
 from typing import NamedTuple
 
+from raft_config import Conditional
+
 from .comparison import seconds
 
 
@@ -52,6 +54,7 @@ def check_consequences(said, before, after, setting, *, is_cancellation):
     expected = [] if is_cancellation else following[:1]
     assert told == expected, f"what follows: it says {told}, and not {expected}"
 
+    _check_timeline(said, before, after, setting)
     ends = {each.at for each in future if each.is_end}
     dropped = [each for each in without if each.is_end and each.at not in ends]
     told = {each.at for each in said if each.kind == "end_dropped"}
@@ -67,6 +70,62 @@ def check_consequences(said, before, after, setting, *, is_cancellation):
             assert "hidden" in kinds, "it does not say that visitors will not get the value"
     if "hidden" in kinds:
         assert setting in after.data.off, "it says that the setting is switched off"
+
+
+def _served_by(model, setting):
+    """What visitors get from now on: the time, and the value with its conditions."""
+    model = deepcopy(model)
+    model.timed_steps = dict
+    served = {0: model.in_force(setting)}
+    while model.data.plans:
+        at = min(plan.at for plan in model.data.plans)
+        model.pass_time(at)
+        served[seconds(at)] = model.in_force(setting)
+    return served
+
+
+def _check_timeline(said, before, after, setting):
+    """The timeline in the answer is true, and a value that loses time gives a warning."""
+    served = _served_by(after, setting)
+    timeline = next((told.timeline for told in said if told.timeline), None)
+    assert timeline or len({*served.values()}) == 1, "it has no timeline"
+    for at, value in served.items() if timeline else ():
+        *_earlier, span = (span for span in timeline.spans if (span.start or 0) <= at)
+        told = span.state.in_force
+        told = (told.value, told.cases) if isinstance(told, Conditional) else (told, ())
+        assert told == (value.plain, value.when), f"at {at} it says {told}, and not {value}"
+
+    lost_before, lost = _lost_times(before, setting), _lost_times(after, setting)
+    is_worse = any(not lost_before.get(plan) for plan, times in lost.items() if times)
+    if is_worse and not any(told.kind == "cancels" for told in said):
+        assert any(told.kind == "cut_short" for told in said), f"no warning of {lost}"
+
+
+def _lost_times(model, setting):
+    """For each scheduled temporary value, the times within it at which another one is set."""
+    future = future_of(model, setting)
+    return {
+        (plan.at, plan.until): [
+            event.at
+            for event in future
+            if seconds(plan.at) < event.at < seconds(plan.until)
+            if event.new != model.meaning_of(setting, plan.values[setting])
+        ]
+        for plan in model.data.plans
+        if plan.until and setting in plan.values
+    }
+
+
+def check_promise(door, spans, now, got):
+    """Visitors get what `doors.read_timeline` has said of this time."""
+    *_earlier, span = (span for span in spans if span["start"] <= now)
+    cases = {case["if"]: case["value"] for case in span.get("when", ())}
+    promised = {span["value"], *cases.values(), span.get("rolls_out", span["value"])}
+    assert {*got["visitors"], got["everybody"]} <= promised, f"{door} said {span}; they get {got}"
+    if "rolls_out" not in span:
+        assert got["everybody"] == span["value"], f"{door} said {span}; they get {got}"
+        if [*cases][:1] == ["staff"]:
+            assert got["staff"] == cases["staff"], f"{door} said {span}; they get {got}"
 
 
 def _check_rollout(said, before, after, setting):

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import io
 import json
+import re
 import sys
 from base64 import b64encode
 from contextlib import suppress
@@ -50,6 +51,8 @@ CHANGES = (
     "roll_out",
     "move_rollout",
     "cancel",
+    "edit_plan",
+    "end_now",
     "go_back",
 )
 
@@ -137,6 +140,8 @@ def _press_save(page, typed=None, *, shown=None):
 
 def _admin(page, typed=None, **options):
     response = _press_save(page, typed, **options)
+    if b'name="_offer"' in response.content:  # the review warns of another plan: save as it is
+        response = _press_save(page, shown=response)
     assert response.status_code == 302, response.content.decode().partition('id="content"')[2]
 
 
@@ -285,7 +290,7 @@ def move_rollout(door, name, action):
 
 
 def cancel(door, at):
-    (number,) = (each.schedule_id for each in history.scheduled() if each.apply_at == at)
+    number = _number_of(at)
     if door == "python":
         proposals.cancel_schedule(number, **AUTHOR)
     elif door == "api":
@@ -294,6 +299,37 @@ def cancel(door, at):
         _cli("cancel", str(number))
     else:
         _admin(f"{SCHEDULES}{number}/cancel/")
+
+
+def edit_plan(door, due_at, values, until):
+    """Give the plan that is due then other values, and another end."""
+    number, given = _number_of(due_at), {name: _as_given(value) for name, value in values.items()}
+    if door == "python":
+        proposals.edit_schedule(number, given, **_times(None, until), **AUTHOR)
+    elif door == "api":
+        _api("PATCH", f"schedules/{number}/", {"values": given, **_times_as_text(None, until)})
+    elif door == "cli":
+        _cli("edit", str(number), *_assignments(given), *_time_options(None, until))
+    else:
+        typed = {f"value-{name}": _as_typed(value) for name, value in values.items()}
+        _admin(f"{SCHEDULES}{number}/edit/", typed | _time_fields(None, until))
+
+
+def end_now(door, due_at):
+    number = _number_of(due_at)
+    if door == "python":
+        proposals.end_now(number, **AUTHOR)
+    elif door == "api":
+        _api("POST", f"schedules/{number}/end/", {})
+    elif door == "cli":
+        _cli("end", str(number))
+    else:
+        _admin(f"{SCHEDULES}{number}/end/")
+
+
+def _number_of(due_at):
+    (number,) = (row.schedule_id for row in history.scheduled() if row.apply_at == due_at)
+    return number
 
 
 def go_back(door, action, index):
@@ -425,6 +461,28 @@ def read_timed_work():
     return _cli("rollout"), [each.apply_at for each in stored if each.is_request]
 
 
+def read_timeline(door, name):
+    """What a door says that visitors will get, and from when.
+
+    The admin's bar has its values as text, so this checks them against those of Python.
+    """
+    if door == "api":
+        spans = _api("GET", f"{name}/timeline/")["timeline"]
+    elif door == "cli":
+        spans = _cli("timeline", name)[name]
+    else:
+        spans = import_module("raft_config.live.timeline_text").timeline_data(
+            history.timeline(name)
+        )
+    if door == "admin":
+        bar = re.findall(r"raft-width.*?<bdi>(.*?)</bdi>", _read_page(f"{LIST}edit/?name={name}"))
+        for shown, span in zip(bar, spans if spans[1:] else (), strict=True):
+            value = span.get("rolls_out", span["value"])
+            words = {True: "on", False: "off"}[value] if isinstance(value, bool) else str(value)
+            assert " ".join(words.split()) in shown, f"the bar says {bar}, and not {spans}"
+    return [{**span, "start": _seconds(span["start"]) or 0} for span in spans]
+
+
 def read_states():
     """What `live.states` says of each setting: whether it is off, its end, and so on."""
     return {
@@ -459,6 +517,14 @@ def read_in_python(visitors=None):
         "staff": values_for(STAFF),
         "visitors": [values_for(each) for each in VISITORS[:visitors]],
         "stock": dict(stock),
+    }
+
+
+def read_setting(name):
+    return {
+        "everybody": config[name],
+        "staff": config.context(user=STAFF)[name],
+        "visitors": [config.context(user=visitor)[name] for visitor in VISITORS[:4]],
     }
 
 

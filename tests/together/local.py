@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sqlite3
 from contextlib import ExitStack, closing
+from functools import partial
 from itertools import count
 from unittest import mock
 
@@ -16,8 +17,7 @@ from raft_config.exceptions import AwaitingApprovalError
 from raft_config.live.cache import latest
 from raft_config.live.rollouts.changes import plan_action
 from raft_config.live.states import current_states
-from raft_config.live.writing import plan
-from raft_config.live.writing.consequences import effects_of
+from raft_config.live.writing import plan, schedule_changes
 from raft_config.node.node import get_node
 
 from ..rollouts import Supervisor
@@ -41,13 +41,16 @@ class LocalNode:
         self._stack, self._deployed = ExitStack(), ExitStack()
         self._clock = self._stack.enter_context(time_machine.travel(START))
         self._stack.enter_context(self._deployed)
-        self._stack.enter_context(mock.patch.object(plan, "effects_of", self._effects_of))
+        for module, name in ((plan, "effects_of"), (schedule_changes, "effects_of_cancelling")):
+            self._stack.enter_context(
+                mock.patch.object(module, name, partial(self._note_effects, getattr(module, name)))
+            )
         self._supervisor = Supervisor()
         self.said = None
         """The consequences that a door has last asked for."""
         doors.prepare()
 
-    def _effects_of(self, *arguments, **options):
+    def _note_effects(self, effects_of, *arguments, **options):
         effects = effects_of(*arguments, **options)
         self.said = effects.consequences
         return effects
@@ -64,7 +67,7 @@ class LocalNode:
         self.__getattr__("move_rollout")(door, name, action)
 
     def review(self, number):
-        plan.plan_request(approvals.find_request(number)).effects()
+        schedule_changes.plan_request(approvals.find_request(number)).effects()
 
     def close(self):
         self._stack.close()

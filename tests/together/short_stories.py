@@ -8,11 +8,12 @@ from __future__ import annotations
 from contextlib import contextmanager
 from copy import deepcopy
 from dataclasses import replace
-from itertools import count, cycle
+from itertools import chain, count, cycle, permutations
 from typing import NamedTuple
 
 from .comparison import ComparisonOfStates
-from .consequences import check_consequences
+from .comparison import seconds as as_seconds
+from .consequences import check_consequences, check_promise
 from .local import LocalSteps
 from .model import Model
 from .stories import AT_ONCE
@@ -70,6 +71,8 @@ ACTIONS = {
 }
 
 MORE_ACTIONS = {
+    "edit the plan": [_step("edit_plan", 0)],
+    "end now": [_step("end_now")],
     "set for long": [_set((None, 5))],
     "give a share for an hour, and schedule": [
         _step("set_conditions", SETTING, ["50 %"], (None, 1)),
@@ -90,6 +93,16 @@ MORE_ACTIONS = {
     "forget the former name": [RENAME, ("forget_former_names", 0)],
 }
 
+PLANS = {
+    "a weekend sale": [_set((1, 8))],
+    "a flash sale within it": [_set((3, 1))],
+    "a running sale": [_set((None, 5))],
+    "a lasting change": [_set((4, None))],
+    "a switch-off": STATES["switched off"],
+    "a roll-out": STATES["in a roll-out"],
+}
+"""They overlap, and are made in each order."""
+
 CHANGES = (
     "set",
     "set_conditions",
@@ -98,6 +111,8 @@ CHANGES = (
     "roll_out",
     "move_rollout",
     "cancel",
+    "edit_plan",
+    "end_now",
     "go_back",
     "import_file",
 )
@@ -118,6 +133,7 @@ class ShortStories(LocalSteps):
         model.settings = {setting: replace(model.settings[setting], needs_approval=needs_approval)}
         super().__init__(node, model)
         self.setting, self.doors, self.told = setting, cycle(doors), []
+        self.readers = sorted({*doors})
         self.count = 0
         """The stories in which the action was possible."""
         self.failures = []
@@ -131,6 +147,13 @@ class ShortStories(LocalSteps):
                 self._load(beginning)
                 if self._tell(STATES.get(second, ())):
                     self._try_each(actions)
+
+    def tell_plans(self, first, count):
+        """That plan, and then `count` others in each order."""
+        self._tell([*BEGINNINGS[self.setting], *PLANS[first]])
+        others = [steps for name, steps in PLANS.items() if name != first]
+        orders = permutations(others, count)
+        self._try_each(dict(enumerate([*chain(*order)] for order in orders)))
 
     def _try_each(self, actions):
         saved = self._save()
@@ -178,10 +201,14 @@ class ShortStories(LocalSteps):
             )
 
     def _let_time_pass(self):
-        """In the end it is resumed, to see what it has kept."""
+        """Visitors get what each door has said. In the end it is resumed, to see what it kept."""
         for _ in "12":
+            node, name = self.nodes[0], self.model.settings[self.setting].name
+            promises = {door: node.read_timeline(door, name) for door in self.readers}
             while self._tell([("time_passes",)]):
-                pass
+                got = node.read_setting(name)
+                for door, spans in promises.items():
+                    check_promise(door, spans, as_seconds(self.model.now), got)
             if self.setting in self.model.data.off:
                 self._tell([_step("switch", SETTING)])
 

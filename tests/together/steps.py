@@ -196,6 +196,35 @@ class Steps:
         self._node(node).cancel(door, seconds(plan.at))
         self.model.data.plans.remove(plan)
 
+    @step(DOORS, NUMBERS, NUMBERS, needs=lambda self: self._editable_plans())
+    def edit_plan(self, door, node, which):
+        """A scheduled number gets another value, keeps its conditions, and lasts an hour."""
+        plan, new = pick(self._editable_plans(), which), self._new_value("limit", door)
+        until = self._free_time(plan.at, 1)
+        given = seconds(plan.at), self._by_name({"limit": new}), seconds(until)
+        self._node(node).edit_plan(door, *given)
+        self.model.data.plans.remove(plan)
+        self.model.change({"limit": replace(plan.values["limit"], plain=new)}, plan.at, until)
+
+    @step(DOORS, NUMBERS, needs=lambda self: self._running_plan())
+    def end_now(self, door, node):
+        end = self._running_plan()
+        self._node(node).end_now(door, seconds(end.at))
+        self.model.change(self.model.still_wanted(end))
+
+    def _editable_plans(self):
+        limit = self.model.declared.get("limit")
+        return [
+            plan
+            for plan in self.model.data.plans
+            if limit and [*plan.values] == ["limit"] and not plan.ends_change
+            if plan.values["limit"] and plan.values["limit"].type == limit.type
+        ]
+
+    def _running_plan(self):
+        end = self.model.end_of("limit") if "limit" in self.model.declared else None
+        return end if end and [*end.values] == ["limit"] and self._can_be_set(end.values) else None
+
     @step(
         DOORS,
         NUMBERS,
@@ -432,17 +461,15 @@ class Steps:
         }[self.model.settings[setting].type]
 
     def _period(self, starts, lasts):
-        """When a change begins and ends. No two plans are due at the same time."""
+        """When a change begins and ends."""
+        at = starts and self._free_time(self.model.now, starts)
+        return at, lasts and self._free_time(at or self.model.now, lasts)
+
+    def _free_time(self, after, hours):
+        """No two plans are due at the same time."""
         plans = [*self.model.data.plans, *(each.plan for each in self.model.data.requests)]
         taken = {time for plan in plans for time in (plan.at, plan.until)}
-
-        def after(time, hours):
-            return next(
-                each for each in count(time // 10 * 10 + 60 * hours, 10) if each not in taken
-            )
-
-        at = starts and after(self.model.now, starts)
-        return at, lasts and after(at or self.model.now, lasts)
+        return next(time for time in count(after // 10 * 10 + 60 * hours, 10) if time not in taken)
 
     def _would_hide_an_end(self, settings, at, until):
         """Everybody would keep the first temporary value, and the second would replace its end."""

@@ -13,7 +13,7 @@ from raft_config.storage.local.rollback_detection import RollbackDetector
 
 from .. import servers
 from .local import LocalNode, LocalSteps, NodeWithApprover
-from .short_stories import ACTIONS, MORE_ACTIONS, STATES, ShortStories
+from .short_stories import ACTIONS, MORE_ACTIONS, PLANS, STATES, ShortStories
 from .test_together import draw_stories
 
 pytestmark = pytest.mark.skipif(servers.KIND != "sqlite", reason="it copies SQLite databases")
@@ -34,16 +34,20 @@ def _site(transactional_db, tmp_path, monkeypatch, settings):
     monkeypatch.setattr("raft_config.node.journal.Journal.flush", lambda *_: None)  # for speed
 
 
+def report(stories):
+    print(f"{stories.count} stories")  # noqa: T201 - for `pytest -s`
+    if stories.failures:
+        texts = (f"{story}{error!r}" for story, error in stories.failures)
+        pytest.fail("\n\n".join(texts), pytrace=False)
+
+
 @pytest.fixture
 def tell(tmp_path):
     def tell(setting, first, seconds, actions, *, doors=("python",), needs_approval=False):
         with closing((NodeWithApprover if needs_approval else LocalNode)(tmp_path)) as node:
             stories = ShortStories(node, setting, doors, needs_approval=needs_approval)
             stories.tell_all(first, seconds, actions)
-        print(f"{stories.count} stories")  # noqa: T201 - for `pytest -s`
-        if stories.failures:
-            texts = (f"{story}{error!r}" for story, error in stories.failures)
-            pytest.fail("\n\n".join(texts), pytrace=False)
+        report(stories)
         assert stories.count >= len(actions) / 3
 
     return tell
@@ -52,6 +56,20 @@ def tell(tmp_path):
 @pytest.mark.parametrize("first", STATES)
 def test_each_pair_of_states_with_each_action(tell, first):
     tell("limit", first, [*STATES][[*STATES].index(first) + 1 :], ACTIONS)
+
+
+@pytest.mark.parametrize("first", PLANS)
+@pytest.mark.parametrize(
+    ("more", "doors"), [(1, ("python",)), pytest.param(2, ALL_DOORS, marks=pytest.mark.long)]
+)
+def test_visitors_get_what_was_said_of_overlapping_plans_in_each_order(
+    tmp_path, first, more, doors
+):
+    with closing(LocalNode(tmp_path)) as node:
+        stories = ShortStories(node, "limit", doors)
+        stories.tell_plans(first, more)
+    report(stories)
+    assert stories.count >= 3
 
 
 @pytest.mark.long
@@ -100,6 +118,14 @@ PLANTED = {
     "a switch-off keeps a temporary value": (
         ("raft_config.node.upkeep.ends_while_off", lambda *_: ()),
         ("temporary", "renamed", "switch"),
+    ),
+    "the timeline leaves out the second plan": (
+        ("raft_config.live.forecast.Timeline.spans", property(lambda self: self.changes[:2])),
+        ("scheduled", "renamed", "schedule"),
+    ),
+    "nobody is told that a value is cut short": (
+        ("raft_config.live.writing.trial.Trial.clashes", lambda *_: ()),
+        ("scheduled with an end", "renamed", "schedule"),
     ),
     "nobody is told that an end is dropped": (
         ("raft_config.live.writing.consequences._Change.dropped_ends", lambda *_: ()),

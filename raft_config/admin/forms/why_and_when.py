@@ -8,6 +8,7 @@ from typing import Any, Final, NamedTuple
 
 from django import forms
 from django.http import QueryDict
+from django.utils.timezone import get_current_timezone
 from django.utils.translation import gettext_lazy as _
 
 from ...models import MAX_COMMENT_CHARACTERS
@@ -16,6 +17,8 @@ from ...schema.fields import DateTimeField
 NOW: Final = "now"
 LATER: Final = "later"
 TEMPORARILY: Final = "temporarily"
+
+PRESET: Final = "preset_"
 
 
 class CommentForm(forms.Form):
@@ -75,6 +78,31 @@ class WhenForm(CommentForm):
     )
     apply_at = moment_field(_("From"), _("Empty: from now on."))
     expires_at = moment_field(_("Until"), "")
+    preset_apply_at = DateTimeField(required=False, widget=forms.HiddenInput)
+    preset_expires_at = DateTimeField(required=False, widget=forms.HiddenInput)
+    """The times that the page came with, exactly: its inputs have no fractions of a second."""
+
+    def preset(self, period: Period) -> None:
+        """Fill in these times, if the form has not been sent yet."""
+        if not self.is_bound:
+            self.initial["when"] = TEMPORARILY if period.expires_at else LATER
+            for name, moment in period._asdict().items():
+                self.initial[name] = moment and moment.astimezone(get_current_timezone())
+                self.initial[PRESET + name] = moment and moment.isoformat()
+
+    def carries(self) -> dict[str, str]:
+        source = self.data if self.is_bound else self.initial
+        presets = {PRESET + name: source.get(PRESET + name) for name in Period._fields}
+        return super().carries() | {name: text for name, text in presets.items() if text}
+
+    @property
+    def preset_period(self) -> Period:
+        return Period(*(self.cleaned_data.get(PRESET + name) for name in Period._fields))
+
+    @property
+    def has_new_times(self) -> bool:
+        """Whether the user has entered a start or an end."""
+        return any(self.period) and self.period != self.preset_period
 
     @property
     def period(self) -> Period:
@@ -82,6 +110,12 @@ class WhenForm(CommentForm):
 
     def clean(self) -> dict[str, Any]:
         when = self.cleaned_data.get("when")
+        for name, preset in self.preset_period._asdict().items():
+            typed = self.cleaned_data.get(name)
+            if preset and typed and typed.timestamp() == int(preset.timestamp()):
+                # Without JavaScript, a preset time is sent even if the choice hides it.
+                is_hidden = when == NOW or (when == LATER and name == "expires_at")
+                self.cleaned_data[name] = None if is_hidden else preset
         apply_at = self.cleaned_data.get("apply_at")
         expires_at = self.cleaned_data.get("expires_at")
         now = datetime.now(timezone.utc)

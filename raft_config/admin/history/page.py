@@ -12,7 +12,7 @@ from itertools import islice
 from typing import Any
 from urllib.parse import urlencode
 
-from django.http import HttpRequest, HttpResponseBase
+from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect
 from django.utils.translation import gettext as _
 
 from ... import permissions
@@ -20,6 +20,8 @@ from ...conf import get_config
 from ...live import history, requests
 from ...live.writing import gate
 from ...live.writing.plan import ChangePlan, plan_restore, plan_revert
+from ...live.writing.schedule_changes import plan_cancel
+from ...models import ScheduledChange
 from ...permissions import visible_names
 from ...schema.strict_json import MAX_INTEGER
 from ...storage import stored_version
@@ -132,6 +134,9 @@ class HistoryPages(PageAdmin):
         note = _("Undoes the change at index %d.") % index
         found = _changes_at(index, visible_names(request.user))
         if not found:
+            if any(permissions.may_see(request.user, name) for name in plan_cancel(index).names):
+                url = self.entry(ScheduledChange).url("cancel", schedule_id=index)
+                return HttpResponseRedirect(url)
             with error_page_if_forgotten():
                 plan_revert(index)
             raise not_found(_("You can see no change at index %d.") % index)

@@ -1,4 +1,4 @@
-"""The scheduled changes, and cancelling one."""
+"""The scheduled changes, and the pages that edit, cancel, end or keep one."""
 
 from __future__ import annotations
 
@@ -11,69 +11,96 @@ from django.core.exceptions import PermissionDenied, ValidationError
 from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect
 from django.utils.translation import gettext as _
 
-from ...exceptions import NotPendingError, RaftConfigError
+from ... import permissions
+from ...conf.translation import localized_message
+from ...exceptions import InvalidCommandError, NotPendingError, RaftConfigError
+from ...live.forecast import timeline_of
+from ...live.states import current_states
+from ...live.timeline_text import gaps_in_words
 from ...live.writing import proposals
-from ...live.writing.plan import plan_cancel
+from ...live.writing.consequences import Kind
+from ...live.writing.schedule_changes import Cancellation, find_scheduled, plan_end
+from ...node.node import get_node
+from ...state_machine import Scheduled
 from ..base import PageAdmin
-from ..changes import ChangeRow, scheduled_rows, stored_values
+from ..changes import coming_step, named, scheduled_rows, stored_values
 from ..forms.why_and_when import CommentForm
 from ..outlook import WORDING, missing_driver
-from ..problems import PageError, PageProblem, not_found
+from ..plan_review import PlanReview
+from ..problems import PageError, PageProblem, bad_request, not_found
 from ..saving import SavingView
+from ..settings.plan_editor import PlanEditor
 
 logger = logging.getLogger("raft_config")
 
 
 class ScheduledPages(PageAdmin):
-    """To cancel a scheduled change, a user must be allowed to change each of its settings."""
+    """To change a plan in any way, a user must be allowed to change each of its settings."""
 
     def page(self, request: HttpRequest) -> HttpResponseBase:
         """What is pending, the next one first."""
+        stored = stored_values()
+        # The end of a temporary change does nothing if its settings were all changed since.
+        rows = [
+            row
+            for row in scheduled_rows(stored, request.user)
+            if row.kind != "expiry" or any(step.is_change for step in row.steps)
+        ]
+        names = sorted({step.name for row in rows for step in row.steps})
+        now, notes = get_node().clock(), dict[int, list[str]]()
+        for state in current_states(names, stored).values():
+            timeline = timeline_of(state, now)
+            for plan in timeline.plans:
+                if note := gaps_in_words(plan, timeline.gaps(plan), WORDING):
+                    notes.setdefault(plan.schedule_id, []).append(note)
         return self.render(
             request,
             "schedules",
             _("Scheduled changes"),
-            # The end of a temporary change does nothing if its settings were all changed since.
-            plans=[
-                plan
-                for plan in scheduled_rows(stored_values(), request.user)
-                if plan.kind != "expiry" or any(step.is_change for step in plan.steps)
-            ],
+            plans=[(row, notes.get(row.index, ()) if row.is_pending else ()) for row in rows],
             missing_driver=missing_driver(),
         )
 
+    def edit(self, request: HttpRequest, schedule_id: int) -> HttpResponseBase:
+        """The editor, with the values and times of the plan."""
+        return PlanEditor(self, request, _changeable(request, schedule_id)).respond()
+
     def cancel(self, request: HttpRequest, schedule_id: int) -> HttpResponseBase:
-        """Ask for confirmation; on POST, cancel."""
-        rows = scheduled_rows(stored_values(), request.user)
-        plan = next((each for each in rows if each.is_pending and each.index == schedule_id), None)
-        if plan is not None:
-            if not plan.can_cancel:
-                raise PermissionDenied
-            return Cancellation(self, request, plan).respond()
+        """Cancel a change after a confirmation; or its end, which keeps the value for good."""
         form = CommentForm(request.POST or None)
         if form.is_valid() and proposals.earlier_answer(form.request_id("cancel", schedule_id)):
             # A retry that had worked.
             messages.success(request, _("Cancelled the scheduled change."))
             return HttpResponseRedirect(self.url("changelist"))
-        raise _not_pending()
+        return CancelPage(self, request, _changeable(request, schedule_id)).respond()
+
+    def end(self, request: HttpRequest, schedule_id: int) -> HttpResponseBase:
+        """End a temporary value now, after a confirmation."""
+        title = _("End now: %s") % named(_changeable(request, schedule_id).values)
+        try:
+            plan = plan_end(schedule_id)
+        except (InvalidCommandError, NotPendingError) as error:
+            raise PageError(bad_request(localized_message(error))) from error
+        return PlanReview(self, request, title, _("End now"), "", lambda: plan).respond()
 
 
-class Cancellation(SavingView):
+class CancelPage(SavingView):
     """One request to the page that cancels a pending change."""
 
-    def __init__(self, page: PageAdmin, request: HttpRequest, plan: ChangeRow) -> None:
+    def __init__(self, page: PageAdmin, request: HttpRequest, row: Scheduled) -> None:
         super().__init__(page, request)
-        self.plan = plan
-        self.names = [step.name for step in plan.steps]
+        self.plan, self.is_end = Cancellation(row.schedule_id, row.values), bool(row.end_of)
 
     def submit(self) -> HttpResponseBase:
-        request_id = self.form.request_id("cancel", self.plan.index)
-        return self.save(self._cancel, self.names, request_id)
+        request_id = self.form.request_id("cancel", self.plan.schedule_id)
+        return self.save(self._cancel, self.plan.names, request_id)
 
     def _cancel(self, **options: Any) -> str:
-        proposals.cancel_schedule(self.plan.index, **options)
-        names = ", ".join(self.names)
+        self.plan.propose(**options)
+        names = ", ".join(self.plan.names)
         logger.info("User %.300r cancelled a change of %s", options["user"], names)
+        if self.is_end:
+            return _("The value of %s is no longer temporary.") % names
         return _("Cancelled the scheduled change of %s.") % names
 
     def refused(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
@@ -86,16 +113,30 @@ class Cancellation(SavingView):
         return super().next_url(names) if is_from_list else self.page.url("changelist")
 
     def show(self, problem: PageProblem | None = None) -> HttpResponseBase:
-        title, plan = _("Cancel a scheduled change"), self.plan
-        effects = plan_cancel(plan.index).effects(self.request.user, WORDING)
+        differences, consequences = self.plan.effects(self.request.user, WORDING)
+        keep = _("Keep for good: %s") % named(self.plan.names)
         return self.render(
             "cancel",
-            title,
+            keep if self.is_end else _("Cancel a scheduled change"),
             problem,
-            plan=plan,
-            consequences=[each for each in effects.consequences if each.is_warning],
-            review=self.review_of(self.names),
+            is_end=self.is_end,
+            steps=[coming_step(*difference) for difference in differences],
+            consequences=[said for said in consequences if said.kind is not Kind.CANCELS],
+            review=self.review_of(self.plan.names),
         )
+
+
+def _changeable(request: HttpRequest, schedule_id: int) -> Scheduled:
+    """The scheduled change. Raises PageError if the user sees none of it, or PermissionDenied."""
+    try:
+        row = find_scheduled(schedule_id)
+    except NotPendingError as error:
+        raise _not_pending() from error
+    if not any(permissions.may_see(request.user, name) for name in row.values):
+        raise _not_pending()
+    if not permissions.may_change_all(request.user, row.values):
+        raise PermissionDenied
+    return row
 
 
 def _not_pending() -> PageError:

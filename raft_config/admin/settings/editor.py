@@ -21,7 +21,7 @@ from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect
 from django.utils.translation import gettext as _
 
 from ... import permissions
-from ...exceptions import CommandError, ConflictError, RaftConfigError
+from ...exceptions import CommandError, ConflictError, NotPendingError, RaftConfigError
 from ...live import history
 from ...live.cache import latest
 from ...live.setting_state import before_and_after, state_in
@@ -37,6 +37,7 @@ from ..carrying import SEALED, fields_of, fits, sealed
 from ..changes import Step, coming_step, named, stored_values
 from ..forms.settings import CHOICE, VALUE, SettingsForm
 from ..forms.why_and_when import Period
+from ..offers import CHOSEN_OFFER, Offer, offers_for
 from ..outlook import ASKS_FOR_EFFECT, Outlook, plain_text, quoted
 from ..problems import (
     INVALID,
@@ -148,29 +149,41 @@ class Editor(SavingView):
             return self._conflict() if form.is_undecided else self.show()
         try:
             outlook = self._outlook(*self._plan())
-        except (ValidationError, CommandError) as error:
+        except (ValidationError, CommandError, NotPendingError) as error:
             return self.refused(error)
-        if outlook.plan.is_empty:
-            return self._nothing_to_save()
+        return self._nothing_to_save() if outlook.plan.is_empty else self._save_or_ask(outlook)
+
+    def _save_or_ask(self, outlook: Outlook) -> HttpResponseBase:
+        form = self.form
         overtaken = form.overtaken(outlook.plan.names)
         # If this very change was applied, but its answer was lost, saving again only repeats it.
-        if (overtaken and proposals.earlier_answer(form.plan_id())) or self._is_reviewed(outlook):
+        offers, chosen = offers_for(outlook), self.request.POST.get(CHOSEN_OFFER)
+        is_retry = (overtaken or offers) and proposals.earlier_answer(form.plan_id())
+        is_reviewed = self._is_reviewed(outlook, has_offers=bool(offers))
+        if not chosen and (is_retry or is_reviewed):
             return self.save_plan(outlook, form.plan_id(), self._effect(outlook))
-        return self._conflict(overtaken) if overtaken else self._preview(outlook)
+        if is_reviewed and (offer := next((it for it in offers if it.key == chosen), None)):
+            return self._save_offer(offer, outlook.period)
+        return self._conflict(overtaken) if overtaken else self._preview(outlook, offers)
 
-    def _is_reviewed(self, outlook: Outlook) -> bool:
+    def _is_reviewed(self, outlook: Outlook, *, has_offers: bool) -> bool:
         """Whether the change may be saved without showing it first."""
         posted, names = self.request.POST, outlook.plan.names
         if "_reviewed" in posted:
             return self.has_reason(names)
-        return "_preview" not in posted and not self.review_of(names)
+        return not ("_preview" in posted or has_offers or self.review_of(names))
+
+    def _save_offer(self, offer: Offer, period: Period) -> HttpResponseBase:
+        outlook = Outlook(offer.plan, period, self.stored, self.request.user)
+        request_id = self.form.request_id(self.form.plan_id(), offer.key)
+        return self.save_plan(outlook, request_id, self._effect(outlook), offer.afterwards)
 
     def _nothing_to_save(self) -> HttpResponseBase:
         form = self.form
-        if form.conflicting or not (any(form.period) or form.cleaned_data["comment"]):
+        if form.conflicting or not (form.has_new_times or form.cleaned_data["comment"]):
             messages.info(self.request, _("Nothing was changed."))
             return HttpResponseRedirect(self.next_url([]))
-        if any(form.period):
+        if form.has_new_times:
             advice = _(
                 "A time belongs to a change. Type the value that is to apply from then on, or "
                 "choose “Back to the default”."
@@ -208,7 +221,7 @@ class Editor(SavingView):
                 each: latest().exactly(each, self.editable[each].default) for each in plan.reset
             }
             return replace(plan, values={**plan.values, **defaults}, reset=()), period
-        if any(period) and plan.is_empty and not form.conflicting and name in form.seen:
+        if form.has_new_times and plan.is_empty and not form.conflicting and name in form.seen:
             return self._for_present_value(ChangePlan({}, expected={name: form.seen[name].index}))
         return plan, period
 
@@ -255,7 +268,7 @@ class Editor(SavingView):
             for key, errors in form.errors.items()
             if key in form.fields and form[key].label in form.seen
         ]
-        with suppress(ValidationError, CommandError):  # Save will show it at its field
+        with suppress(ValidationError, CommandError, NotPendingError):  # Save will show it
             if not form.is_valid():
                 lines += self._outlook(form.own_plan(), Period()).lines()
             elif (outlook := self._outlook(*self._plan())).texts:
@@ -282,7 +295,7 @@ class Editor(SavingView):
             for details in self._details(self.target.settings)
         ]
 
-    def _preview(self, outlook: Outlook) -> HttpResponseBase:
+    def _preview(self, outlook: Outlook, offers: Sequence[Offer]) -> HttpResponseBase:
         review = self.review_of(outlook.plan.names)
         is_request = review and review.needing_approval
         at_once = _("In force as soon as it is approved.") if is_request else _("In force at once.")
@@ -293,6 +306,7 @@ class Editor(SavingView):
             steps=outlook.steps(),
             effect=self._present_value_ends(outlook) or ("" if any(outlook.period) else at_once),
             consequences=outlook.consequences,
+            offers=offers,
             typed=self._carried(but=["comment"] if review else []),
             review=review,
             comment=self.form.cleaned_data.get("comment"),

@@ -24,7 +24,9 @@ from ..base import PageAdmin
 from ..changes import made_rows
 from ..forms.conditions import ConditionsForm
 from ..forms.vocabulary import vocabulary
+from ..forms.why_and_when import Period
 from ..problems import PageProblem
+from ..times import moment
 from .details import named_setting
 from .editor import Editor, Target
 from .timeline import rollout_section
@@ -85,6 +87,8 @@ class SettingPage(Editor):
 
     def show(self, problem: PageProblem | None = None) -> HttpResponseBase:
         request, (row,) = self.request, self.rows()
+        if (end := row.details.state.end) and not row.details.is_off:
+            self.form.preset(Period(expires_at=moment(end.at)))
         sent = request.POST or request.GET
         asked = VisitorForm(sent if "user" in sent else None)
         is_asked = asked.is_valid() and (self.is_tried or not request.POST)

@@ -86,6 +86,7 @@ class RequestPage(SavingView):
         outdated = is_open and requests.why_outdated(found, user)
         wording = WORDING._replace(time=with_zone)
         differences, consequences = requests.effects_of_request(found, user, wording)
+        cancels = isinstance(found.command, CancelSchedule)
         return self.render(
             "request",
             _("Request %d") % found.number,
@@ -95,8 +96,10 @@ class RequestPage(SavingView):
             is_open=is_open,
             steps=[coming_step(*each) for each in differences],
             consequences=[] if outdated else consequences,
-            is_at_once=not any(each.kind in (Kind.PERIOD, Kind.CANCELS) for each in consequences),
-            after=isinstance(found.command, CancelSchedule) and _("Scheduled, to be cancelled"),
+            is_at_once=not (cancels or any(said.kind is Kind.PERIOD for said in consequences)),
+            after=cancels
+            and any(old != new for _name, old, new in differences)
+            and _("Scheduled, to be cancelled"),
             is_partial=self.names != found.names,
             deadline=with_zone(found.deadline),
             outdated=outdated,

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, Final, Literal, NamedTuple
@@ -13,8 +12,11 @@ from django.utils.translation import ngettext
 
 from ... import permissions
 from ...live import history
+from ...live.forecast import Span, Timeline, timeline_of
 from ...live.rollouts.status import RolloutStatus
 from ...live.setting_state import SettingState, state_in
+from ...live.timeline_text import Segment, Wording, bar_of, changes_in_words, gaps_in_words
+from ...node.node import get_node
 from ...schema import Conditional, Setting, display
 from ...schema.conditions import parse_condition
 from ...schema.conditions.words import audience, joined
@@ -29,6 +31,12 @@ MAX_ON_BUTTON: Final = 12
 MAX_AUDIENCE: Final = 50
 MAX_NAMED: Final = 3
 
+BRIEF: Final = Wording(
+    time=lambda at: in_words(moment(at)),
+    value=lambda text: isolated(truncated(" ".join(text.split()), MAX_VALUE)),
+    lists_conditions=False,
+)
+
 Tone = Literal["plain", "some", "moving", "waiting", "stopped"]
 """The colour of the status marker. The text beside it conveys the same without colour."""
 
@@ -36,9 +44,16 @@ Tone = Literal["plain", "some", "moving", "waiting", "stopped"]
 class Action(NamedTuple):
     """A button; `_action.html` knows where each kind leads."""
 
-    kind: Literal["switch-off", "give", "resume", "request", "rollout", "cancel", "page"]
+    kind: Literal["switch-off", "give", "resume", "request", "rollout", "page"]
     label: str
     number: int = 0
+
+
+class Verb(NamedTuple):
+    """A button of a plan."""
+
+    route: Literal["edit", "cancel", "end"]
+    label: str
 
 
 class Fact(NamedTuple):
@@ -48,6 +63,10 @@ class Fact(NamedTuple):
     action: Action | None
     comment: str = ""
     user: str = ""
+    plan: int = 0
+    """The number of the scheduled change, which `verbs` act on."""
+    verbs: tuple[Verb, ...] = ()
+    warning: str = ""
 
 
 @dataclass(frozen=True)
@@ -122,29 +141,37 @@ class Summary:
 
     @property
     def more(self) -> str:
-        """The text after `line` in the list: the first fact, or else `aside`."""
-        return self.facts[0].text if self.facts else self.aside
+        """The text after `line` in the list: a request, what visitors will get, or `aside`."""
+        if not self.facts or self.details.state.requests:
+            return self.facts[0].text if self.facts else self.aside
+        unnoticed = _("its plans change nothing for visitors")
+        return changes_in_words(self.timeline, BRIEF) or self.aside or unnoticed
+
+    @cached_property
+    def timeline(self) -> Timeline:
+        return timeline_of(self.details.state, get_node().clock())
+
+    @property
+    def bar(self) -> list[Segment]:
+        return bar_of(self.timeline, BRIEF)
 
     @cached_property
     def facts(self) -> list[Fact]:
-        """The requests, then what is scheduled."""
-        return [*map(self._request, self.details.state.requests), *self._schedule()]
+        """The requests, then the plans."""
+        state = self.details.state
+        plans = self.timeline.plans if state.planned or state.end else ()
+        return [*map(self._request, state.requests), *map(self._plan, plans)]
 
     @property
     def offered_facts(self) -> list[Fact]:
-        """The facts, without Cancel unless the user may change every setting of that change."""
+        """The facts. A plan has its buttons only if the user may change each of its settings."""
         user, state = self.details.user, self.details.state
         allowed = {
-            each.schedule_id
-            for each in (history.scheduled() if state.planned or state.end else ())
-            if permissions.may_change_all(user, each.values)
+            row.schedule_id
+            for row in (history.scheduled() if state.planned or state.end else ())
+            if permissions.may_change_all(user, row.values)
         }
-        return [
-            fact
-            if fact.action and (fact.action.kind != "cancel" or fact.action.number in allowed)
-            else fact._replace(action=None)
-            for fact in self.facts
-        ]
+        return [fact if fact.plan in allowed else fact._replace(verbs=()) for fact in self.facts]
 
     def _request(self, request: ChangeRequest) -> Fact:
         details, facts = self.details, {"user": request.note.user}
@@ -152,31 +179,29 @@ class Summary:
         if details.name in request.texts and not isinstance(request.command, CancelSchedule):
             wanted = state_in(details.name, request.texts[details.name])
             if wanted.conditional is None:
-                text, facts["value"] = _("%(user)s requests %(value)s"), self._brief(wanted)
+                text, facts["value"] = _("%(user)s requests %(value)s"), BRIEF.quoted(wanted)
         label = _("Approve or decline") if request in details.to_answer else _("See the request")
         return Fact(text % facts, Action("request", label, request.number), request.note.comment)
 
-    def _schedule(self) -> Iterator[Fact]:
-        state, end = self.details.state, self.details.state.end
-        coming = []
-        for each in state.planned:
-            text = _("%(value)s from %(at)s")
-            if each.until:
-                text = _("%(value)s from %(at)s until %(end)s")
-            facts = {"value": self._brief(each.sets), "end": in_words(moment(each.until))}
-            coming.append(
-                (each.at, each.schedule_id, text, facts, _("Cancel this change"), each.note)
-            )
-        if end:
-            text, facts = _("until %(at)s, then %(value)s"), {"value": self._brief(end.returns)}
-            coming.append((end.at, end.schedule_id, text, facts, _("Cancel the end"), end.note))
-        for at, number, text, facts, label, note in sorted(coming, key=lambda each: each[:2]):
-            action = Action("cancel", label, number)
-            yield Fact(text % {**facts, "at": in_words(moment(at))}, action, user=note.user)
-
-    def _brief(self, state: SettingState) -> str:
-        value = brief(self.details.setting, state.value)
-        return _("%s with conditions") % value if state.conditional else value
+    def _plan(self, plan: Span) -> Fact:
+        state, timeline = self.details.state, self.timeline
+        facts = {"value": BRIEF.quoted(plan.state), **BRIEF.period(plan.start, plan.end)}
+        verbs = [Verb("edit", _("Edit")), Verb("cancel", _("Cancel"))]
+        if plan.start is None:
+            text = _("%(value)s until %(end)s")
+            keep = _("Keep %s for good") % facts["value"]
+            verbs = [verbs[0], Verb("end", _("End now")), Verb("cancel", keep)]
+        elif plan.end and plan.until and not plan.is_empty:
+            text = _("%(value)s from %(start)s until %(end)s")
+        else:
+            text = _("%(value)s from %(start)s")
+        if warning := gaps_in_words(plan, timeline.gaps(plan), BRIEF):
+            text = _("%(value)s (replaced)") if plan.is_empty else text
+        elif plan.start and plan.state.is_off:
+            warning = _("Visitors get it only once the setting is resumed.")
+        rows = (*state.planned, *filter(None, [state.end]))
+        user = next((row.note.user for row in rows if row.schedule_id == plan.schedule_id), "")
+        return Fact(text % facts, None, "", user, plan.schedule_id, tuple(verbs), warning)
 
     @property
     def switch(self) -> Action | None:

@@ -38,7 +38,8 @@ from ...state_machine import (
 from ...storage.rows import records_of
 from .. import history, requests
 from ..setting_state import state_in
-from ..writing.consequences import Consequence, Kind, Wording
+from ..timeline_text import Wording
+from ..writing.consequences import Consequence, Kind
 from .wording import changed_value, coming_value, one_line
 
 PAGE: Final = 20

@@ -1,39 +1,44 @@
 """What a change will do: what visitors get, now and later, and what it ends or hides.
 
-A `trial` plays the schedule forward, once with the change and once without it. The consequences say
-how the two differ. The admin, the API and the commands all show this list, to the author of a
+A `trial` gives each setting's timeline, once with the change and once without it. The consequences
+say how the two differ. The admin, the API and the commands all show this list, to the author of a
 change and to its approver.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Sequence
-from dataclasses import dataclass, replace
-from datetime import datetime
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
-from django.utils.text import Truncator
-from django.utils.timezone import get_current_timezone
 from django.utils.translation import gettext as _
 
 from ...schema.conditions import parse_condition
 from ...schema.conditions.words import phrase
-from ...state_machine import (
-    Command,
-    StrEnum,
-)
+from ...state_machine import CancelSchedule, Command, StrEnum
 from .. import history
-from ..forecast import Forecast
+from ..forecast import Span, Timeline
 from ..rollouts.needs import requirement
 from ..rollouts.rollout import Rollout
 from ..rollouts.shares import unwatched_steps
 from ..setting_state import SettingState, state_in
+from ..timeline_text import (
+    PLAIN,
+    Segment,
+    Wording,
+    asked_period_in_words,
+    bar_of,
+    gaps_in_words,
+    timeline_data,
+    timeline_in_words,
+    without_double_stop,
+)
 from .advice import warnings_about, warnings_about_steps
 from .differences import Difference
+from .gate import is_emergency, names_that_wait
 from .rule_warnings import redundancy_warnings, rules_matter
-from .trial import Present, is_node_muted, tried
-
-MAX_QUOTED: Final = 120
+from .trial import Clash, Present, Trial, is_node_muted, tried
 
 
 class Kind(StrEnum):
@@ -42,13 +47,21 @@ class Kind(StrEnum):
     PERIOD = "period"
     """The change begins later, or is temporary."""
     CANCELS = "cancels"
-    """A scheduled change is cancelled."""
+    """A scheduled change is cancelled, or replaced."""
     ROLLOUT = "rollout"
     """A roll-out begins or goes on: its steps, and the value that everybody ends with."""
     RETURNS = "returns"
     """The value is temporary, and the earlier one returns."""
     OVERWRITTEN = "overwritten"
     """A scheduled change will replace the value."""
+    CUT_SHORT = "cut_short"
+    """A value does not hold for the whole time that was asked for."""
+    TIMELINE = "timeline"
+    """From when until when visitors get what, for a setting that has a plan."""
+    STILL_SCHEDULED = "still_scheduled"
+    """A restore leaves a change in the schedule that was planned after its index."""
+    NEEDS_APPROVAL = "needs_approval"
+    """Only in a dry run: the change would become a request."""
     HIDDEN = "hidden"
     """Visitors do not get a value, because the setting is switched off."""
     END_DROPPED = "end_dropped"
@@ -68,7 +81,7 @@ class Kind(StrEnum):
     """This node sends no notification of the change."""
 
 
-_INTENDED: Final = frozenset({Kind.PERIOD, Kind.CANCELS, Kind.ROLLOUT, Kind.RETURNS})
+_INTENDED: Final = frozenset({Kind.PERIOD, Kind.CANCELS, Kind.ROLLOUT, Kind.RETURNS, Kind.TIMELINE})
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,6 +97,9 @@ class Consequence:
     """When it happens, or would have happened."""
     then: SettingState | None = None
     """The state of the setting after `at`, if the event does happen."""
+    timeline: Timeline | None = field(default=None, compare=False)
+    bar: Sequence[Segment] = ()
+    clash: Clash | None = field(default=None, compare=False)
 
     @property
     def is_warning(self) -> bool:
@@ -93,7 +109,8 @@ class Consequence:
     def as_data(self) -> dict[str, Any]:
         """For the API, --json and webhooks."""
         kind, name = self.kind.value, self.name or None
-        return {"kind": kind, "name": name, "text": self.text, "is_warning": self.is_warning}
+        data = {"kind": kind, "name": name, "text": self.text, "is_warning": self.is_warning}
+        return {**data, "timeline": timeline_data(self.timeline)} if self.timeline else data
 
 
 class Effects(NamedTuple):
@@ -121,29 +138,6 @@ class Effects(NamedTuple):
         return {key: each for key, each in data.items() if each}
 
 
-def _local_time(at: float) -> str:
-    return datetime.fromtimestamp(at, get_current_timezone()).isoformat(timespec="seconds")
-
-
-def _one_line(text: str) -> str:
-    return Truncator(" ".join(text.split())).chars(MAX_QUOTED)
-
-
-class Wording(NamedTuple):
-    """How an interface formats a time, and a value within a sentence."""
-
-    time: Callable[[float], str] = _local_time
-    value: Callable[[str], str] = _one_line
-
-    def quoted(self, state: SettingState) -> str:
-        """The value with its conditions, as it is when the setting is on. Secrets are masked."""
-        shown = self.value(state.in_words)
-        return f"“{shown}”" if " " in shown else shown
-
-
-PLAIN: Final = Wording()
-
-
 def if_muted(present: Present | None = None) -> list[Consequence]:
     """A warning that no notification is sent, if this node is muted."""
     if not (present.is_muted if present else is_node_muted()):
@@ -155,11 +149,23 @@ def if_muted(present: Present | None = None) -> list[Consequence]:
     return [Consequence(Kind.MUTED, "", text)]
 
 
+def if_approval_needed(names: Iterable[str], switch: Mapping[str, bool]) -> list[Consequence]:
+    """For a dry run: a warning that the change would become a request."""
+    if is_emergency() or not (waiting := names_that_wait(names, switch)):
+        return []
+    text = _("A change of %s needs the approval of a second person.") % ", ".join(waiting)
+    return [Consequence(Kind.NEEDS_APPROVAL, "", text)]
+
+
+def of_timeline(timeline: Timeline, wording: Wording) -> Consequence:
+    text, bar = timeline_in_words(timeline, wording), bar_of(timeline, wording)
+    return Consequence(Kind.TIMELINE, timeline.name, text, timeline=timeline, bar=bar)
+
+
 def effects_of(
     command: Command,
     present: Present,
     *,
-    cancels: int | None = None,
     kept_conditions: Collection[str] = (),
     typed_conditions: Collection[str] = (),
     reader: Any = None,
@@ -167,74 +173,109 @@ def effects_of(
 ) -> Effects:
     """What this command would do. It must use the current names of the settings.
 
-    With `cancels`, the result describes cancelling that scheduled change; `command` has its values.
     `kept_conditions` names the settings that get a plain value and keep their conditions.
     `typed_conditions` names those whose conditions are checked for likely mistakes. A warning that
     a user does not exist is given only if `reader` may see users, or is None.
     """
-    trial = tried(command, present, cancels)
+    names = dict.fromkeys((*command.values, *command.reset, *command.switch))
+    changes = [_Change(command, tried(command, name, present), wording) for name in names]
     was_temporary: Collection[str] = ()
-    if command.values and not (cancels or command.expires_at):
+    if command.values and not command.expires_at:
         was_temporary = history.were_temporary(command.values, present.temporary_changes)
-    found = list(_of_whole_change(command, cancels, wording))
-    for name, texts in sorted(trial.made.items()):
-        before, after = (state_in(name, text) for text in texts)
-        one = _Change(command, before, before if cancels else after, wording, bool(cancels))
-        dropped = list(one.dropped_ends(trial.without, trial.future))
-        if not cancels:
-            found += one.of_rollout()
-            found += one.of_visitors(keeps_conditions=name in kept_conditions)
-            found += one.doubts(reader) if name in typed_conditions else ()
-            found += one.what_follows(trial.later)
-        found += dropped or (one.was_temporary() if name in was_temporary else ())
-    found += if_muted(present)
-    return Effects([Difference(name, *texts) for name, texts in trial.made.items()], found)
+    found = [
+        Consequence(Kind.CANCELS, "", _("Replaces scheduled change %d.") % schedule_id)
+        for schedule_id in command.replaces
+    ]
+    if command.makes_schedule:
+        found.append(_period(command, wording, holds=all(change.holds for change in changes)))
+    for change in sorted(changes, key=lambda change: change.name):
+        name, dropped = change.name, list(change.dropped_ends())
+        found += change.of_rollout()
+        found += change.of_visitors(keeps_conditions=name in kept_conditions)
+        found += change.doubts(reader) if name in typed_conditions else ()
+        found += change.what_follows()
+        found += dropped or (change.was_temporary() if name in was_temporary else ())
+        found += change.values_cut_short()
+        if change.trial.timeline.plans or change.trial.without.plans:
+            found.append(of_timeline(change.trial.timeline, wording))
+    differences = [Difference(one.name, one.before.text, one.after.text) for one in changes]
+    return Effects(differences, found + if_muted(present))
 
 
-def _of_whole_change(
-    command: Command, cancels: int | None, wording: Wording
-) -> Iterator[Consequence]:
+def effects_of_cancelling(
+    schedule_id: int, texts: Mapping[str, str | None], present: Present, wording: Wording = PLAIN
+) -> Effects:
+    """What cancelling the scheduled change that has these texts would do.
+
+    The differences are those that it would have made. Cancelling an end changes no value.
+    """
+    found, differences, is_end = [], [], False
+    for name, text in sorted(texts.items()):
+        trial = tried(CancelSchedule("", schedule_id), name, present)
+        now = trial.before.text
+        is_end = trial.without.changes[0].schedule_id == schedule_id
+        differences.append(Difference(name, now, now if is_end else text))
+        found += _Change(Command(""), trial, wording).dropped_ends() if is_end else ()
+        found.append(of_timeline(trial.timeline, wording))
+    if is_end:
+        text = _("Cancels the end of temporary change %d: its values are kept for good.")
+    else:
+        text = _("Cancels scheduled change %d: it will not set these values.")
+    whole = Consequence(Kind.CANCELS, "", text % schedule_id)
+    return Effects(differences, [whole, *found, *if_muted(present)])
+
+
+def _period(command: Command, wording: Wording, *, holds: bool) -> Consequence:
     start, end = command.apply_at, command.expires_at
-    if cancels:
-        text = _("Cancels scheduled change %d: it will not set these values.") % cancels
-        yield Consequence(Kind.CANCELS, "", text)
-    elif start or end:
-        if not end:
-            text = _("In force from %(start)s.")
-        elif start:
-            text = _("In force from %(start)s until %(end)s.")
-        else:
-            text = _("In force at once, until %(end)s.")
-        times = {"start": start and wording.time(start), "end": end and wording.time(end)}
-        yield Consequence(Kind.PERIOD, "", (text % times).replace("..", "."), start)  # after "p.m."
+    if not holds:
+        return Consequence(Kind.PERIOD, "", asked_period_in_words(start, end, wording), start)
+    if not end:
+        text = _("In force from %(start)s.")
+    elif start:
+        text = _("In force from %(start)s until %(end)s.")
+    else:
+        text = _("In force at once, until %(end)s.")
+    text = without_double_stop(text % wording.period(start, end))
+    return Consequence(Kind.PERIOD, "", text, start)
 
 
 @dataclass(frozen=True, slots=True)
 class _Change:
-    """One setting of a change: as the change finds it, and as it leaves it."""
+    """One setting of a change: as the change finds it, as it leaves it, and its future."""
 
     command: Command
-    before: SettingState
-    after: SettingState
+    trial: Trial
     wording: Wording
-    is_cancellation: bool
 
     @property
     def name(self) -> str:
-        return self.before.name
+        return self.trial.timeline.name
+
+    @property
+    def before(self) -> SettingState:
+        return self.trial.before
+
+    @property
+    def after(self) -> SettingState:
+        return self.trial.own.state
 
     @property
     def sets_value(self) -> bool:
         """False if it only switches the setting off, or resumes it."""
         return self.name in self.command.values or self.name in self.command.reset
 
+    @property
+    def holds(self) -> bool:
+        """Whether visitors get the value for the whole time that was asked for."""
+        return not (self.after.is_off or self.trial.timeline.gaps(self.trial.own))
+
     def _say(self, kind: Kind, text: str, **facts: object) -> Consequence:
         return Consequence(kind, self.name, text % {"name": self.name, **facts})
 
-    def _at(self, kind: Kind, text: str, event: Forecast) -> Consequence:
-        then, at = state_in(self.name, event.texts[self.name][1]), event.scheduled.apply_at
-        said = self._say(kind, text, value=self.wording.quoted(then), at=self.wording.time(at))
-        return replace(said, at=at, then=None if kind is Kind.END_DROPPED else then)
+    def _at(self, kind: Kind, text: str, span: Span) -> Consequence:
+        value, at = self.wording.quoted(span.state), self.wording.time(span.start or 0)
+        said = self._say(kind, text, value=value, at=at)
+        return replace(said, at=span.start, then=None if kind is Kind.END_DROPPED else span.state)
 
     def of_rollout(self) -> Iterator[Consequence]:
         old, new = self.before.rollout, self.after.rollout
@@ -301,56 +342,54 @@ class _Change:
         for doubt in found:
             yield Consequence(Kind.DOUBTFUL_CONDITION, self.name, doubt)
 
-    def what_follows(self, later: Sequence[Forecast]) -> Iterator[Consequence]:
+    def what_follows(self) -> Iterator[Consequence]:
         """The first scheduled change or expiry that replaces the value."""
-        event = next((each for each in later if self.name in each.decided), None)
-        if event is None:
+        span = self.trial.timeline.after(self.trial.own)
+        if span is None:
             return
-        if not event.is_end and self.after.is_off:
+        if not span.is_return and self.after.is_off:
             text = _(
                 "A scheduled change sets %(name)s to %(value)s (%(at)s). Visitors get that only "
                 "once it is resumed."
             )
-            yield self._at(Kind.HIDDEN, text, event)
-        elif not event.is_end:
+            yield self._at(Kind.HIDDEN, text, span)
+        elif not span.is_return:
             text = _("Another scheduled change sets %(name)s to %(value)s (%(at)s).")
             if self.after.rollout:
                 text += " " + _("That ends the roll-out, if it is still under way.")
-            yield self._at(Kind.OVERWRITTEN, text, event)
+            yield self._at(Kind.OVERWRITTEN, text, span)
         elif not self.sets_value:
             text = _("%(name)s is temporary, and still goes back to %(value)s (%(at)s).")
-            yield self._at(Kind.RETURNS, text, event)
+            yield self._at(Kind.RETURNS, text, span)
         elif len(self.command.values) == 1:
             text = _("Then back to %(value)s, unless somebody has changed it.")
-            yield self._at(Kind.RETURNS, text, event)
+            yield self._at(Kind.RETURNS, text, span)
         else:
             text = _("Then %(name)s goes back to %(value)s, unless somebody has changed it.")
-            yield self._at(Kind.RETURNS, text, event)
+            yield self._at(Kind.RETURNS, text, span)
 
-    def dropped_ends(
-        self, without: Sequence[Forecast], future: Sequence[Forecast]
-    ) -> Iterator[Consequence]:
+    def dropped_ends(self) -> Iterator[Consequence]:
         """The ends of temporary values that would happen without the change, and now do not."""
-
-        def ends(events: Sequence[Forecast]) -> dict[float, Forecast]:
-            own = (each for each in events if self.name in each.decided and each.is_end)
-            return {each.scheduled.apply_at: each for each in own}
-
-        remaining = ends(future)
-        for at, end in ends(without).items():
-            sale, returning = (state_in(self.name, text) for text in end.texts[self.name])
-            is_cancelled_whole = self.is_cancellation and not end.is_pending
-            if at in remaining or is_cancelled_whole or sale.value_text == returning.value_text:
+        remaining = {span.start for span in self.trial.timeline.changes if span.is_return}
+        for sale, end in pairwise(self.trial.without.changes):
+            is_gone = end.is_return and end.start not in remaining
+            if not is_gone or sale.state.value_text == end.state.value_text:
                 continue
-            if self.command.expires_at:
+            if self.command.expires_at and sale.schedule_id not in self.command.replaces:
                 text = _("This replaces a temporary value of %(name)s, and its end (%(at)s).")
                 yield self._at(Kind.END_DROPPED, text, end)
-            elif not returning.has_value_of(self.after):
+            elif not (self.command.expires_at or end.state.has_value_of(self.after)):
                 text = _("This value stays: %(name)s no longer goes back to %(value)s (%(at)s).")
                 yield self._at(Kind.END_DROPPED, text, end)
             is_kept = self.command.expires_at or self.after.rollout
-            if returning.rollout and not (is_kept or self.before.rollout):
+            if end.state.rollout and not (is_kept or self.before.rollout):
                 yield self._ends_rollout()
+
+    def values_cut_short(self) -> Iterator[Consequence]:
+        """The values, its own among them, that it keeps from holding for the time asked for."""
+        for clash in self.trial.clashes(self.command.replaces) if self.sets_value else ():
+            text = gaps_in_words(clash.plan, clash.gaps, self.wording)
+            yield Consequence(Kind.CUT_SHORT, self.name, text, clash=clash)
 
     def was_temporary(self) -> Iterator[Consequence]:
         if not self.before.has_value_of(self.after):

@@ -83,6 +83,19 @@ def needing_approval(names: Iterable[str]) -> list[str]:
     return sorted(names_needing_approval().intersection(names))
 
 
+def names_that_wait(changed: Iterable[str], switch: Mapping[str, bool]) -> list[str]:
+    """The settings for whose sake a change needs an approval."""
+    # An emergency stop needs no approval. That applies only to a flag or a setting with conditions:
+    # switching off any other would just block approved schedules and expiries.
+    switched = [name for name, off in switch.items() if not (off and latest().has_switch(name))]
+    return needing_approval({*changed, *switched})
+
+
+def is_emergency() -> bool:
+    """Whether this code runs within `without_approval`."""
+    return bool(_emergency.get())
+
+
 def approval_hash() -> int | None:
     """A checksum of the names that need approval, for nodes to compare; None if misconfigured."""
     with suppress(ConfigurationError):  # the checks report it
@@ -119,11 +132,7 @@ def admitted(command: AnyCommand, summary: str = "") -> AnyCommand:
     if not is_in_use():
         return command
     texts = _texts_of(command)
-    # An emergency stop needs no approval. That applies only to a flag or a setting with conditions:
-    # switching off any other would just block approved schedules and expiries.
-    switches = getattr(command, "switch", {}).items()
-    switched = [name for name, off in switches if not (off and latest().has_switch(name))]
-    names = ", ".join(needing_approval({*texts, *switched}))
+    names = ", ".join(names_that_wait(texts, getattr(command, "switch", {})))
     if not names:
         return command
     if not isinstance(command, Command | CancelSchedule):
@@ -200,6 +209,10 @@ def _texts_of(command: AnyCommand) -> Mapping[str, str | None]:
     """The texts that a command would store, by setting. Raises for kinds that are not listed."""
     if isinstance(command, Command):
         texts = {**dict.fromkeys(command.reset), **command.values}
+        for schedule_id in command.replaces:
+            # Its other settings would lose their change, and no approver would be asked for them.
+            if _scheduled_texts(schedule_id, command.request_id).keys() - texts.keys():
+                raise _not_a_change()
         return {name: text for name, text in texts.items() if not is_internal(name)}
     if isinstance(command, Rewrite):  # its other parts change no meaning
         return dict.fromkeys(command.removed)
@@ -207,12 +220,16 @@ def _texts_of(command: AnyCommand) -> Mapping[str, str | None]:
         return {}
     if not isinstance(command, CancelSchedule):
         raise _not_a_change()
+    return _scheduled_texts(command.schedule_id, command.request_id)
+
+
+def _scheduled_texts(schedule_id: int, request_id: str) -> Mapping[str, str | None]:
     for planned in history.scheduled():
-        if planned.schedule_id == command.schedule_id:
+        if planned.schedule_id == schedule_id:
             return planned.values
     # The schedule is unknown here. Refuse unless this is a retry: this node may be behind, and the
     # leader would cancel a change that the gate has not seen.
-    if get_node().storage.answer(command.request_id) is None:
+    if get_node().storage.answer(request_id) is None:
         raise ConflictError((NOT_PENDING,))
     return {}
 

@@ -15,22 +15,26 @@ import hashlib
 import logging
 import time
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field, fields, replace
 from datetime import datetime, timezone
 from typing import Any, NamedTuple, TypeVar
 
+from django.utils.translation import gettext as _
+
 from ... import permissions
 from ...conf.translation import localized_message
-from ...exceptions import InvalidCommandError, NotPendingError, noop
+from ...exceptions import InvalidCommandError, noop
 from ...node.node import get_node
 from ...schema import Conditional, SchemaError, declared
-from ...state_machine import ROLLOUTS, Answer, CancelSchedule, ChangeRequest, Command
+from ...state_machine import ROLLOUTS, Answer, Command
 from .. import history
 from ..cache import latest
+from ..forecast import timeline_of
 from ..keys import require_known_keys
 from ..rollouts.rollout import Rollout
 from ..setting_state import before_and_after, state_in, state_of
 from ..states import current_states
+from ..timeline_text import PLAIN, Wording
 from ..tracebacks import hides_secrets
 from ..visitors import check_attributes
 from .command_builder import (
@@ -43,7 +47,7 @@ from .command_builder import (
     with_conditions,
     with_former_names,
 )
-from .consequences import PLAIN, Effects, Wording, effects_of
+from .consequences import Consequence, Effects, Kind, effects_of, if_approval_needed, of_timeline
 from .differences import Difference, text_to_show
 from .trial import Present
 
@@ -101,8 +105,6 @@ class ChangePlan:
     """Values that are encoded already, and are stored as they are. Used instead of `values`."""
     is_requested: bool = False
     """The texts are those of a request, which is validated again when it is approved."""
-    cancels: int | None = None
-    """The number of a scheduled change to cancel. If set, the plan does nothing else."""
     summary: str = ""
     """A generated description. It is put before the comment, but is not the author's reason."""
 
@@ -113,7 +115,7 @@ class ChangePlan:
 
     @property
     def is_empty(self) -> bool:
-        return not self.names and self.cancels is None
+        return not self.names
 
     @property
     def stops(self) -> bool:
@@ -188,21 +190,25 @@ class ChangePlan:
         texts, kept = dict(made.texts), made.kept
         texts |= {name: each.added_to(texts[name]) for name, each in self.rollouts.items()}
         texts |= {**self.texts, **{name: each.text for name, each in self.unreadable.items()}}
-        start, end = period(self.apply_at, self.expires_at, is_retry=True)
         # Checking conditions queries the site's database, which may be down in an emergency.
         typed = () if self.stops else self.names if self.texts else self.values.keys() - kept
         # A request does not say whether its author has typed the conditions, or has kept them.
         requested = self.texts if self.is_requested else ()
         perhaps_kept = [name for name in requested if present.has_conditions_of(name, texts[name])]
         return effects_of(
-            Command("", texts, self.reset, apply_at=start, expires_at=end, switch=self.switch),
+            self._command_for(texts),
             present,
-            cancels=self.cancels,
             kept_conditions={*kept, *perhaps_kept},
             typed_conditions=typed,
             reader=reader,
             wording=wording,
         )
+
+    def dry_run(self, reader: Any = None) -> Effects:
+        """Like `effects`; it also says if the change would become a request."""
+        differences, consequences = self.effects(reader)
+        changed = () if self.stops else (*self.values, *self.reset, *self.texts)
+        return Effects(differences, consequences + if_approval_needed(changed, self.switch))
 
     def differences(self) -> list[Difference]:
         """What the change will find on this node, and what it would store in its place."""
@@ -226,10 +232,6 @@ class ChangePlan:
     @hides_secrets
     def validate(self) -> None:
         """Raise what `propose` would raise for its values and times, and change nothing."""
-        if self.cancels is not None:
-            if not self.names:
-                raise NotPendingError(self.cancels)
-            return
         period(self.apply_at, self.expires_at, is_retry=self.is_requested)
         self.encoded()
         if not self.is_requested:
@@ -252,25 +254,28 @@ class ChangePlan:
 
     def command(self, author: Author, made: Encoded) -> Command:
         """The entry, under the names that the settings are stored under now."""
-        starts_at, ends_at = period(self.apply_at, self.expires_at, is_retry=True)
         texts = dict(made.texts)
         for name, rollout in self.rollouts.items():
             id_ = rollout.id or _rollout_id(author.id, name)
             texts[name] = replace(rollout, id=id_).added_to(texts[name])
         # What a temporary change hides under a former name comes back at its end.
-        replaced = () if ends_at is not None else texts
+        replaced = () if self.expires_at is not None else texts
         # The ROLLOUTS record conflicts with a switch-off. Leave it out when an undo restores a
         # paused roll-out to a setting that is off.
         is_marked = self.is_rollout_step or (self.rollouts and not self._goes_back_while_off)
-        return Command(
+        return replace(
+            self._command_for(texts | ({ROLLOUTS: "true"} if is_marked else {})),
             request_id=author.id,
-            values=texts | ({ROLLOUTS: "true"} if is_marked else {}),
             reset=with_former_names(replaced, self.reset),
             expected={**expectations(made.kept), **expectations(self.expected)},
             note=author.note(),
-            apply_at=starts_at,
-            expires_at=ends_at,
-            switch=dict(self.switch),
+        )
+
+    def _command_for(self, texts: Mapping[str, str]) -> Command:
+        """What the entry and its trial have in common."""
+        start, end = period(self.apply_at, self.expires_at, is_retry=True)
+        return Command(
+            "", texts, self.reset, apply_at=start, expires_at=end, switch=dict(self.switch)
         )
 
     @property
@@ -314,6 +319,33 @@ class ChangePlan:
             )
 
 
+@dataclass(frozen=True)
+class Restoration(ChangePlan):
+    """A plan that restores the values after an index. It leaves the schedule as it is."""
+
+    index: int = 0
+
+    def effects_with(
+        self, made: Encoded, present: Present, reader: Any = None, wording: Wording = PLAIN
+    ) -> Effects:
+        """It also warns of each change that was scheduled after the index."""
+        differences, consequences = super().effects_with(made, present, reader, wording)
+        visible = declared() if reader is None else permissions.viewable(reader)
+        for name in sorted({name for row in present.schedule for name in row.values} & {*visible}):
+            state = present.state_of(name)
+            if later := [
+                plan.schedule_id for plan in state.planned if plan.schedule_id > self.index
+            ]:
+                text = _(
+                    "A restore does not cancel what was scheduled for %(name)s since (%(ids)s)."
+                )
+                facts = {"name": name, "ids": ", ".join(map(str, later))}
+                consequences.append(Consequence(Kind.STILL_SCHEDULED, name, text % facts))
+                if name not in self.names:
+                    consequences.append(of_timeline(timeline_of(state, time.time()), wording))
+        return Effects(differences, consequences)
+
+
 def _rollout_id(request_id: str, name: str) -> str:
     """An id that is the same on a retry, and otherwise unique: counts are stored under it."""
     return hashlib.sha256(ascii([request_id, name]).encode()).hexdigest()[:16]
@@ -325,31 +357,6 @@ def _requested_value(name: str, text: str) -> Any:
     except SchemaError as error:
         problem = noop("%(name)s: the requested value %(problem)s. Request the change again.")
         raise InvalidCommandError(problem, name=name, problem=localized_message(error)) from error
-
-
-def plan_request(request: ChangeRequest) -> ChangePlan:
-    """What an approval of this request does now."""
-    command = request.command
-    texts = {name: text for name, text in request.texts.items() if text is not None}
-    plan = ChangePlan({}, tuple(sorted(request.texts.keys() - texts)), texts=texts)
-    plan = replace(plan, is_requested=True)
-    if isinstance(command, CancelSchedule):
-        return replace(plan, cancels=command.schedule_id)
-    # A schedule that is approved after its start begins at once.
-    starts_at = command.apply_at if (command.apply_at or 0) > time.time() else None
-    start, end = (
-        datetime.fromtimestamp(at, timezone.utc) if at else None
-        for at in (starts_at, command.expires_at)
-    )
-    return replace(plan, switch=command.switch, apply_at=start, expires_at=end)
-
-
-def plan_cancel(schedule_id: int) -> ChangePlan:
-    """Cancel a scheduled change, or the end of a temporary one. This node may not know it yet."""
-    found = (each.values for each in history.scheduled() if each.schedule_id == schedule_id)
-    values = next(found, {})
-    texts = {name: text for name, text in values.items() if text is not None}
-    return ChangePlan({}, tuple(sorted(values.keys() - texts)), texts=texts, cancels=schedule_id)
 
 
 def plan_switch(name: str, *, off: bool) -> ChangePlan:
@@ -388,7 +395,9 @@ def plan_revert(index: int) -> ChangePlan:
 
 def plan_restore(index: int) -> ChangePlan:
     """Bring everything back to how it was after the entry at `index`. Raises like `plan_revert`."""
-    return _going_back(*history.restoring(index))
+    plan = _going_back(*history.restoring(index))
+    given = {field.name: getattr(plan, field.name) for field in fields(plan)}
+    return Restoration(**given, index=index)
 
 
 def _going_back(

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import datetime
 from functools import partial
@@ -29,7 +29,6 @@ from ...exceptions import (
     AwaitingApprovalError,
     ConflictError,
     InvalidCommandError,
-    NotPendingError,
     OutcomeUnknownError,
     UnavailableError,
     noop,
@@ -42,7 +41,6 @@ from ...state_machine import (
     Answer,
     AnyCommand,
     Bookmark,
-    CancelSchedule,
     Command,
     FileRequest,
     MachineCommand,
@@ -71,7 +69,7 @@ from .files import store_contents
 from .gate import admitted
 from .large_changes import parts_of, submit_in_parts
 from .leader_client import MIN_ATTEMPT_SECONDS, read_index_at_leader, store_at_leader
-from .plan import ChangePlan, Encoded, plan_cancel
+from .plan import ChangePlan, Encoded
 from .repeated_requests import equal_request
 from .trial import Present, is_node_muted
 
@@ -117,25 +115,9 @@ def propose(
     return make(plan, Author(user, comment, origin, request_id, timeout_seconds))
 
 
-def cancel_schedule(
-    schedule_id: int,
-    *,
-    user: object = "",
-    comment: str = "",
-    origin: str = Origin.PYTHON,
-    request_id: str | None = None,
-    timeout_seconds: float | None = None,
-) -> Answer:
-    """Cancel a scheduled change. Raises NotPendingError, and the errors of `config.set`."""
-    author = Author(user, comment, origin, request_id, timeout_seconds)
-    return make(plan_cancel(schedule_id), author)
-
-
 @hides_secrets
 def make(plan: ChangePlan, author: Author) -> Answer:
     """Carry out a plan, as one entry. Raises as `propose`."""
-    if plan.cancels is not None:
-        return _cancel(plan, plan.cancels, author)
     period(plan.apply_at, plan.expires_at, is_retry=author.request_id is not None)
     seconds = author.timeout_seconds
     while True:
@@ -162,25 +144,14 @@ def make(plan: ChangePlan, author: Author) -> Answer:
             author = author.after_conflict()
 
 
-def _cancel(plan: ChangePlan, schedule_id: int, author: Author) -> Answer:
-    command = CancelSchedule(author.id, schedule_id, author.note())
-    try:
-        with logged(_consequences_to_log(plan, Encoded({}, {}), author)):
-            return submit(command, author.timeout_seconds)
-    except ConflictError as error:
-        raise NotPendingError(schedule_id) from error
-
-
 def _consequences_to_log(plan: ChangePlan, made: Encoded, author: Author) -> list[Consequence]:
     """The consequences to log for a change from Python, which has no other place to show them.
 
     A plain change, to settings with nothing scheduled, skips the trial.
     """
-    if author.origin != Origin.PYTHON or plan.is_empty:
-        return []
-    _refuse_within_atomic(get_node())
     names, has_times = plan.names, plan.apply_at or plan.expires_at
-    try:
+
+    def find() -> list[Consequence]:
         is_plain = not (has_times or involves_conditions(plan.values, names))
         is_simple = (is_plain and not may_be_scheduled(names)) or earlier_answer(author.request_id)
         if is_simple and not is_node_muted():
@@ -189,6 +160,17 @@ def _consequences_to_log(plan: ChangePlan, made: Encoded, author: Author) -> lis
             if is_simple:
                 return if_muted()
             return plan.effects_with(made, Present(latest().stored)).consequences
+
+    return consequences_for(author, find) if names else []
+
+
+def consequences_for(author: Author, find: Callable[[], list[Consequence]]) -> list[Consequence]:
+    """What `find` returns, if the change comes from Python. A failure there is only logged."""
+    if author.origin != Origin.PYTHON:
+        return []
+    _refuse_within_atomic(get_node())
+    try:
+        return find()
     except Exception as error:  # noqa: BLE001 - a line of the log must never stop a change
         # Log only the type: the message may contain a secret. If the database is down, the write
         # itself reports that.

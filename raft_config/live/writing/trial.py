@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
+from dataclasses import replace
 from functools import cached_property
 from typing import NamedTuple
 
@@ -15,16 +17,16 @@ from ...state_machine import (
     CancelSchedule,
     ChangePart,
     Command,
+    Pending,
     Plan,
-    State,
     Value,
     apply,
     read_scheduled,
 )
 from ...storage import stored_settings
 from .. import history
-from ..forecast import Forecast, Texts, forecast
-from ..setting_state import state_in, state_of
+from ..forecast import Span, Timeline, machine_state_of, timeline_in
+from ..setting_state import SettingState, state_in, state_of
 
 
 def is_node_muted() -> bool:
@@ -56,42 +58,97 @@ class Present:
     def is_muted(self) -> bool:
         return is_node_muted()
 
+    def state_of(self, name: str) -> SettingState:
+        """A setting with its schedule."""
+        return state_of(name, self.values, self._pending.get(name, ()))
+
     def has_conditions_of(self, name: str, text: str) -> bool:
         """Whether `text` has conditions, all of which the setting has now or after an expiry."""
         if not (cases := state_in(name, text).cases):
             return False
-        state = state_of(name, self.values, map(read_scheduled, self.schedule))
+        state = self.state_of(name)
         return all(case in (*state.cases, *state.lasting.cases) for case in cases)
+
+    @cached_property
+    def _pending(self) -> dict[str, list[Pending]]:
+        by_name = defaultdict(list)
+        for row in self.schedule:
+            for name in row.values:
+                by_name[name].append(read_scheduled(row))
+        return by_name
+
+
+class Clash(NamedTuple):
+    """A plan that does not hold, because of a change or as that change."""
+
+    plan: Span
+    gaps: list[Span]
+    """What the setting has instead."""
+    is_own: bool
+    rivals: frozenset[int]
+    """The scheduled changes whose removal would settle it."""
 
 
 class Trial(NamedTuple):
-    """What becomes of the settings of one change."""
+    """What becomes of one setting, with a change and without it."""
 
-    made: dict[str, Texts]
-    """For each setting, its stored text just before and just after the change."""
-    future: list[Forecast]
-    """Everything scheduled for these settings, if the change is made."""
-    later: list[Forecast]
-    """The part of `future` that comes after the change takes effect."""
-    without: list[Forecast]
-    """Everything scheduled for these settings, if the change is not made."""
+    timeline: Timeline
+    without: Timeline
+    place: int
+    """Which of `timeline.changes` the change makes."""
+    index: int
+    """The index that the change has in the trial."""
+
+    @property
+    def own(self) -> Span:
+        return self.timeline.changes[self.place]
+
+    @property
+    def before(self) -> SettingState:
+        """The setting as the change finds it."""
+        return (
+            self.timeline.changes[self.place - 1] if self.place else self.without.changes[0]
+        ).state
+
+    def clashes(self, replaced: Collection[int]) -> Iterator[Clash]:
+        """The change itself if it does not hold, and the plans that lose time because of it."""
+        own = self.own
+        if own.schedule_id == self.index and (gaps := self.timeline.gaps(own)):
+            rivals = frozenset(gap.schedule_id for gap in gaps if gap.schedule_id)
+            yield Clash(own, gaps, is_own=True, rivals=rivals)
+        for plan in self.without.plans:
+            # Changing a running value is no clash, unless that also brings its end forward.
+            is_corrected = plan.start is None and own.start is None
+            is_corrected &= own.until is None or own.until >= (plan.until or 0)
+            if is_corrected or plan.schedule_id in replaced:
+                continue
+            gaps = self.timeline.gaps(plan)
+            if _lost(plan, gaps) > _lost(plan, self.without.gaps(plan)):
+                rivals = frozenset([plan.schedule_id] if plan.start else [])
+                yield Clash(plan, gaps, is_own=False, rivals=rivals)
 
 
-def tried(command: Command, present: Present, cancels: int | None = None) -> Trial:
-    """Try `command`, or else cancelling the schedule `cancels`, whose values `command` then has."""
-    names = dict.fromkeys((*command.values, *command.reset, *command.switch))
-    values = {name: present.values[name] for name in names if name in present.values}
-    others = [each for each in present.schedule if not names.keys().isdisjoint(each.values)]
-    state = State(dict(values), {}, {each.schedule_id: each for each in others})
-    made = {name: (state.text_of(name), command.values.get(name)) for name in names}
-    index = 1 + max([0, *state.scheduled, *(each.index for each in values.values())])
-    tried_command = CancelSchedule("", cancels) if cancels else command
-    state.apply_changes("", index, apply(state, tried_command, index))
-    now = get_node().clock()
-    future = later = list(forecast(state.values, state.scheduled.values(), now))
-    if command.apply_at:
-        start = next(n for n, each in enumerate(future) if each.scheduled.schedule_id == index)
-        made, later = {**made, **future[start].texts}, future[start + 1 :]
-    elif not cancels:
-        made = {name: (old, state.text_of(name)) for name, (old, _new) in made.items()}
-    return Trial(made, future, later, list(forecast(values, others, now)))
+def _lost(plan: Span, gaps: list[Span]) -> float:
+    """How much time a plan loses, for comparing. A gap from now on counts from 1970."""
+    if plan.until is None:
+        return len(gaps)
+    return round(sum((gap.end or plan.until) - (gap.start or 0) for gap in gaps), 3)
+
+
+def tried(command: Command | CancelSchedule, name: str, present: Present) -> Trial:
+    """Try the part of a command that is about one setting."""
+    state, now = machine_state_of(present.state_of(name)), get_node().clock()
+    without = timeline_in(state, name, now)
+    index = 1 + max([state.index_of(name), *state.scheduled])
+    if isinstance(command, Command):
+        command = replace(
+            command,
+            values={name: command.values[name]} if name in command.values else {},
+            reset=(name,) if name in command.reset else (),
+            switch={name: command.switch[name]} if name in command.switch else {},
+            replaces=tuple(state.scheduled.keys() & command.replaces),
+        )
+    state.apply_changes("", index, apply(state, command, index))
+    timeline = timeline_in(state, name, now)
+    places = (place for place, span in enumerate(timeline.changes) if span.schedule_id == index)
+    return Trial(timeline, without, next(places, 0), index)

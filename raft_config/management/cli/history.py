@@ -1,4 +1,4 @@
-"""history, revert, restore, schedule, cancel: what was changed, going back, and what will be."""
+"""history, revert, restore: what was changed, and going back."""
 
 from __future__ import annotations
 
@@ -14,12 +14,13 @@ from ...exceptions import noop
 from ...live import history
 from ...live.history import Change
 from ...live.writing.differences import Difference
-from ...live.writing.plan import ChangePlan, plan_cancel, plan_restore, plan_revert
-from ...state_machine import Scheduled, TemporaryEnd, read_scheduled
+from ...live.writing.plan import ChangePlan, plan_restore
+from ...live.writing.schedule_changes import Cancellation, plan_undo
 from .command import Action, require_setting
-from .diffs import difference_lines, pair_data, text_data, text_line
+from .diffs import difference_lines, pair_data
+from .schedules import write_cancellation
 from .terminal import Exit, Terminal, json_option, local_time, one_line, utc_time
-from .write_options import consequence_lines, end_of, instant, plan_options, write, write_plan
+from .write_options import end_of, instant, plan_options, write_plan
 
 
 def _history_arguments(parser: ArgumentParser) -> None:
@@ -107,7 +108,9 @@ def _revert_arguments(parser: ArgumentParser) -> None:
 
 
 def _revert(terminal: Terminal, options: Namespace) -> Exit:
-    plan = plan_revert(options.index)
+    plan = plan_undo(options.index)
+    if isinstance(plan, Cancellation):
+        return write_cancellation(terminal, options, plan)
     if plan.changed_since and not options.force:
         raise CommandError(
             _("%s was changed again since. Add --force to revert to the older value anyway.")
@@ -127,66 +130,10 @@ def _go_back(terminal: Terminal, options: Namespace, plan: ChangePlan, title: st
     return write_plan(terminal, options, plan.limited_to(None), title)
 
 
-# -- scheduled changes
-
-
-def _schedule(terminal: Terminal, _options: Namespace) -> Exit:
-    found = history.scheduled()
-    return terminal.answer(
-        [_scheduled_data(each) for each in found],
-        [line for each in found for line in _scheduled_lines(each)] or [_("Nothing is scheduled")],
-    )
-
-
-def _scheduled_data(change: Scheduled) -> dict[str, Any]:
-    texts = change.values.items()
-    return {
-        "id": change.schedule_id,
-        "apply_at": utc_time(change.apply_at),
-        "expires_at": change.expires_at and utc_time(change.expires_at),
-        "reverts": isinstance(read_scheduled(change), TemporaryEnd),
-        "values": {name: text_data(name, text) for name, text in texts if text is not None},
-        "reset": [name for name, text in texts if text is None],
-        "user": change.note.user,
-        "comment": change.note.comment,
-    }
-
-
-def _scheduled_lines(change: Scheduled) -> list[str]:
-    facts = {"when": local_time(change.apply_at), "who": one_line(change.note.user)}
-    title = (_("at %(when)s by %(who)s") if change.note.user else _("at %(when)s")) % facts
-    if change.expires_at:
-        title += ", " + _("until %s") % local_time(change.expires_at)
-    elif isinstance(read_scheduled(change), TemporaryEnd):
-        title += ", " + _("end of a temporary change")
-    comment = f"  # {one_line(change.note.comment)}" if change.note.comment else ""
-    values = {one_line(name): text_line(name, text) for name, text in change.values.items()}
-    return [
-        f"{change.schedule_id}  {title}{comment}",
-        *(f"    {name} = {each}" for name, each in values.items()),
-    ]
-
-
-def _cancel_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("id", type=int, help=_("the number that `schedule` shows first"))
-    plan_options(parser)
-
-
-def _cancel(terminal: Terminal, options: Namespace) -> Exit:
-    plan = plan_cancel(options.id)
-    done = write(options, plan)
-    line = _("Nothing was changed: this is a dry run")
-    if done["index"]:
-        line = _("Cancelled %(id)d (index %(index)d)") % {"id": options.id, "index": done["index"]}
-    return terminal.answer({**done, "id": options.id}, [line, *consequence_lines(done)])
-
-
 ACTIONS = (
     Action("history", noop("show who changed what, newest first"), _history_arguments, _history),
     Action("revert", noop("undo one change with a new one"), _revert_arguments, _revert),
     Action(
         "restore", noop("set everything as it was after a change"), _restore_arguments, _restore
     ),
-    Action("schedule", noop("show the changes that are scheduled"), json_option, _schedule),
-    Action("cancel", noop("cancel a scheduled change"), _cancel_arguments, _cancel),
 )

@@ -76,6 +76,7 @@ def _rollout(terminal: Terminal, options: Namespace) -> Exit:
         )
     require_setting(name)
     described: dict[str, Any] = {"index": None}
+    acted: dict[str, int] = {}
     if (starts or options.do) and not changes.earlier_index(name, **change_options(options)):
         plan = _plan(options)
         if options.dry_run:
@@ -83,7 +84,7 @@ def _rollout(terminal: Terminal, options: Namespace) -> Exit:
         if options.do:  # stopping needs no approval, and is repeated if a step overtakes it
             described |= plan.effects().as_data()
             who = {**change_options(options), "expected_index": options.expected_index}
-            changes.act(name, options.do, **who)
+            acted = {"index": changes.act(name, options.do, **who)}
         else:
             described = write(options, plan)
     with one_version():
@@ -91,7 +92,7 @@ def _rollout(terminal: Terminal, options: Namespace) -> Exit:
     if last is None:
         raise CommandError(_("%s has had no roll-out lately.") % name)
     return terminal.answer(
-        described | last.as_data(), [*_lines(last), *consequence_lines(described)]
+        described | last.as_data() | acted, [*_lines(last), *consequence_lines(described)]
     )
 
 
@@ -114,7 +115,8 @@ def _lines(found: RolloutStatus) -> Iterator[str]:
     if found.is_over:  # the setting may not have the value of the roll-out
         facts = {"name": found.name, "value": found.value}
         title = _("The roll-out of %(name)s to %(value)s") % facts
-        yield one_line(f"{title}: {found} (index {found.index})")
+        index = found.changes[-1].index if found.changes else found.index  # a reset leaves none
+        yield one_line(f"{title}: {found} (index {index})")
     else:
         yield one_line(f"{found.name} = {found.value}: {found} (index {found.index})")
     for number, step in enumerate(found.rollout.steps):

@@ -184,14 +184,20 @@ def _set_arguments(parser: ArgumentParser) -> None:
     plan_options(parser)
 
 
-def _set(terminal: Terminal, options: Namespace) -> Exit:
-    texts = _assignments(options.assignments)
+def assigned_values(words: Sequence[str]) -> dict[str, Any]:
+    """The values in NAME VALUE, or in NAME=VALUE pairs."""
+    texts = _assignments(words)
     settings = {name: require_setting(name) for name in texts}
-    expected = expected_indexes(options.expected_index, list(texts))
     if sum(text in (None, "-") for text in texts.values()) > 1:
         raise CommandError(_("Only one value can be read from standard input."))
     given = {name: given_text(settings[name], name, texts[name]) for name in texts}
-    values = _parsed(settings, given)
+    return _parsed(settings, given)
+
+
+def _set(terminal: Terminal, options: Namespace) -> Exit:
+    settings = {name: require_setting(name) for name in _assignments(options.assignments)}
+    expected = expected_indexes(options.expected_index, list(settings))
+    values = assigned_values(options.assignments)
     if options.when or options.for_everybody:
         if len(values) > 1:
             raise CommandError(_("Conditions are set for one setting at a time."))

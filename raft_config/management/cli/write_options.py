@@ -18,6 +18,7 @@ from django.utils.translation import gettext as _
 from ...live.writing.consequences import Kind
 from ...live.writing.plan import ChangePlan
 from ...live.writing.proposals import earlier_answer
+from ...live.writing.schedule_changes import Cancellation
 from ...state_machine import Origin
 from .diffs import difference_data, difference_lines, skipped_lines
 from .terminal import Exit, Terminal, json_option, one_line
@@ -135,32 +136,34 @@ def change_options(options: Namespace, origin: str = Origin.CLI) -> dict[str, An
     return {**given, "origin": origin, "timeout_seconds": options.timeout}
 
 
-def write(options: Namespace, plan: ChangePlan, origin: str = Origin.CLI) -> dict[str, Any]:
+def write(
+    options: Namespace, plan: ChangePlan | Cancellation, origin: str = Origin.CLI
+) -> dict[str, Any]:
     """Propose the plan, unless it is a dry run. Return the part of --json that all writes share."""
-    plan = _with_times(options, plan)
-    is_dry = plan.is_empty or getattr(options, "dry_run", False)
-    if is_dry and not plan.is_empty:
+    if isinstance(plan, ChangePlan):
+        plan = _with_times(options, plan)
+        if plan.is_empty:
+            return {"index": None, **plan.effects().as_data()}
+    if getattr(options, "dry_run", False):
         plan.validate()
+        return {"index": None, **plan.dry_run().as_data()}
     # On a retry the change is already applied, so its effects would be computed wrongly.
     described = {} if earlier_answer(options.request_id) else plan.effects().as_data()
-    return {
-        "index": None if is_dry else plan.propose(**change_options(options, origin)).index,
-        **described,
-    }
+    return {"index": plan.propose(**change_options(options, origin)).index, **described}
 
 
 def _with_times(options: Namespace, plan: ChangePlan) -> ChangePlan:
-    times = {key: getattr(options, key, None) for key in ("apply_at", "expires_at")}
+    times = {key: getattr(options, key, getattr(plan, key)) for key in ("apply_at", "expires_at")}
     return replace(plan, apply_at=times["apply_at"], expires_at=times["expires_at"])
 
 
 def consequence_lines(done: Mapping[str, Any]) -> list[str]:
-    """The consequences in a result of `write`, as lines.
+    """The consequences in a result of `write`, as lines. The timeline says which value returns.
 
     If the change was made, its times are left out: the caller has already printed them.
     """
     found = done.get("consequences", ())
-    is_said = (Kind.PERIOD, Kind.CANCELS) if done["index"] else ()
+    is_said = (Kind.RETURNS, *((Kind.PERIOD, Kind.CANCELS) if done["index"] else ()))
     return [one_line(each["text"]) for each in found if each["kind"] not in is_said]
 
 

@@ -1,0 +1,51 @@
+"""What the review offers if a value would not hold for the whole time that was asked for."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from django.utils.translation import gettext as _
+from django.utils.translation import ngettext
+
+from ..live import history
+from ..live.writing.gate import needing_approval
+from ..live.writing.plan import ChangePlan
+from ..live.writing.schedule_changes import Replacement, plan_continuations
+from .outlook import WORDING, Outlook
+
+CHOSEN_OFFER: Final = "_offer"
+"""The name of the buttons. Each sends the key of its offer."""
+
+
+class Offer(NamedTuple):
+    """Another way to save a change."""
+
+    key: str
+    """It differs if the offer does, so a page that is out of date chooses none."""
+    label: str
+    plan: ChangePlan
+    afterwards: tuple[ChangePlan, ...] = ()
+    """Further changes to schedule; an entry of the log can schedule only one."""
+
+
+def offers_for(outlook: Outlook) -> list[Offer]:
+    """To let the longer value go on afterwards, and to replace the other plan."""
+    plan, offers = outlook.plan, []
+    clashes = [said.clash for said in outlook.consequences if said.clash]
+    # Each continuation would be a request of its own, which could be approved without the others.
+    for clash in () if needing_approval(plan.names) else clashes:
+        if continuations := plan_continuations(plan, clash):
+            name, value = clash.plan.state.name, WORDING.quoted(clash.plan.state)
+            label = _("Save, and let %s go on afterwards") % value
+            label += f" ({name})" if plan.names[1:] else ""
+            key = f"continue {name} {clash.plan.until} {clash.is_own}"
+            offers.append(Offer(key, label, plan, tuple(continuations)))
+    rivals = {schedule_id for clash in clashes for schedule_id in clash.rivals}
+    # A plan with other settings is not offered: they would lose their change too.
+    rows = [row for row in history.scheduled() if row.schedule_id in rivals] if rivals else []
+    if ids := [row.schedule_id for row in rows if row.values.keys() <= {*plan.names}]:
+        label = ngettext(
+            "Save, and replace the other plan", "Save, and replace the other plans", len(ids)
+        )
+        offers.append(Offer(f"replace {ids}", label, Replacement.of(plan, ids)))
+    return offers

@@ -1,0 +1,99 @@
+"""Scheduled changes: the list, a setting's timeline, and what can be done with a plan."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any
+
+from django.http import Http404
+from django.utils.translation import gettext as _
+from rest_framework.request import Request
+from rest_framework.response import Response
+
+from ..live import history, states
+from ..live.cache import latest
+from ..live.timeline_text import timeline_data, timeline_in_words
+from ..live.writing.schedule_changes import plan_cancel, plan_edit, plan_end, plan_keep
+from . import answers, inputs, problems, writes
+from .base import SettingsView, uncached
+from .openapi import conditional_read, operation
+from .writes import WritingView
+
+
+class SchedulesView(SettingsView):
+    @conditional_read("schedules", answers.SchedulesSerializer)
+    def get(self, _request: Request) -> Response:
+        """List the scheduled changes of settings that the user may see, the next one first."""
+        index = latest().version
+        rows = [
+            replace(each, values={n: text for n, text in each.values.items() if self.may_view(n)})
+            for each in history.scheduled()
+            if any(self.may_view(name) for name in each.values)
+        ]
+        data = answers.SchedulesSerializer({"index": index, "schedules": rows}).data
+        return self.conditional_response(data, index)
+
+
+class TimelineView(SettingsView):
+    @operation("timeline", answers.TimelineSerializer, 404, query=inputs.ReadQuery)
+    def get(self, _request: Request, name: str) -> Response:
+        """Show from when until when visitors get which value, if nobody changes anything."""
+        self.require_known(name)
+        timeline = states.timeline(name)
+        text, spans = timeline_in_words(timeline), timeline_data(timeline)
+        return uncached({"name": name, "text": text, "timeline": spans})
+
+
+class PlanView(WritingView):
+    def change(self, schedule_id: int, respond: Callable[[], Response]) -> Response:
+        """Respond, if the user may change every setting of this scheduled change."""
+
+        def check_and_respond() -> Response:
+            names = plan_cancel(schedule_id).names
+            if not any(map(self.may_view, names)):
+                raise Http404
+            self.require_all_changeable(names)
+            return respond()
+
+        return self.once(check_and_respond)
+
+
+class ScheduleView(PlanView):
+    @operation("cancel", answers.WrittenSerializer, 404, query=inputs.RequestNoteSerializer)
+    def delete(self, _request: Request, schedule_id: int) -> Response:
+        """Cancel the scheduled change. The user must be allowed to change every setting in it."""
+        return self.change(schedule_id, lambda: self.cancel(plan_cancel(schedule_id)))
+
+    @operation("edit_schedule", answers.WrittenSerializer, 404, body=inputs.EditScheduleSerializer)
+    def patch(self, _request: Request, schedule_id: int) -> Response:
+        """Replace the scheduled change in one entry. What is left out stays as planned."""
+        return self.change(schedule_id, lambda: self._edit(schedule_id))
+
+    def _edit(self, schedule_id: int) -> Response:
+        raw = self.body.get("values", {})
+        times: dict[str, Any] = {
+            key: self.body[key] for key in self.body.keys() & {"apply_at", "expires_at"}
+        }
+        if not (raw or times):
+            raise problems.invalid({"": [_("There is nothing to change.")]})
+        self.require_changeable(raw)
+        values, warnings = writes.cleaned(raw, self.body.get("when", {}))
+        plan = plan_edit(schedule_id, values, **times)
+        if plan.apply_at:  # the answer is then 202, with the new `schedule_id`
+            self.note["apply_at"] = plan.apply_at
+        return self.submit(plan, warnings=warnings)
+
+
+class EndView(PlanView):
+    @operation("end_now", answers.WrittenSerializer, 404, body=inputs.RequestNoteSerializer)
+    def post(self, _request: Request, schedule_id: int) -> Response:
+        """End a running temporary value now: the earlier value returns."""
+        return self.change(schedule_id, lambda: self.submit(plan_end(schedule_id)))
+
+
+class KeepView(PlanView):
+    @operation("keep_for_good", answers.WrittenSerializer, 404, body=inputs.RequestNoteSerializer)
+    def post(self, _request: Request, schedule_id: int) -> Response:
+        """Keep a running temporary value for good."""
+        return self.change(schedule_id, lambda: self.cancel(plan_keep(schedule_id)))

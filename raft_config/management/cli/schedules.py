@@ -1,0 +1,178 @@
+"""schedule, timeline, edit, cancel, end, keep: what is planned, and changing a plan."""
+
+from __future__ import annotations
+
+from argparse import ArgumentParser, Namespace
+from collections.abc import Sequence
+from typing import Any
+
+from django.core.management.base import CommandError
+from django.utils.translation import gettext as _
+
+from ...exceptions import noop
+from ...live import history
+from ...live.forecast import Timeline, timeline_of
+from ...live.states import current_states
+from ...live.timeline_text import timeline_data, timeline_in_words
+from ...live.writing.proposals import earlier_answer
+from ...live.writing.schedule_changes import (
+    Cancellation,
+    plan_cancel,
+    plan_edit,
+    plan_end,
+    plan_keep,
+)
+from ...node.node import get_node
+from ...state_machine import Scheduled, TemporaryEnd, read_scheduled
+from .command import Action, require_setting
+from .diffs import text_data, text_line
+from .terminal import Exit, Terminal, json_option, local_time, one_line, utc_time
+from .values import assigned_values
+from .write_options import consequence_lines, instant, plan_options, write, write_plan
+
+
+def _schedule(terminal: Terminal, _options: Namespace) -> Exit:
+    found = history.scheduled()
+    lines = [line for change in found for line in _scheduled_lines(change)]
+    lines += map(_timeline_line, _timelines())
+    data = [_scheduled_data(change) for change in found]
+    return terminal.answer(data, lines or [_("Nothing is scheduled")])
+
+
+def _scheduled_data(change: Scheduled) -> dict[str, Any]:
+    texts = change.values.items()
+    return {
+        "id": change.schedule_id,
+        "apply_at": utc_time(change.apply_at),
+        "expires_at": change.expires_at and utc_time(change.expires_at),
+        "reverts": isinstance(read_scheduled(change), TemporaryEnd),
+        "values": {name: text_data(name, text) for name, text in texts if text is not None},
+        "reset": [name for name, text in texts if text is None],
+        "user": change.note.user,
+        "comment": change.note.comment,
+    }
+
+
+def _scheduled_lines(change: Scheduled) -> list[str]:
+    facts = {"when": local_time(change.apply_at), "who": one_line(change.note.user)}
+    title = (_("at %(when)s by %(who)s") if change.note.user else _("at %(when)s")) % facts
+    if change.expires_at:
+        title += ", " + _("until %s") % local_time(change.expires_at)
+    elif isinstance(read_scheduled(change), TemporaryEnd):
+        title += ", " + _("end of a temporary change")
+    comment = f"  # {one_line(change.note.comment)}" if change.note.comment else ""
+    values = {one_line(name): text_line(name, text) for name, text in change.values.items()}
+    return [
+        f"{change.schedule_id}  {title}{comment}",
+        *(f"    {name} = {each}" for name, each in values.items()),
+    ]
+
+
+def _timeline_arguments(parser: ArgumentParser) -> None:
+    parser.add_argument(
+        "names", nargs="*", metavar="NAME", help=_("by default, all settings that have a plan")
+    )
+    json_option(parser)
+
+
+def _timeline(terminal: Terminal, options: Namespace) -> Exit:
+    for name in options.names:
+        require_setting(name)
+    found = _timelines(options.names)
+    data = {timeline.name: timeline_data(timeline) for timeline in found}
+    return terminal.answer(data, [*map(_timeline_line, found)] or [_("Nothing is scheduled")])
+
+
+def _timelines(names: Sequence[str] = ()) -> list[Timeline]:
+    states, now = current_states(names or None).values(), get_node().clock()
+    return [timeline_of(state, now) for state in states if names or state.planned or state.end]
+
+
+def _timeline_line(timeline: Timeline) -> str:
+    return one_line(timeline_in_words(timeline))
+
+
+# -- changing a plan
+
+
+def _id_arguments(parser: ArgumentParser) -> None:
+    parser.add_argument("id", type=int, help=_("the number that `schedule` shows first"))
+    plan_options(parser)
+
+
+def _edit_arguments(parser: ArgumentParser) -> None:
+    _id_arguments(parser)
+    parser.add_argument(
+        "assignments", nargs="*", metavar="NAME=VALUE", help=_("the values that are to differ")
+    )
+    for name, time_help, without, without_help in (
+        ("apply-at", _("another start"), "--now", _("make the change now")),
+        ("expires-at", _("another end"), "--no-end", _("make it permanent")),
+    ):
+        choice, key = parser.add_mutually_exclusive_group(), f"new_{name.replace('-', '_')}"
+        choice.add_argument(f"--{name}", dest=key, type=instant, metavar="WHEN", help=time_help)
+        choice.add_argument(without, action="store_true", help=without_help)
+
+
+def _edit(terminal: Terminal, options: Namespace) -> Exit:
+    done = _("Replaced %d") % options.id
+    if answer := earlier_answer(options.request_id):
+        return _repeated(terminal, done, answer.index)
+    values = assigned_values(options.assignments) if options.assignments else {}
+    start = None if options.now else options.new_apply_at or ...
+    end = None if options.no_end else options.new_expires_at or ...
+    if not values and start is ... and end is ...:
+        raise CommandError(_("Give a new value or a new time."))
+    plan = plan_edit(options.id, values, apply_at=start, expires_at=end)
+    return write_plan(terminal, options, plan, done)
+
+
+def _end(terminal: Terminal, options: Namespace) -> Exit:
+    done = _("Ended %d") % options.id
+    if answer := earlier_answer(options.request_id):
+        return _repeated(terminal, done, answer.index)
+    return write_plan(terminal, options, plan_end(options.id), done)
+
+
+def _keep(terminal: Terminal, options: Namespace) -> Exit:
+    plan = plan_cancel if earlier_answer(options.request_id) else plan_keep
+    return write_cancellation(terminal, options, plan(options.id), _("Kept %d for good"))
+
+
+def _cancel(terminal: Terminal, options: Namespace) -> Exit:
+    return write_cancellation(terminal, options, plan_cancel(options.id))
+
+
+def write_cancellation(
+    terminal: Terminal, options: Namespace, plan: Cancellation, title: str = ""
+) -> Exit:
+    """Cancel, unless --dry-run is given. `title` has a place for the number."""
+    done = write(options, plan)
+    line = _("Nothing was changed: this is a dry run")
+    if done["index"]:
+        line = _with_index((title or _("Cancelled %d")) % plan.schedule_id, done["index"])
+    return terminal.answer({**done, "id": plan.schedule_id}, [line, *consequence_lines(done)])
+
+
+def _repeated(terminal: Terminal, done: str, index: int) -> Exit:
+    """The answer to a retry, whose plan is no longer pending."""
+    return terminal.answer({"index": index}, [_with_index(done, index)])
+
+
+def _with_index(done: str, index: int) -> str:
+    return _("%(done)s (index %(index)d)") % {"done": done, "index": index}
+
+
+ACTIONS = (
+    Action("schedule", noop("show the changes that are scheduled"), json_option, _schedule),
+    Action(
+        "timeline",
+        noop("show from when until when visitors get which value"),
+        _timeline_arguments,
+        _timeline,
+    ),
+    Action("edit", noop("replace a scheduled or temporary change"), _edit_arguments, _edit),
+    Action("cancel", noop("cancel a scheduled change"), _id_arguments, _cancel),
+    Action("end", noop("end a temporary value now"), _id_arguments, _end),
+    Action("keep", noop("keep a temporary value for good"), _id_arguments, _keep),
+)

@@ -1,0 +1,255 @@
+"""The verbs of a plan, the offers for two that overlap, and who may do what with one."""
+
+from __future__ import annotations
+
+import json
+import re
+from datetime import timedelta
+
+import pytest
+from django.utils import timezone
+
+from raft_config import config, history
+from raft_config.exceptions import UnavailableError
+from raft_config.live.writing import proposals
+from raft_config.live.writing.plan import plan_restore, plan_revert
+from raft_config.proposals import cancel_schedule
+
+from .conftest import HISTORY, LIMIT, LIST, SCHEDULES, text_of
+
+START = timezone.now().replace(microsecond=0) + timedelta(days=1)
+API = "/api/settings/"
+
+
+def at(hours):
+    return hours and START + timedelta(hours=hours)
+
+
+def typed(hours):
+    return f"{timezone.localtime(at(hours)):%Y-%m-%dT%H:%M:%S}"
+
+
+def plan(value, start, end=None, **others):
+    return config.update({"LIMIT": value, **others}, apply_at=at(start), expires_at=at(end))
+
+
+def served():
+    """The hour from which visitors get each value."""
+    return [
+        (span.start and (span.start - START.timestamp()) / 3600, span.state.value)
+        for span in history.timeline("LIMIT").spans
+    ]
+
+
+def offers(response):
+    found = re.findall(r'name="_offer" value="(.*?)">(.*?)<', response.content.decode())
+    return {label: key for key, label in found}
+
+
+def review(editor, value, start, end):
+    return editor.send(LIMIT, 200, LIMIT=value, apply_at=typed(start), expires_at=typed(end))
+
+
+def test_the_page_draws_a_bar_only_where_there_is_a_plan(editor):
+    assert "raft-plan-bar" not in editor.get(LIMIT).content.decode()
+    plan(20, 1, 9)
+    plan(35, 1, 9)
+
+    page = editor.get(LIMIT)
+
+    assert re.findall(r"raft-width.*?<bdi>\W*(\d+)", page.content.decode()) == ["10", "35", "10"]
+    assert "never takes effect" in text_of(page)
+    assert "never takes effect" in editor.text(SCHEDULES)
+    assert "10 · 35 from" in editor.text(LIST)
+
+
+@pytest.mark.parametrize(("first", "second"), [((20, 1, 9), (50, 2, 3)), ((50, 2, 3), (20, 1, 9))])
+def test_the_longer_sale_can_go_on_afterwards(editor, first, second):
+    plan(*first)
+    page = review(editor, *second)
+    assert "was to last until" in text_of(page)
+
+    saved = editor.send_again(page, _offer=offers(page)["Save, and let 20 go on afterwards"])
+
+    assert served() == [(None, 10), (1, 20), (2, 50), (3, 20), (9, 10)]
+    assert "was to last" not in text_of(saved)
+
+
+def test_a_continuation_that_fails_is_reported(editor, monkeypatch):
+    plan(20, 1, 9)
+    page, make = review(editor, 50, 2, 3), proposals.make
+
+    def fail_later(change, author):
+        if change.texts:
+            raise UnavailableError("No quorum.")
+        return make(change, author)
+
+    monkeypatch.setattr(proposals, "make", fail_later)
+    saved = editor.send_again(page, _offer=offers(page)["Save, and let 20 go on afterwards"])
+
+    assert "may not go on afterwards: No quorum." in text_of(saved)
+    assert "was to last until" in text_of(saved)
+
+
+def test_the_other_plan_can_be_replaced_or_left(editor):
+    plan(20, 1, 9)
+    page = review(editor, 35, 1, 8)
+    editor.send_again(page, _offer=offers(page)["Save, and replace the other plan"])
+    assert (served(), len(history.scheduled())) == ([(None, 10), (1, 35), (8, 10)], 1)
+
+    editor.send_again(review(editor, 50, 2, 3))
+    assert len(history.scheduled()) == 2
+
+
+def test_an_offer_that_is_out_of_date_saves_nothing(editor):
+    index = plan(20, 1, 9)
+    page = review(editor, 35, 1, 9)
+    cancel_schedule(index)
+    plan(21, 1, 9)
+
+    editor.send_again(page, 200, _offer=offers(page)["Save, and replace the other plan"])
+
+    assert served() == [(None, 10), (1, 21), (9, 10)]
+
+
+def test_a_plan_with_other_settings_is_not_offered_for_replacement(editor):
+    plan(20, 1, 9, SITE_NAME="Sale")
+    assert [*offers(review(editor, 50, 2, 3))] == ["Save, and let 20 go on afterwards"]
+
+
+def test_edit_is_prefilled_and_replaces_the_plan(editor):
+    url = f"{SCHEDULES}{plan(20, 1, 9, SITE_NAME='Sale')}/edit/"
+    form = editor.form(url)
+    shown = [form[key] for key in ("value-LIMIT", "when", "apply_at", "expires_at")]
+    assert shown == ["20", "temporarily", typed(1), typed(9)]
+    assert "Nothing was changed." in text_of(editor.send(url))
+
+    editor.send(url, LIMIT="35")
+
+    (row,) = history.scheduled()
+    assert (served(), sorted(row.values)) == (
+        [(None, 10), (1, 35), (9, 10)],
+        ["LIMIT", "SITE_NAME"],
+    )
+
+
+@pytest.mark.parametrize(("verb", "value"), [("End now", 10), ("Keep 0 for good", 0)])
+def test_a_running_sale_ends_now_or_stays_as_its_page_says(editor, verb, value):
+    plan(0, None, 2)
+    (url,) = re.findall(f'href="([^"]*)">{verb}<', editor.get(LIMIT).content.decode())
+    page = editor.get(url)
+    assert f"LIMIT stays {value}." in text_of(page)
+
+    editor.send_again(page)
+
+    assert (config.LIMIT, history.scheduled()) == (value, [])
+
+
+def test_during_a_sale_the_form_keeps_its_end_unless_now_is_chosen(editor):
+    end = at(2) + timedelta(microseconds=123456)
+    config.set("LIMIT", 20, expires_at=end)
+    assert "Nothing was changed." in text_of(editor.send(LIMIT))
+
+    editor.send(LIMIT, LIMIT="21")
+    assert (config.LIMIT, history.scheduled()[0].apply_at) == (21, end.timestamp())
+
+    editor.send(LIMIT, LIMIT="22", when="now")
+    assert served() == [(None, 22)]
+
+
+def test_undoing_the_scheduling_of_a_change_cancels_it(editor):
+    response = editor.get(f"{HISTORY}{plan(20, 1)}/revert/", 302)
+    editor.send(response.url)
+    assert history.scheduled() == []
+
+
+# -- who may do what
+
+
+def call(browser, method, path, body):
+    return browser.client.generic(method, API + path, json.dumps(body), "application/json")
+
+
+@pytest.mark.parametrize("verb", ["edit", "cancel", "end"])
+@pytest.mark.parametrize(
+    ("permission", "status"),
+    [("change_group_orders", 403), ("view_storedvalue", 403), (None, 404)],
+)
+def test_a_verb_in_the_admin_needs_each_setting_of_the_plan(staff, verb, permission, status):
+    index = plan(20, None, 2, SITE_NAME="Sale") if permission else plan(20, None, 2)
+    eve = staff(permission or "change_group_look")
+
+    eve.get(f"{SCHEDULES}{index}/{verb}/", status)
+    eve.post(f"{SCHEDULES}{index}/{verb}/", {"comment": "Mine"}, status)
+
+
+@pytest.mark.parametrize(
+    ("verb", "body", "expected"),
+    [
+        ("PATCH ", {"values": {"LIMIT": 35}}, [(None, 35), (2, 10)]),
+        ("PATCH ", {"expires_at": None}, [(None, 20)]),
+        ("POST end/", {}, [(None, 10)]),
+        ("POST keep/", {}, [(None, 20)]),
+    ],
+)
+def test_a_verb_in_the_api_needs_each_setting_of_the_plan(editor, staff, verb, body, expected):
+    method, path = verb.split(" ")
+    request = method, f"schedules/{plan(20, None, 2, SITE_NAME='Sale')}/{path}", body
+
+    assert call(staff("change_group_orders"), *request).status_code == 403
+    assert call(editor, *request).status_code == 200
+    assert served() == expected
+
+
+def test_an_edit_in_the_api_adds_no_setting_that_the_user_may_not_change(staff):
+    eve, path = staff("change_group_orders", "view_group_look"), f"schedules/{plan(20, 1)}/"
+
+    assert call(eve, "PATCH", path, {"values": {"SITE_NAME": "Mine"}}).status_code == 403
+    edited = call(eve, "PATCH", path, {"values": {"LIMIT": 35}})
+    assert edited.json()["schedule_id"] == history.scheduled()[0].schedule_id
+
+
+def test_a_revert_in_the_api_cancels_only_for_those_who_may_change_all_of_it(editor, staff):
+    request = "POST", "revert/", {"index": plan(20, 1, SITE_NAME="Sale")}
+    eve = staff("change_group_orders")
+
+    assert call(eve, *request).status_code == 403
+    assert b"SITE_NAME" not in call(eve, "POST", "revert/", {**request[2], "dry_run": True}).content
+    assert call(editor, *request).status_code == 200
+    assert history.scheduled() == []
+
+
+def test_a_timeline_is_shown_only_to_those_who_see_the_setting(staff):
+    eve = staff("change_group_look")
+    index = config.set("SITE_NAME", "Old")
+    config.set("SITE_NAME", "New")
+    plan(20, 1)
+
+    assert eve.client.get(f"{API}LIMIT/timeline/").status_code == 404
+    assert "LIMIT" not in eve.text(f"{HISTORY}{index}/restore/")
+    eve.get(f"{HISTORY}{config.meta.index}/revert/", 404)
+
+
+@pytest.mark.parametrize("make_plan", [lambda index: plan_restore(index - 1), plan_revert])
+@pytest.mark.parametrize("permissions", [(), ("view_group_orders",)])
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda: {"switch": {"OPEN": True}},
+        lambda: {"reset": ["LIMIT"]},
+        lambda: {"values": {"LOOSE": 2, "OPEN": False}},
+    ],
+    ids=["switch", "reset", "value"],
+)
+def test_going_back_leaves_out_what_the_user_may_not_change(
+    staff, django_user_model, make_plan, permissions, change
+):
+    config.LIMIT = 30
+    given = change()
+    index = proposals.propose({"SITE_NAME": "New", **given.pop("values", {})}, **given).index
+    staff("change_group_look", *permissions)
+
+    limited = make_plan(index).limited_to(django_user_model.objects.get(username="eve"))
+
+    assert limited.names == ["SITE_NAME"]
+    assert bool(limited.forbidden) == bool(permissions)
