@@ -38,8 +38,9 @@ class Result(NamedTuple):
 def results(site, change, runs, *, has_outage, defers=True):
     """The roll-outs with these numbers. Each has a seed of its own, the same under both rules."""
     seeds = (f"{site} {change} {has_outage} {run}" for run in runs)
-    kind, change = SITES[site], CHANGES[change]
-    return [roll_out(Random(seed), kind, change, has_outage, defers) for seed in seeds]
+    return [
+        roll_out(Random(seed), SITES[site], CHANGES[change], has_outage, defers) for seed in seeds
+    ]
 
 
 def roll_out(random, kind, change, has_outage, defers):
