@@ -13,7 +13,7 @@ from django.core import mail
 from django.core.management import call_command
 from django.http import HttpResponse
 from django.template import engines
-from django.test import TestCase, override_settings
+from django.test import TestCase, TransactionTestCase, override_settings
 from django.urls import include, path
 from django.views import View
 from rest_framework.decorators import api_view
@@ -142,38 +142,40 @@ class Flags(TestCase):
         assert self.client.get("/django/").text == script % "true"
 
 
+LIST_IN_WAGTAIL = "/cms/live/raft_config/storedvalue/"
+
+
 @skipUnless(HAS_WAGTAIL, "Wagtail is not installed")
 class Wagtail(TestCase):
-    LIST = "/cms/live/raft_config/storedvalue/"
-
-    def setUp(self):
-        self.user = User.objects.create_user("ada")
-        self.user.groups.add(Group.objects.get(name="Editors"))
-        self.client.force_login(self.user)
-
-    def allow(self, codename):
-        self.user.user_permissions.add(Permission.objects.get(codename=codename))
-
-    def test_editor_gets_the_settings_and_nothing_of_djangos_admin(self):
-        self.assertNotContains(self.client.get("/cms/"), "Live settings")
-        assert self.client.get(self.LIST).status_code != 200
-        self.allow("change_storedvalue")
-        self.assertContains(self.client.get("/cms/"), f'"{self.LIST}"')
-        page = self.client.get(self.LIST)
-        self.assertNotContains(page, '"/admin/')
-        saved = self.client.post(self.LIST, {**read_form(page.text), "value-EMAIL_PORT": "2525"})
-        assert saved.status_code == 302, saved.text
-        assert saved.url.startswith(self.LIST)
-        assert config.EMAIL_PORT == 2525
-        assert self.client.get("/admin/wagtaildocs/document/").status_code == 302
-        assert self.client.get("/cms/live/wagtaildocs/document/").status_code == 404
-
     def test_stranger_is_sent_to_the_login_of_wagtail(self):
-        self.client.logout()
-        self.assertRedirects(self.client.get(self.LIST), f"/cms/login/?next={self.LIST}")
+        page = self.client.get(LIST_IN_WAGTAIL)
+        self.assertRedirects(page, f"/cms/login/?next={LIST_IN_WAGTAIL}")
 
     def test_permissions_are_given_in_the_groups_of_wagtail(self):
         self.client.force_login(User.objects.create_superuser("root"))
-        page = self.client.get(f"/cms/groups/edit/{self.user.groups.get().pk}/")
+        page = self.client.get(f"/cms/groups/edit/{Group.objects.get(name='Editors').pk}/")
         for permission in Permission.objects.filter(content_type__app_label="raft_config"):
             self.assertContains(page, f'value="{permission.pk}"')
+
+
+@skipUnless(HAS_WAGTAIL, "Wagtail is not installed")
+class WagtailEditor(TransactionTestCase):
+    """A save needs a real commit. It runs last, and its flush deletes Wagtail's groups."""
+
+    def test_editor_gets_the_settings_and_nothing_of_djangos_admin(self):
+        user = User.objects.create_user("ada")
+        user.groups.add(Group.objects.get(name="Editors"))
+        self.client.force_login(user)
+        self.assertNotContains(self.client.get("/cms/"), "Live settings")
+        assert self.client.get(LIST_IN_WAGTAIL).status_code != 200
+        user.user_permissions.add(Permission.objects.get(codename="change_storedvalue"))
+        self.assertContains(self.client.get("/cms/"), f'"{LIST_IN_WAGTAIL}"')
+        page = self.client.get(LIST_IN_WAGTAIL)
+        self.assertNotContains(page, '"/admin/')
+        form = {**read_form(page.text), "value-EMAIL_PORT": "2525"}
+        saved = self.client.post(LIST_IN_WAGTAIL, form)
+        assert saved.status_code == 302, saved.text
+        assert saved.url.startswith(LIST_IN_WAGTAIL)
+        assert config.EMAIL_PORT == 2525
+        assert self.client.get("/admin/wagtaildocs/document/").status_code == 302
+        assert self.client.get("/cms/live/wagtaildocs/document/").status_code == 404
