@@ -79,7 +79,7 @@ Performed = tuple[NodeState, NodeState, list[Effect]]
 """The state before the events, the state after them, and what may now be sent."""
 
 
-def _tag_of(place: str) -> str:
+def _suffix_of(place: str) -> str:
     """The end of an incarnation that began in a copy at this place."""
     return sha256(place.encode()).hexdigest()[:8]
 
@@ -238,7 +238,7 @@ class DatabaseStorage:
             return False  # a SQLite file has a saves file of its own
         if decode_configuration(row["configuration"]).is_only_member(row["node_id"]):
             place = place_of(self.alias)
-            if row["home"] not in ("", place) and not incarnation.endswith(_tag_of(place)):
+            if row["home"] not in ("", place) and not incarnation.endswith(_suffix_of(place)):
                 return True
         self._own_incarnation = incarnation
         return False
@@ -251,8 +251,8 @@ class DatabaseStorage:
                 "so it continues from there; later changes are lost.",
                 row["node_id"],
             )
-        tag = _tag_of(place_of(self.alias))
-        columns = {"incarnation": uuid.uuid4().hex[len(tag) :] + tag}
+        suffix = _suffix_of(place_of(self.alias))
+        columns = {"incarnation": uuid.uuid4().hex[len(suffix) :] + suffix}
         self._row.update(columns)
         return row | columns
 

@@ -9,12 +9,13 @@ from django.db import connection
 from django.urls import reverse
 from django.utils import timezone
 
-from raft_config import Conditional, config
+from raft_config import Conditional, Setting, approvals, config, rollouts
 from raft_config.admin.cluster.operations import ACTIONS
 from raft_config.admin.model_admins import OPERATIONS, RoutedAdmin
+from raft_config.exceptions import AwaitingApprovalError
 from raft_config.models import ScheduledChange
 
-from .conftest import Browser
+from .conftest import SETTINGS, Browser
 
 MAX_QUERIES = 15
 MAX_QUERIES_OF_STATUS = 35
@@ -31,7 +32,9 @@ PAGES = {
 """Every route, so a new page is held to the limit too."""
 
 QUERY_STRINGS = {
-    "storedvalue_edit": ("name=LIMIT", "name=OPEN", "group=Orders"),
+    "storedvalue_edit": ("name=LIMIT", "name=OPEN", "name=LOOSE", "name=PRICE", "group=Orders"),
+    "storedvalue_rollout": ("name=LIMIT", "name=LOOSE"),
+    "storedvalue_progress": ("name=LOOSE",),
     "storedvalue_switch_off": ("name=OPEN",),
     "change_changelist": ("", "name=LIMIT"),
     "change_diff": ("from=1",),
@@ -42,8 +45,16 @@ READS = ("SELECT", "PRAGMA query_only", "SET LOCAL lock_timeout", "SET SESSION",
 
 
 @pytest.fixture
-def viewer():
-    """Not a superuser, because Django needs two more queries for anybody else's permissions."""
+def viewer(settings):
+    """Not a superuser, because Django needs two more queries for anybody else's permissions.
+
+    The site has a schedule, a roll-out, conditions and a request for approval.
+    """
+    declared = {**SETTINGS, "PRICE": Setting(10, approval=True)}
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    with pytest.raises(AwaitingApprovalError):
+        config.set("PRICE", 12, user=User.objects.create_user("bob"), comment="Costs rose")
+    rollouts.start("LOOSE", 2, [("10 %", "1h"), ("50 %", "1h")])
     user = User.objects.create_user("ada", is_staff=True)
     user.user_permissions.set(Permission.objects.filter(content_type__app_label="raft_config"))
     config.update({"LIMIT": 20, "SITE_NAME": "Market", "COLOUR": "#ffffff"})
@@ -62,14 +73,14 @@ def statements_of(browser, url):
     browser.client.get(url)  # the process loads its values, once
     with connection.execute_wrapper(note):
         response = browser.client.get(url)
-    assert response.status_code < 500
+    assert response.status_code < 400, url
     return found
 
 
 def test_every_page_takes_few_queries_and_writes_nothing(viewer, monkeypatch):
     monkeypatch.setattr("raft_config.storage.database.TRIAL_SECONDS", -1.0)
-    captured = {"index": config.meta.index - 1, "number": 1}
-    captured["schedule_id"] = ScheduledChange.objects.get().schedule_id
+    captured = {"index": config.meta.index - 1, "number": approvals.open_requests()[0].number}
+    captured["schedule_id"] = ScheduledChange.objects.latest("schedule_id").schedule_id
     too_many, writes = {}, {}
     for name, route in PAGES.items():
         arguments = {key: captured[key] for key in route.pattern.converters}
