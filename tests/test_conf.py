@@ -236,6 +236,23 @@ def test_a_duration_must_be_a_number_above_zero(key, value):
     assert refusal(**{key: value}).startswith(f'RAFT_CONFIG["{key}"] must be ')
 
 
+@pytest.mark.parametrize(
+    ("given", "election", "retry"),
+    [
+        ({"HEARTBEAT_INTERVAL_SECONDS": 0.25}, 0.8, 0.5),
+        ({"HEARTBEAT_INTERVAL_SECONDS": 0.5}, 2.0, 0.5),
+        ({"HEARTBEAT_INTERVAL_SECONDS": 1}, 4.0, 2.5),
+        ({"HEARTBEAT_INTERVAL_SECONDS": 1, "ELECTION_TIMEOUT_SECONDS": 5}, 5.0, 2.5),
+    ],
+)
+def test_longer_heartbeat_interval_raises_the_timeouts_that_are_not_set(given, election, retry):
+    with override_settings(RAFT_CONFIG=given):
+        config = get_config()
+    timing = config.timing
+    assert (timing.election_timeout_seconds, timing.append_retry_seconds) == (election, retry)
+    assert config.rpc_timeout_seconds == election
+
+
 def test_timeouts_out_of_proportion_are_named_as_they_were_written():
     assert refusal(ELECTION_TIMEOUT_SECONDS=0.3) == (
         'RAFT_CONFIG["HEARTBEAT_INTERVAL_SECONDS"] must be below a third of '

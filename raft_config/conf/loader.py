@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import math
 import os
 import re
 from collections.abc import Callable, Iterator, Mapping
@@ -15,6 +16,7 @@ from django.core.signals import setting_changed
 from django.dispatch import receiver
 
 from ..compat import is_being_imported, is_under_test, settings_at_start
+from ..core.settings import MIN_HEARTBEATS_PER_TIMEOUT
 from ..exceptions import ConfigurationError
 from . import parsers
 from .isolation import for_tests
@@ -171,9 +173,8 @@ def _build(raw: object) -> tuple[RaftConfig, list[ConfigurationError]]:
     errors = [_unknown_key(key) for key in raw if key not in KEYS]
     timing = DEFAULT_TIMING
     try:
-        timing = replace(
-            timing, **{name: raw[key] for key, name in TIMING_KEYS.items() if key in raw}
-        )
+        chosen = {name: raw[key] for key, name in TIMING_KEYS.items() if key in raw}
+        timing = replace(timing, **_timeouts_for(chosen.get("heartbeat_interval_seconds")) | chosen)
     except ConfigurationError as error:
         problem = str(error).removeprefix(error.setting).strip()
         # The core says `election_timeout_seconds`; the project wrote it in upper case.
@@ -196,6 +197,19 @@ def _build(raw: object) -> tuple[RaftConfig, list[ConfigurationError]]:
     if not errors:  # otherwise the same mistake would be reported twice
         errors = [ConfigurationError(name_of(key), why) for key, why in _contradictions(config)]
     return config, errors
+
+
+def _timeouts_for(heartbeat: object) -> dict[str, Any]:
+    """The defaults that are too short for this heartbeat interval, in their usual proportion."""
+    if not isinstance(heartbeat, int | float) or not math.isfinite(heartbeat):
+        return {}
+    usual, derived = DEFAULT_TIMING, {}
+    factor = heartbeat / usual.heartbeat_interval_seconds
+    if heartbeat >= usual.election_timeout_seconds / MIN_HEARTBEATS_PER_TIMEOUT:
+        derived["election_timeout_seconds"] = factor * usual.election_timeout_seconds
+    if heartbeat > usual.append_retry_seconds:
+        derived["append_retry_seconds"] = factor * usual.append_retry_seconds
+    return derived
 
 
 def _unknown_key(key: object) -> ConfigurationError:

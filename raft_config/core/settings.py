@@ -19,7 +19,8 @@ class RaftSettings:
     """Durations in seconds, sizes in bytes. Raises ConfigurationError, which names the setting."""
 
     heartbeat_interval_seconds: float = 0.2
-    """How often a leader sends a heartbeat; less than a third of the election timeout."""
+    """How often a leader sends a heartbeat; less than a third of the election timeout. In
+    RAFT_CONFIG, a longer interval raises the next two keys as needed, unless you set them."""
     election_timeout_seconds: float = 0.8
     """A follower without a leader waits between once and twice this long, then campaigns."""
     append_retry_seconds: float = 0.5
