@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import logging
 import math
+import re
 import threading
 import time
 from collections.abc import Callable
@@ -16,9 +17,9 @@ from datetime import datetime, timedelta, timezone
 from functools import wraps
 from typing import Any, Final, ParamSpec, TypeVar
 
-from celery import Task, shared_task
+from celery import Celery, Task, current_app, current_task, shared_task
 from celery.schedules import schedule
-from celery.signals import celeryd_after_setup, worker_shutting_down
+from celery.signals import before_task_publish, celeryd_after_setup, worker_shutting_down
 from django.apps import apps
 from django.db import close_old_connections, connections
 
@@ -27,7 +28,7 @@ from .cluster.driver import drive
 from .compat import close_pools
 from .conf import get_config
 from .core.events import TakeSnapshot
-from .exceptions import NotLeaderError, UnavailableError
+from .exceptions import ConfigurationError, NotLeaderError, UnavailableError
 from .node.node import get_node
 
 logger = logging.getLogger("raft_config")
@@ -37,6 +38,9 @@ KEPT_BEATS = 2
 
 SLACK = 0.5
 """A tick drives for this part of an interval longer, so that a late beat leaves no gap."""
+
+SENDER_HEADER = "raft_config_sender"
+_MARK = "is_leader_only"
 
 
 class Drive:
@@ -150,11 +154,15 @@ Arguments = ParamSpec("Arguments")
 
 
 def leader_only(function: Callable[Arguments, Returned]) -> Callable[Arguments, Returned | None]:
-    """Run a task on the leader only, although each node's worker starts it; elsewhere return None.
+    """Run a periodic task once in the cluster, although each node's worker may get it.
 
-    A majority confirms the leadership first, so of two nodes that believe they lead, only one
-    begins. Another node may become leader while the task runs, so it must be safe to repeat.
-    If the leader has just died, all wait for the next one. If there is none, they log a warning.
+    If each node has a beat, only the leader runs it, and the others return None. A majority
+    confirms the leadership first, but it may change while the task runs: so the task must be safe
+    to repeat. If the leader has just died, all wait for the next one, or else log a warning.
+
+    If one beat serves all nodes (`beat_schedule("a", "b", "c")`), it sends the task only once, and
+    the worker that takes it runs it. If nodes share a queue without that schedule, a follower that
+    takes another node's task raises ConfigurationError: the leader would never get that run.
 
         @shared_task
         @leader_only
@@ -164,9 +172,14 @@ def leader_only(function: Callable[Arguments, Returned]) -> Callable[Arguments, 
     @wraps(function)
     def run(*args: Arguments.args, **kwargs: Arguments.kwargs) -> Returned | None:
         node = get_node()
+        queue = _common_queue(node.config.node_id)
+        if queue and _has_one_beat(current_task.app):
+            return function(*args, **kwargs)
         try:
             node.require_leadership(node.config.write_timeout_seconds)
         except NotLeaderError:
+            if queue:
+                _require_own_message(node.config.node_id, queue)
             logger.debug("Node %s does not lead: %s is left out", node.node_id, function.__name__)
             return None
         except UnavailableError as error:
@@ -174,7 +187,41 @@ def leader_only(function: Callable[Arguments, Returned]) -> Callable[Arguments, 
             return None
         return function(*args, **kwargs)
 
+    setattr(run, _MARK, True)
+    before_task_publish.connect(_name_sender)
     return run
+
+
+def _common_queue(node_id: str) -> str:
+    """The queue of the running task, unless it is named after this node, such as "reports.a"."""
+    delivery = current_task.request.delivery_info if current_task else None
+    queue = (delivery or {}).get("routing_key") or ""
+    return "" if re.search(rf"(?<![^\W_]){re.escape(node_id)}(?![^\W_])", queue) else queue
+
+
+def _has_one_beat(app: Celery) -> bool:
+    """Whether the app's schedule has the ticks of several nodes: see `beat_schedule`."""
+    entries = (app.conf.beat_schedule or {}).values()
+    return sum(entry.get("task") == tick.name for entry in entries) > 1
+
+
+def _name_sender(sender: str, headers: dict[str, Any], **_: Any) -> None:
+    """Let a `leader_only` task say which node has sent it."""
+    if hasattr(getattr(current_app.tasks.get(sender), "run", None), _MARK):
+        headers[SENDER_HEADER] = get_config().node_id
+
+
+def _require_own_message(node_id: str, queue: str) -> None:
+    """A follower may drop its own copy of a task, because the leader has one too."""
+    sender = current_task.request.get(SENDER_HEADER) or node_id
+    if sender != node_id:
+        raise ConfigurationError(
+            "@leader_only",
+            f"did not run {current_task.name}: node {node_id} does not lead, and took it from the "
+            f"queue {queue}, which it shares with node {sender}. If one beat serves all nodes, "
+            "remove the decorator: the task is sent only once. If each node has a beat, send the "
+            "task to a queue of that node.",
+        )
 
 
 def queue_name(node_id: str = "") -> str:

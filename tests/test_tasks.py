@@ -9,6 +9,7 @@ from unittest.mock import Mock
 import pytest
 import time_machine
 from celery import Celery
+from celery.app.trace import build_tracer
 from celery.beat import Scheduler
 from django.apps import apps
 from django.db import OperationalError, connections
@@ -16,6 +17,7 @@ from django.test import override_settings
 
 from raft_config import tasks
 from raft_config.core.events import TakeSnapshot
+from raft_config.exceptions import ConfigurationError
 from raft_config.node.node import Node
 
 from .peers import (
@@ -357,3 +359,48 @@ def test_task_of_the_leader_is_left_out_by_one_that_was_cut_off_and_believes_to_
     nightly, times = done()
     assert nightly("a", more=1) is None
     assert times == []
+
+
+@pytest.fixture
+def deliver(node, monkeypatch):
+    """Let node `sender` publish a `leader_only` task, and the worker of this follower take it."""
+
+    def heartbeat(*_):
+        node.receive(from_peer(node, append(4)))
+
+    def deliver(schedule, queue, sender):
+        app = Celery("test", broker="memory://localhost", set_as_current=False)
+        app.conf.beat_schedule = schedule
+        task = app.task(name="nightly", shared=False)(done()[0])
+        with monkeypatch.context() as patched:
+            patched.setattr(tasks, "current_app", app)
+            patched.setattr(tasks, "get_config", lambda: replace(node.config, node_id=sender))
+            task.apply_async(("a",), {"more": 1}, queue=queue)
+        with app.connection_for_read() as connection:
+            message = connection.channel().basic_get(queue, no_ack=True)
+        trace = build_tracer(task.name, task, app=app, eager=True, propagate=True)
+        request = {**message.headers, "delivery_info": message.delivery_info}
+        return trace(request["id"], ("a",), {"more": 1}, request).retval
+
+    heartbeat()
+    monkeypatch.setattr(node.latest, "_sleep", heartbeat)
+    return deliver
+
+
+@pytest.mark.parametrize("sender", "ab")
+def test_task_that_one_beat_sends_for_all_nodes_is_done_by_a_follower_too(deliver, sender):
+    assert deliver(tasks.beat_schedule("a", "b", "c"), "shared", sender) == "done"
+
+
+@pytest.mark.parametrize("queue", ["raft.a", "reports_a"])
+def test_copy_that_one_beat_sends_to_each_node_is_left_out_by_a_follower(deliver, queue):
+    assert deliver(tasks.beat_schedule("a", "b", "c"), queue, "b") is None
+
+
+def test_task_of_a_followers_own_beat_is_left_out(deliver):
+    assert deliver(tasks.beat_schedule(), "shared", "a") is None
+
+
+def test_follower_that_takes_another_nodes_task_fails_instead_of_dropping_it(deliver):
+    with pytest.raises(ConfigurationError, match="queue shared, which it shares with node b"):
+        deliver({}, "shared", "b")
