@@ -35,7 +35,7 @@ from ..storage.local.version_file import version_file_of
 from ..storage.write_faults import is_fault_of_database
 from .duties import send_notifications, supervise_rollouts
 from .operate.join import join_cluster
-from .operate.leadership import resume, resume_if_missed
+from .operate.leadership import resume, resume_after_other_driver, resume_if_missed
 from .report.consistency_check import comparison
 
 logger = logging.getLogger("raft_config")
@@ -84,6 +84,8 @@ def drive_or_raise(node: Node, seconds: float, *, as_standby: bool = False) -> N
     """Drive the node for this time. Raises if its database fails, or is a copy of any kind."""
     node.copies.require_original()
     resume_if_missed(node)
+    if not as_standby:
+        resume_after_other_driver(node)
     # Only the driver asks JOIN to add a new node. Until it runs, an operator can add the node by
     # hand, and decide whether it gets a vote.
     if not (as_standby and node.config.join and not node.state.configuration.members):

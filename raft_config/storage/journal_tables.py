@@ -116,6 +116,10 @@ class Rings:
         """Whether there is such an event from that time on."""
         return Event.objects.using(self.alias).filter(kind=kind, at__gte=at).exists()
 
+    def latest_of(self, *kinds: str) -> Event | None:
+        """The newest event of one of these kinds."""
+        return Event.objects.using(self.alias).filter(kind__in=kinds).first()
+
     def last_contact(self) -> float | None:
         """When this node last heard the leader that it has lost; None if that is not known."""
         lost = Event.objects.using(self.alias).filter(kind="no leader")

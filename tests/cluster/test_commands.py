@@ -13,6 +13,8 @@ from django.db import connections
 from kombu import Queue
 
 from raft_config import tasks
+from raft_config.cluster.driver import drive
+from raft_config.cluster.operate import leadership
 from raft_config.core.events import Drain
 from raft_config.management.cli.operator_command import confirm_by_typing
 
@@ -239,6 +241,31 @@ def test_worker_of_the_nodes_queue_transfers_leadership_when_it_stops(leader, pe
     assert (leader.state.leader_id, leader.state.drained) == ("b", True)
     worker.start("raft.a")
     assert not leader.state.drained
+
+
+def test_drain_by_the_old_worker_of_a_rolling_deployment_is_ended_by_the_new_one(
+    leader, peers, worker, monkeypatch
+):
+    let_take_over(leader, peers)
+    worker.start("raft.a")
+    worker.stop()
+    drive(leader, 0.0)  # a child of the old worker
+    assert leader.state.drained
+    monkeypatch.setattr(leadership, "_DRIVER_ID", "the new worker")
+    drive(leader, 0.0, as_standby=True)
+    assert leader.state.drained
+    drive(leader, 0.0)
+    assert not leader.state.drained
+
+
+def test_drain_by_an_operator_outlasts_the_old_worker(leader, peers, worker, monkeypatch):
+    let_take_over(leader, peers)
+    worker.start("raft.a")
+    assert run("--yes", command="raft_drain").code == 0
+    worker.stop()
+    monkeypatch.setattr(leadership, "_DRIVER_ID", "the new worker")
+    drive(leader, 0.0)
+    assert leader.state.drained
 
 
 def test_pool_of_connections_is_closed_before_the_worker_forks(leader, monkeypatch, worker):

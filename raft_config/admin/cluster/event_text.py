@@ -40,6 +40,8 @@ SENTENCES: Final = {
     "disagreement": gettext_lazy("Node %(subject)s has applied different changes."),
     "agreement": gettext_lazy("Node %(subject)s agrees again."),
     "skipping": gettext_lazy("An operator asked all nodes to skip entry %(detail)s."),
+    "driver stopped": gettext_lazy("A driver stopped, and drained this node."),
+    "driver resumed": gettext_lazy("The drain has ended: this node may lead again."),
     "operator": gettext_lazy("%(detail)s"),
 }
 REASONS: Final = {

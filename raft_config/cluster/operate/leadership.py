@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import time
+import uuid
 from contextlib import suppress
 
 from ...core.effects import Refused, error_for
@@ -17,6 +18,12 @@ from ...storage.local.version_file import version_file_of
 logger = logging.getLogger("raft_config")
 
 POLL_SECONDS = 0.01
+
+STOPPED, RESUMED = "driver stopped", "driver resumed"
+"""Events of the journal: they tell a drain by a stopping driver from one by an operator."""
+
+_DRIVER_ID = uuid.uuid4().hex
+"""The children of a worker inherit it: they may still tick after the worker has begun to stop."""
 
 _missed_resumes: dict[str, float] = {}
 """When a driver started without its database, by alias. The children of a worker inherit it."""
@@ -70,18 +77,19 @@ def transfer_leadership(node: Node) -> bool:
 
 
 def prepare_to_stop(node: Node) -> None:
-    """On SIGTERM of a driver: transfer leadership, then do not campaign until the next start.
+    """On SIGTERM of a driver: transfer leadership, then do not campaign until another one runs.
 
     Without this the others would wait for an election timeout before they elect a new leader. If no
     other voter can take over, this node leads until its process ends.
     """
     with suppress(*CANNOT_TAKE_PART):  # then it cannot lead anyway
         state = node.state
-        if state.is_only_voter:
+        if state.is_only_voter or state.drained:
             return
         if state.is_leader and not transfer_leadership(node):
             return
         node.process(Drain(drained=True))
+        node.journal.note(STOPPED, subject=_DRIVER_ID)
 
 
 def resume(node: Node) -> None:
@@ -92,7 +100,7 @@ def resume(node: Node) -> None:
     """
     try:
         if node.state.drained:
-            node.process(Drain(drained=False))
+            _end_drain(node)
     except CANNOT_TAKE_PART:  # after a reboot, the database may come later
         _missed_resumes[node.config.database] = time.monotonic()
 
@@ -106,5 +114,23 @@ def resume_if_missed(node: Node) -> None:
         # If another process has driven the node since, this is a later drain.
         age = version_file_of(node.config).driver_age()
         if age is None or time.monotonic() - age < started_at:
-            node.process(Drain(drained=False))
+            _end_drain(node)
     _missed_resumes.pop(node.config.database, None)
+
+
+def resume_after_other_driver(node: Node) -> None:
+    """End the drain that another driver began when it stopped. Raises the errors of the database.
+
+    In a rolling deployment the old driver stops after the new one has started.
+    """
+    seen = node.latest.seen
+    if seen is None or not seen.drained:
+        return
+    event = node.journal.rings.latest_of(STOPPED, RESUMED, "operator")
+    if event is not None and event.kind == STOPPED and event.subject != _DRIVER_ID:
+        _end_drain(node)
+
+
+def _end_drain(node: Node) -> None:
+    node.process(Drain(drained=False))
+    node.journal.note(RESUMED)
