@@ -69,6 +69,14 @@ def test_worker_without_beat_gets_no_ticks():
     assert "Start celery beat" in findings["no-beat"].remedy
 
 
+def test_ticks_that_wait_behind_a_long_task_are_not_blamed_on_beat():
+    findings = found(Queue("raft.a", ("celery@one",), waiting=7), is_driven=False)
+    assert list(findings) == ["not-driven", "worker-busy"]
+    for finding in findings.values():
+        assert "worker -Q raft.a -c 1" in finding.remedy
+        assert "beat" not in finding.remedy
+
+
 def test_beat_without_a_worker_fills_the_queue():
     findings = found(Queue("raft.a", waiting=7), is_driven=False)
     assert list(findings) == ["not-driven", "no-worker"]
@@ -140,6 +148,27 @@ def test_worker_is_found_for_its_queue_and_for_no_other(app):
     with start_worker(app, perform_ping_check=False, queues=["raft.b"], pool="solo"):
         eventually(lambda: inspect_queue("raft.b").consumers)
         assert inspect_queue("raft.a").consumers == ()
+
+
+@pytest.mark.long
+def test_ticks_that_a_busy_worker_has_prefetched_are_counted(app):
+    finish = threading.Event()
+
+    @app.task(name="report", shared=False)
+    def report():
+        finish.wait(60)
+
+    app.amqp.queues.select_add("raft.a")
+    with start_worker(app, perform_ping_check=False, queues=["raft.a"], pool="threads"):
+        try:
+            for _ in range(3):
+                report.apply_async(queue="raft.a")
+            with app.connection_for_read() as connection:
+                channel = connection.channel()
+                eventually(lambda: not channel.queue_declare("raft.a", passive=True).message_count)
+            eventually(lambda: inspect_queue("raft.a").waiting == 2)
+        finally:
+            finish.set()
 
 
 def test_ticks_that_nobody_takes_are_counted(app, monkeypatch):

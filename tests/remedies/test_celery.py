@@ -15,6 +15,7 @@ from demo_site import processes
 from tests.e2e.growing import Cluster, growing
 from tests.e2e.redis_server import Redis
 
+from .diagnosis import await_remedy
 from .operator import (
     REAL_NODES,
     SETTINGS,
@@ -30,6 +31,15 @@ pytestmark = [
         os.environ.get("RAFT_CONFIG_TEST_REDIS") != "1", reason="needs redis-server: see .ci/setup"
     ),
 ]
+
+LONG_TASK = """
+import time
+from demo_site.celery import app
+
+@app.task(name="report")
+def report():
+    time.sleep(600)
+"""
 
 ONE_BEAT = """
 from demo_site.celery import app
@@ -89,6 +99,19 @@ def test_waiting_ticks_are_taken_by_the_worker_that_the_doctor_names(nodes: Clus
     run(nodes, "a", "beat", "celery -A PROJECT beat")
     wait_for(lambda: "; 0 ticks" not in await_finding(nodes, "a", "no-worker")["text"])
     run(nodes, "a", "worker", await_finding(nodes, "a", "no-worker")["remedy"].split("`")[1])
+    check_healthy(nodes)
+
+
+@pytest.mark.follows("worker-busy")
+def test_ticks_behind_a_long_task_are_taken_by_the_worker_that_the_doctor_names(
+    nodes: Cluster,
+) -> None:
+    nodes.kill("a", processes.RAFT)
+    (nodes.cluster.node("a").folder / "busy.py").write_text(LONG_TASK)
+    run(nodes, "a", "call", "celery -A busy call report --queue reports")
+    run(nodes, "a", "busy", "celery -A busy worker -Q reports,raft.a -c 1 -n busy")
+    run(nodes, "a", "beat", "celery -A PROJECT beat")
+    run(nodes, "a", "worker", await_remedy(nodes, "a", "worker-busy").split("`")[1])
     check_healthy(nodes)
 
 

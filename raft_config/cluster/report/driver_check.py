@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
@@ -23,7 +23,7 @@ class Queue:
     consumers: tuple[str, ...] = ()
     """Workers that use it."""
     waiting: int = 0
-    """How many messages it has."""
+    """How many ticks wait: in the broker, or else in workers that have prefetched them."""
     problem: str = ""
     """Why the broker does not answer."""
 
@@ -43,12 +43,23 @@ def inspect_queue(name: str) -> Queue | None:
                 waiting = channel.queue_declare(name, passive=True).message_count
             asked = current_app.control.inspect(timeout=ANSWER_SECONDS, connection=connection)
             answers = asked.active_queues() or {}
+            consumers = sorted(
+                worker
+                for worker, queues in answers.items()
+                if name in [queue["name"] for queue in queues]
+            )
+            if consumers and not waiting:
+                asked.destination = consumers
+                waiting = _prefetched_ticks(name, asked.reserved() or {})
     except Exception as problem:  # noqa: BLE001 - each broker has errors of its own
         return Queue(name, problem=str(problem) or type(problem).__name__)
-    consumers = [
-        worker for worker, queues in answers.items() if name in [each["name"] for each in queues]
-    ]
-    return Queue(name, tuple(sorted(consumers)), waiting)
+    return Queue(name, tuple(consumers), waiting)
+
+
+def _prefetched_ticks(name: str, reserved: Mapping[str, Any]) -> int:
+    """A busy worker takes several messages for each of its processes out of the broker."""
+    tasks = [task for tasks in reserved.values() for task in tasks]
+    return sum((task.get("delivery_info") or {}).get("routing_key") == name for task in tasks)
 
 
 def check_driver(here: ClusterStatus, queue: Queue | None) -> Iterator[Finding]:
@@ -57,7 +68,9 @@ def check_driver(here: ClusterStatus, queue: Queue | None) -> Iterator[Finding]:
     if here.is_driven:
         kind = findings.DRIVER_LATE if here.is_late else findings.DRIVER
     late = int(here.lateness_seconds * 1000)
-    has_busy_worker = kind is findings.DRIVER_LATE and queue is not None and queue.consumers
+    consumers, waiting = (queue.consumers, queue.waiting) if queue else ((), 0)
+    is_blocked = bool(consumers and waiting and not here.is_driven)
+    has_busy_worker = is_blocked or (kind is findings.DRIVER_LATE and consumers)
     remedy = findings.TICKS_NEED_A_WORKER if has_busy_worker else ""
     yield kind("driver", remedy=remedy, node=here.node_id, age=here.driver_age_seconds, late=late)
     if queue is None:
@@ -65,6 +78,8 @@ def check_driver(here: ClusterStatus, queue: Queue | None) -> Iterator[Finding]:
     remedy = ""
     if queue.problem:
         kind = findings.BROKER_DOWN
+    elif is_blocked:
+        kind = findings.WORKER_BUSY
     elif queue.consumers:
         kind = findings.QUEUE if here.is_driven else findings.NO_BEAT
     elif here.is_driven:
@@ -75,6 +90,7 @@ def check_driver(here: ClusterStatus, queue: Queue | None) -> Iterator[Finding]:
     yield kind(
         "queue",
         remedy=remedy,
+        node=here.node_id,
         queue=queue.name,
         waiting=queue.waiting,
         problem=queue.problem,

@@ -92,6 +92,17 @@ NO_WORKER_NOR_BEAT: Final = noop(
     "Start a worker with `celery -A PROJECT worker -Q %(queue)s`, in addition to its other queues. "
     "Start celery beat as well: it has sent nothing."
 )
+WORKER_BUSY: Final = error(
+    "worker-busy",
+    noop("%(waiting)d ticks wait in the queue %(queue)s, whose workers are busy: %(workers)s."),
+    noop(
+        "Start a worker for its ticks alone: `celery -A PROJECT worker -Q raft.%(node)s -c 1 "
+        "-n ticks.%(node)s`. Then take that queue away from the other workers."
+    ),
+)
+"""Long tasks of the project occupy every process of the worker. Do not start another beat: it would
+run each periodic task of the project twice.
+"""
 NO_BEAT: Final = error(
     "no-beat",
     noop("No ticks arrive in the queue %(queue)s. Workers that wait for them: %(workers)s."),
@@ -100,4 +111,6 @@ NO_BEAT: Final = error(
         "serves several nodes, give it their ids: `beat_schedule('a', 'b')`."
     ),
 )
-"""Celery beat sends the ticks. Do not start more workers."""
+"""Celery beat sends the ticks. Do not start a second beat if one is running: it would run each
+periodic task of the project twice.
+"""
