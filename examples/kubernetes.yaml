@@ -37,7 +37,7 @@ metadata:
 spec:
   serviceName: shop-nodes
   replicas: 3
-  # The first pod alone is no majority, so it must not be waited for. Updates still go one by one.
+  # No pod of a new cluster is ready before all of them run. Updates still go one by one.
   podManagementPolicy: Parallel
   # A replaced pod has a new address, and the others may get its old one from the cluster's DNS cache
   # for 30 s. If the next pod were stopped meanwhile, there would be no majority.

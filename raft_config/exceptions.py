@@ -191,7 +191,8 @@ class UnsupportedCommandError(CommandError):
         if self.nodes:
             sentence = noop(
                 "This change needs protocol version %(needed)d, which these nodes are not known "
-                "to speak: %(nodes)s. Upgrade and start them, then try again."
+                "to speak: %(nodes)s. Upgrade them if they run an earlier release; otherwise "
+                "`raft_doctor` says why they do not answer."
             )
         super().__init__(sentence, needed=needed, agreed=agreed, nodes=", ".join(self.nodes))
 

@@ -148,6 +148,10 @@ class Journal:
                 self._measured.lateness_seconds = max(late, self._measured.lateness_seconds)
         self._planned = now + wait_seconds
 
+    def forget_next_tick(self) -> None:
+        """Do not measure how late the next tick is."""
+        self._planned = None
+
     def sample(self, load: Callable[[], NodeState | None]) -> None:
         """As driver, store a measurement if one is due; only then is the state loaded."""
         with self._lock:

@@ -259,6 +259,9 @@ class Node(BaseNode):
             if not as_standby:
                 version_file_of(self.config).note_driven()
                 self.journal.note_tick(now, wait, planned=planned)
+                if (seen := self.latest.seen) and (seen.is_alone or not seen.last_log_index):
+                    # The driver may now wait for peers to join, which delays no heartbeat.
+                    self.journal.forget_next_tick()
             self.sleep(wait)
 
     def sleep(self, seconds: float) -> None:

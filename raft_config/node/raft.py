@@ -22,6 +22,7 @@ from ..core.effects import Accepted, Effect, Refusal, Refused, Reply, error_for
 from ..core.events import (
     AllowLeadership,
     ApplyCommit,
+    Drain,
     Event,
     Fetch,
     MembershipChange,
@@ -109,6 +110,8 @@ class RaftNode(Node):
         self.wake()
         state = self._known_state()
         self.copies.require_original(state)
+        if state.is_only_voter:  # it may still name the last peer, which led until its removal
+            return self.node_id
         return state.leader_id or self.node_id
 
     def store(self, command: AnyCommand, timeout_seconds: float) -> int:
@@ -366,6 +369,9 @@ class RaftNode(Node):
         if state and not state.may_lead and not self.reachability.is_checked(state):
             # It was left alone, or PEERS or JOIN was removed, while the URL did not answer.
             state, _ = self.process(AllowLeadership(allowed=True))
+        if state and state.drained and state.is_only_voter:
+            # The last peer was removed while this node was drained, and nobody else can lead.
+            state, _ = self.process(Drain(drained=False))
         if state is None or self.due_in(state) <= 0:
             is_founder = state and state.configuration.members and not state.last_log_index
             if state and is_founder and not self.before_founding(state):

@@ -58,6 +58,11 @@ def begin_as_newcomer(alias: str, state: NodeState, *, unused: NodeState | None 
     return True
 
 
+def has_changes(alias: str) -> bool:
+    """Whether a setting was ever changed or scheduled. The package's own records do not count."""
+    return any(model.objects.using(alias).exists() for model in (Change, ScheduledChange))
+
+
 def _is_unused(alias: str, state: NodeState) -> bool:
     traces = (StoredValue, Change, AnsweredRequest, ScheduledChange)
     is_used = any(each.objects.using(alias).exists() for each in traces)

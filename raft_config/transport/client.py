@@ -154,6 +154,16 @@ class HttpTransport:
             "Correct the URL, or give this node a NODE_ID of its own."
         )
 
+    def certificate_expiry(self, receiver_id: str, base_url: str) -> float | None:
+        """Ping the peer; return when its certificate expires, if it has one. Raises as `call`."""
+        found: list[float | None] = []
+
+        def inspect(response: Response) -> None:
+            found.append(sessions.certificate_expiry(response))
+
+        self._post(receiver_id, base_url, "ping", b"{}", self.timeout_seconds, inspect=inspect)
+        return found[0]
+
     def close(self) -> None:
         with self._lock:
             for session in self._sessions.values():
@@ -174,7 +184,14 @@ class HttpTransport:
             raise kind(f"The reply from {base_url} was not used: {error}") from error
 
     def _post(
-        self, receiver_id: str, base_url: str, name: str, body: bytes, timeout_seconds: float
+        self,
+        receiver_id: str,
+        base_url: str,
+        name: str,
+        body: bytes,
+        timeout_seconds: float,
+        *,
+        inspect: Callable[[Response], None] | None = None,
     ) -> tuple[int, bytes]:
         """Return status and body of a reply that is proved to come from the receiver."""
         if not base_url:  # the leader was removed, and no other one is known yet
@@ -199,6 +216,8 @@ class HttpTransport:
         except sessions.SEND_ERRORS as error:
             raise _failure(self.signer.node_id, url, error) from error
         try:
+            if inspect is not None:
+                inspect(response)
             content = _read(url, response, MAX_BODY_BYTES if name in _LONG else MAX_REPLY_BYTES)
         finally:
             response.close()  # a connection whose reply was read to its end is kept all the same

@@ -19,6 +19,7 @@ never followed.
 
 from __future__ import annotations
 
+import ssl
 from collections.abc import Mapping
 from typing import Any, Final
 
@@ -170,6 +171,20 @@ def post(
 def _hide_redirect(response: Response, *_: Any, **__: Any) -> None:
     # Even if it does not follow a redirect, `requests` reads its whole body, which may be endless.
     response.headers.pop("Location", None)
+
+
+def certificate_expiry(response: Response) -> float | None:
+    """When the certificate of the server expires; None if none was verified.
+
+    Call it before the body is read.
+    """
+    raw: Any = response.raw
+    try:
+        # The connection no longer has its socket after "Connection: close", but the response does.
+        certificate = raw._fp.fp.raw._sock.getpeercert()  # noqa: SLF001 - no public way
+        return ssl.cert_time_to_seconds(certificate["notAfter"])
+    except (AttributeError, KeyError, TypeError):  # no TLS, or a session with its own adapter
+        return None
 
 
 def failure_of(error: Exception) -> tuple[type[PeerError], BaseException]:

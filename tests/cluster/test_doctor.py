@@ -15,7 +15,7 @@ from raft_config.exceptions import PeerRejectedError, PeerUnavailableError, Peer
 from raft_config.models import Node as NodeRow
 
 from ..cli.conftest import run
-from ..peers import GENERATION, adopt, append, from_peer, make_node
+from ..peers import GENERATION, adopt, append, elect, from_peer, make_node
 
 
 @pytest.fixture
@@ -170,6 +170,7 @@ def test_peer_that_refuses_says_itself_what_to_correct(well, monkeypatch, peers)
 
 
 def test_node_that_is_refused_is_not_advised_to_start_voters(node, peers, monkeypatch):
+    NodeRow.objects.filter(node_id=node.state.node_id).update(current_term=1)
     monkeypatch.setattr(peers, "call", lambda *_: fail(PeerRejectedError("Compare SECRETS."))())
     assert list(wrong("leader")) == ["refused-by-members"]
     assert "b, c" in text_of("refused-by-members")
@@ -230,6 +231,16 @@ def test_wiped_node_does_not_take_the_others_for_an_earlier_release(node, peers)
     assert wrong() == before
 
 
+def test_member_that_has_never_answered_is_not_taken_for_an_earlier_release(node, peers):
+    peers.down = {"c"}
+    elect(node)
+    peers.answers["probe"] = fail(PeerUnavailableError("slow"))
+    with override_settings(RAFT_CONFIG={"NOTIFY": [{"CALL": "builtins.repr", "NAME": "audit"}]}):
+        targets = get_config().notify
+    adopt(node).config = replace(node.config, notify=targets)
+    assert text_of("notify-needs-upgrade").endswith("have answered the leader: c.")
+
+
 def test_stopped_web_server_is_listed_before_its_consequence(node, peers):
     peers.answers["probe"] = peers.answers["ping"] = fail(PeerUnavailableError("refused"))
     peers.facts["b"] = {"role": "leader", "leader_id": "b", "up": ("b", "c")}
@@ -238,6 +249,7 @@ def test_stopped_web_server_is_listed_before_its_consequence(node, peers):
 
 
 def test_missing_leader_is_reported(node, peers):
+    NodeRow.objects.filter(node_id=node.state.node_id).update(current_term=1)
     peers.down = {"b", "c"}
     assert list(wrong("leader")) == ["no-quorum"]
     peers.down = {"c"}

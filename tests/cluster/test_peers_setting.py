@@ -83,18 +83,17 @@ def test_new_nodes_found_a_cluster_once_all_of_them_have_answered(start):
     assert campaigns(node)
 
 
-def test_new_nodes_found_a_cluster_without_one_that_stays_silent_and_say_so(start, caplog):
+def test_new_nodes_never_found_a_cluster_without_a_silent_one_and_say_so_once(start, caplog):
+    caplog.set_level("INFO", "raft_config")
     node = start(PEERS=URLS)
     node.transport.facts = {"b": NO_LOG}
     node.transport.down = {"c"}
     join_cluster()
-    assert not campaigns(node)
-    node.clock.skipped += join.FOUNDING_WAIT_SECONDS
-    assert campaigns(node)
-    assert (
-        "No answer from c: if a node there has settings of its own, there will be two"
-        in caplog.text
-    )
+    for _ in range(3):
+        node.clock.skipped += 3600
+        assert not campaigns(node)
+    assert caplog.text.count("waits for c before it founds a cluster") == 1
+    assert "c is down" in caplog.text
 
 
 def test_new_node_pauses_before_it_asks_again_after_a_timeout(start, monkeypatch):
@@ -175,8 +174,10 @@ def test_new_node_waits_for_a_silent_one_before_it_joins_one_without_settings(st
     node.transport.facts, node.transport.down = {"b": UNUSED}, {"c"}
     join_cluster()
     assert not campaigns(node)
+    node.clock.skipped += 3600
+    assert not campaigns(node)
     assert node.state.configuration.generation == GENERATION
-    node.clock.skipped += join.FOUNDING_WAIT_SECONDS
+    node.transport.facts["c"], node.transport.down = NO_LOG, set()
     assert not campaigns(node)
     assert node.state.configuration.generation == UNUSED["generation"]
 
@@ -284,7 +285,7 @@ def test_two_clusters_with_settings_stay_apart_and_the_log_says_what_to_do(start
         node.clock.skipped += join.RETRY_SECONDS
     assert config.LIMIT == 5
     assert caplog.text.count("There are several clusters: node a does not join b") == 1
-    assert "raft_recover --join URL" in caplog.text
+    assert "raft_doctor" in caplog.text
 
 
 def test_lone_node_keeps_its_id_when_the_settings_name_another_one(start):
@@ -383,8 +384,7 @@ def test_system_check_tells_how_peers_and_the_members_differ(start):
 
 
 def test_status_of_a_lone_node_names_the_peers_that_have_not_joined(start):
-    """They may have a cluster of their own, and this one looked healthy."""
     lead_alone(start())
-    start(PEERS=URLS)
+    start(PEERS=URLS).transport.down = {"b", "c"}
     (found,) = overview.read().findings
     assert (found.code, found.text[:16]) == ("peers-not-joined", "PEERS names b, c")

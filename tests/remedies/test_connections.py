@@ -145,6 +145,25 @@ def test_node_with_a_certificate_of_its_own_catches_up_with_the_common_one(
     await_health(servers, value)
 
 
+@pytest.mark.follows("certificate-expires")
+def test_certificate_that_expires_within_two_weeks_is_reported_until_it_is_renewed(
+    servers: Servers,
+) -> None:
+    own, proxy = servers.proxies["a"], servers.proxies["c"]
+    common = own.certificate.read_text()
+    make_certificate(proxy.certificate, "expiring", days=13)
+    own.certificate.write_text(common + proxy.certificate.read_text())  # node a trusts both
+    proxy.reload()
+    wait_for(lambda: "certificate-expires" in servers.manage("a", "raft_doctor").stdout)
+    said = servers.manage("a", "raft_doctor").stdout
+    assert "The certificate of node c expires soon" in said
+    assert "The certificate of node b is valid until" in said
+    for each in (own, proxy):
+        each.certificate.write_text(common)
+    proxy.reload()
+    await_health(servers, change(servers))
+
+
 @pytest.mark.follows("refused-by-members", "With `certificate verify failed`")
 def test_node_can_make_changes_once_it_trusts_the_issuer(servers: Servers) -> None:
     servers.configure("c", "del os.environ['SSL_CERT_FILE']")

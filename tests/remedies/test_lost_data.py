@@ -16,9 +16,20 @@ from benchmarks.nodes import wait_for
 from tests.e2e.growing import Cluster, growing
 
 from .diagnosis import PatientOperator, await_health, await_remedy, await_voters, run_commands
-from .operator import REAL_NODES, change, check, file_of, start, stop
+from .operator import REAL_NODES, change, check, edit_settings, file_of, start, stop
 
 pytestmark = REAL_NODES
+
+FOUNDS_AT_ONCE = """
+import sys
+from django.db.backends.signals import connection_created
+
+def found_at_once(**_):
+    if join := sys.modules.get("raft_config.cluster.operate.join"):
+        join.Joining._may_found = lambda self, state: True
+
+connection_created.connect(found_at_once)
+"""
 
 
 def backup(nodes: Cluster, *node_ids: str) -> None:
@@ -116,12 +127,14 @@ def test_wiped_node_that_had_joined_later_comes_back(setting: str, first: str) -
 
 @pytest.mark.follows("unknown-changes", "With `older-copy`")
 def test_only_copy_survives_a_wiped_majority_that_has_elected_a_leader(nodes: Cluster) -> None:
+    """An earlier release founded a cluster without a silent node; here that is patched in."""
     for number in range(10):
         change(nodes, "a", f"change {number}")
     wait_for(nodes.are_level)
     stop(nodes, *"abc")
     for each in "bc":
         nodes.wipe(each)
+        edit_settings(nodes, each, FOUNDS_AT_ONCE)
     start(nodes, *"bc")
     wait_for(nodes.leader, 120)
     start(nodes, "a")
@@ -132,7 +145,7 @@ def test_only_copy_survives_a_wiped_majority_that_has_elected_a_leader(nodes: Cl
     await_health(nodes, "change 9")
 
 
-@pytest.mark.follows("With `no-quorum`, if starting")
+@pytest.mark.follows("waits-for-peers")
 def test_backup_brings_the_settings_back_if_no_node_has_them(
     nodes: Cluster, tmp_path: Path
 ) -> None:
@@ -142,7 +155,7 @@ def test_backup_brings_the_settings_back_if_no_node_has_them(
     for each in "abc":
         nodes.wipe(each)
     start(nodes, "a")
-    await_remedy(nodes, "a", "no-quorum", "restore a backup with `raft_restore`")
+    await_remedy(nodes, "a", "waits-for-peers", "restore a backup with `raft_restore`")
     said = nodes.do("a", "raft_restore", file, "--yes")
     (command,) = re.findall(r"On each other node: (.+)", said)
     for each in "bc":

@@ -4,8 +4,10 @@
     PEERS    these nodes form a cluster; but if one of them has a cluster already, they join that
     URL      a member that has moved tells the others
 
-Two clusters of the same nodes would both accept changes. So a node without a log asks all others
-before it campaigns. A node that holds changes never forgets them by itself.
+Two clusters of the same nodes would both accept changes, and the new one would serve the defaults.
+So a node without a log campaigns only once every node in PEERS has answered that it is empty too.
+There is no timeout: a node that is down, or refuses us, may be the one with the settings. A node
+that holds changes never forgets them by itself.
 """
 
 from __future__ import annotations
@@ -27,18 +29,25 @@ from ...process.refresher import refresher_of
 from ...storage.rebuild import begin_as_newcomer
 from ...transport.calls import Position, read_reply
 from ..report.facts import Facts
-from ..report.survey import ask, ask_others
+from ..report.finding_types import as_sentence
+from ..report.survey import PeerAnswer, ask, ask_others
 
 logger = logging.getLogger("raft_config")
-
-FOUNDING_WAIT_SECONDS = 30.0
-"""How long nodes without a log wait for a silent one: it may have a cluster, and be restarting."""
 
 RETRY_SECONDS = 10.0
 """How often a member retries steps that are not urgent."""
 
+POLL_SECONDS = 1.0
+"""How often an empty node asks again while it waits for a peer."""
+
 PAUSE_SECONDS = 3.0
 """The pause after a peer has timed out, so that requests do not pile up on an overloaded one."""
+
+Founded = dict[str, Facts]
+"""The nodes in PEERS that have a cluster, by URL."""
+
+Unknown = dict[str, PeerAnswer]
+"""The nodes in PEERS that are silent or refuse us, by id."""
 
 
 def join_cluster() -> bool:
@@ -63,7 +72,6 @@ class Joining:
         self._problems = OngoingProblems()
         self._pause_deadline = 0.0
         self._retry_at = 0.0
-        self._wait_deadline: float | None = None
         self._chosen = ""
         """The generation that this process, rather than an operator, has decided to join."""
         self._has_compared_peers = self._is_url_known = False
@@ -83,10 +91,9 @@ class Joining:
         if node.monotonic() >= self._retry_at:
             self._retry_at = node.monotonic() + RETRY_SECONDS
             if state.is_alone and new_peers(node.config, state.configuration):
-                founded, silent = self._ask_peers()
-                generation = state.configuration.generation
-                if others := [each for each in founded if each.generation != generation]:
-                    self._join_one_of(others, silent, state)
+                founded, unknown = self._ask_peers()
+                if founded:
+                    self._join_one_of(founded, unknown, state)
             self._announce_url()
         return True
 
@@ -100,10 +107,10 @@ class Joining:
         config, generation = self._node.config, state.configuration.generation
         urls = [config.join]
         if not config.join:
-            founded, silent = self._ask_peers()
-            urls = [config.peers[each.node_id] for each in founded if each.generation == generation]
-            if founded and not urls and (not silent or not generation):
-                self._choose_again(founded, silent, state)
+            founded, unknown = self._ask_peers()
+            urls = [url for url, peer in founded.items() if peer.generation == generation]
+            if founded and not urls and (not unknown or not generation):
+                self._choose_again(founded, unknown, state)
                 return False
         problems, level = [], logging.INFO
         for url in urls:
@@ -135,14 +142,14 @@ class Joining:
             )
         return member_id
 
-    def _choose_again(self, founded: list[Facts], silent: list[str], state: NodeState) -> None:
+    def _choose_again(self, founded: Founded, unknown: Unknown, state: NodeState) -> None:
         """Handle the case that no peer is in the cluster that this node is waiting to join.
 
         That cluster's only node may have joined another one. An operator's choice is not
         overridden.
         """
         if state.configuration.generation in ("", self._chosen):
-            self._join_one_of(founded, silent, state)
+            self._join_one_of(founded, unknown, state)
             return
         why = (
             "its cluster: no node in PEERS belongs to it. To join theirs, run: manage.py "
@@ -150,22 +157,36 @@ class Joining:
         )
         self._log_once(logging.WARNING, f"Node {state.node_id} cannot join {why}")
 
-    def _should_keep_waiting(self) -> bool:
-        """Whether to keep waiting for silent nodes; the wait starts with the first call."""
-        now = self._node.monotonic()
-        if self._wait_deadline is None:
-            self._wait_deadline = now + FOUNDING_WAIT_SECONDS
-        return now < self._wait_deadline
-
-    def _ask_peers(self) -> tuple[list[Facts], list[str]]:
-        """Return the facts of the PEERS that have a cluster, and the ids of the silent ones."""
+    def _ask_peers(self) -> tuple[Founded, Unknown]:
+        """Ask the nodes in PEERS. Those that are in neither result have answered, and are empty."""
         config, asked_at = self._node.config, self._node.monotonic()
-        answers = ask_others(self._node, config.peers)
-        found = [each.facts for each in answers.values() if each.facts is not None]
-        silent = [node_id for node_id, each in answers.items() if each.facts is None]
-        if silent and self._node.monotonic() - asked_at >= config.rpc_timeout_seconds:
-            self._pause_deadline = self._node.monotonic() + PAUSE_SECONDS
-        return [each for each in found if each.members and each.commit_index], silent
+        founded: Founded = {}
+        unknown: Unknown = {}
+        for node_id, answer in ask_others(self._node, config.peers).items():
+            if answer.facts is None:
+                unknown[node_id] = answer
+            elif answer.facts.has_cluster:
+                founded[config.peers[node_id]] = answer.facts
+        if unknown:
+            now = self._node.monotonic()
+            has_timed_out = now - asked_at >= config.rpc_timeout_seconds
+            self._pause_deadline = now + (PAUSE_SECONDS if has_timed_out else POLL_SECONDS)
+        return founded, unknown
+
+    def _log_waiting(self, unknown: Unknown) -> None:
+        """Say whom this node waits for, and why. A node that is still starting is no warning."""
+        refuses = any(answer.refuses for answer in unknown.values())
+        names = ", ".join(unknown)
+        # The texts of errors vary, so they do not decide whether this is news.
+        if self._problems.begins("joining", f"waits for {names}, refused: {refuses}"):
+            logger.log(
+                logging.WARNING if refuses else logging.INFO,
+                "Node %s waits for %s before it founds a cluster, because the settings may be "
+                "there. %s",
+                self._node.node_id,
+                names,
+                " ".join(as_sentence(str(answer.error)) for answer in unknown.values()),
+            )
 
     def _may_found(self, state: NodeState) -> bool:
         return self._node.monotonic() >= self._pause_deadline and self._found_or_join(state)
@@ -178,20 +199,20 @@ class Joining:
             # PEERS was changed before the first start.
             begin_as_newcomer(node.config.database, first, unused=state)
             return False
-        founded, silent = self._ask_peers()
+        founded, unknown = self._ask_peers()
         generation = state.configuration.generation
-        if own := [each for each in founded if each.generation == generation]:
+        if own := {url: peer for url, peer in founded.items() if peer.generation == generation}:
             # A peer is in this node's own cluster. Its leader will send the log, unless this node
             # was removed or has lost its database.
-            url = node.config.peers[own[0].node_id]
-            if any(each.knows_another_database_of(node.node_id, state.incarnation) for each in own):
+            url, database = next(iter(own)), (node.node_id, state.incarnation)
+            if any(peer.knows_another_database_of(*database) for peer in own.values()):
                 self._log_once(
                     logging.WARNING,
                     f"Node {node.node_id} takes no part: the members expect a different database. "
                     f"If that one is lost, run on a member: manage.py raft_members remove "
                     f"{node.node_id}. Then on this one: manage.py raft_recover --join {url}",
                 )
-            elif not any(node.node_id in each.members for each in own):
+            elif not any(node.node_id in peer.members for peer in own.values()):
                 self._log_once(
                     logging.WARNING,
                     f"Node {node.node_id} was removed from the cluster. To add it again, run on "
@@ -199,36 +220,27 @@ class Joining:
                 )
             return False
         if founded:
-            self._join_one_of(founded, silent, state)
-            return False
-        if not silent:
-            return True
-        names = ", ".join(silent)
-        if self._should_keep_waiting():
-            self._log_once(
-                logging.INFO,
-                f"Node {node.node_id} waits for {names} before it founds a cluster, for up to "
-                f"{FOUNDING_WAIT_SECONDS:g} s",
-            )
-            return False
-        self._log_once(
-            logging.WARNING,
-            f"Node {node.node_id} founds a cluster with the nodes that answer. No answer from "
-            f"{names}: if a node there has settings of its own, there will be two clusters",
-        )
-        return True
+            self._join_one_of(founded, unknown, state)
+        elif unknown:
+            self._log_waiting(unknown)
+        return not (founded or unknown)
 
-    def _join_one_of(self, founded: list[Facts], silent: list[str], state: NodeState) -> None:
+    def _join_one_of(self, founded: Founded, unknown: Unknown, state: NodeState) -> None:
         """Join the one cluster that is in use; if none is, that of the first node by name.
 
         `state` is that of this node when the others were asked.
         """
         node = self._node
-        found = {each.generation: each for each in founded if each.is_in_use}
+        own = state.configuration.generation
+        others = [peer for peer in founded.values() if peer.generation != own]
+        if not others:
+            return
+        found = {peer.generation: peer for peer in others if peer.is_in_use}
         if not found:
-            if silent and self._should_keep_waiting():
-                return  # the settings may be there
-            first = min(founded, key=lambda each: each.node_id)
+            if unknown:
+                self._log_waiting(unknown)
+                return
+            first = min(others, key=lambda peer: peer.node_id)
             if state.last_log_index and node.node_id < first.node_id:
                 return  # the others join this node
             found = {first.generation: first}
@@ -239,8 +251,7 @@ class Joining:
         self._log_once(
             logging.WARNING,
             f"There are several clusters: node {node.node_id} does not join {names}, because "
-            "settings could be lost. Decide whose settings to keep. On each of the other nodes, "
-            "run: manage.py raft_recover --join URL, with the URL of the node to keep",
+            "settings could be lost. Run manage.py raft_doctor: it says how to keep them",
         )
 
     def _announce_url(self) -> None:

@@ -77,6 +77,7 @@ def _attempt(
     node: Node, operation: Operation, *, only_plan: bool, force: bool, seconds: float
 ) -> OperationPlan:
     node.wake()
+    node.lead_if_alone()
     state = node.state
     where = state.leader_id
     if operation.name in NODE_OPERATIONS:

@@ -152,7 +152,22 @@ def plan_recovery(node: Node) -> Recovery:
     others = _("does not have the database that the members expect")
     silent = {each: answers[each].problem or others for each in answers if each not in found}
     own = found[node.node_id]
-    return Recovery(own, found, silent, _refusal(configuration, own, left))
+    answered = [answer.facts for answer in answers.values() if answer.facts]
+    refusal = _refusal(configuration, own, left) or _settings_elsewhere(own, answered)
+    return Recovery(own, found, silent, refusal)
+
+
+def _settings_elsewhere(own: Facts, answered: Sequence[Facts]) -> str:
+    """A blank node must not begin a cluster beside one with settings: it would serve defaults."""
+    others = (facts for facts in answered if facts.generation != own.generation)
+    names = ", ".join(facts.node_id for facts in others if facts.has_cluster and not facts.is_blank)
+    if not (names and own.is_blank):
+        return ""
+    text = _(
+        "This node has no settings, but another cluster has (%s). Join that one: `raft_doctor` "
+        "shows the command."
+    )
+    return text % names
 
 
 def _refusal(configuration: Configuration, own: Facts, left: Sequence[Facts]) -> str:

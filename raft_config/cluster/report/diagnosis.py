@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Final
 
@@ -28,7 +28,15 @@ from .facts import Facts
 from .finding_types import Finding, Level
 from .machine_comparison import compare_machines
 from .observation import MemberOverview, Observation
-from .wrong_databases import how_to_recover, how_to_rejoin, older_copy, wrong_database
+from .survey import PeerAnswer
+from .wrong_databases import (
+    how_to_recover,
+    how_to_rejoin,
+    older_copy,
+    other_cluster,
+    other_clusters,
+    wrong_database,
+)
 
 SKEW_SECONDS = 1.0
 """A smaller difference between clocks is harmless: only ages and schedules depend on them."""
@@ -86,14 +94,63 @@ def diagnose(observed: Observation, probes: Probes | None = None) -> list[Findin
                 "url": each.member.address,
             }
             return [findings.REMOVED("node", **names)]
-    found = [*_this_node(observed, probes), *_clocks(observed)]
+    if found := _before_founding(observed, probes):
+        return found
+    found = [*_this_node(observed, probes), *_clocks(observed), *_outsiders(observed)]
     found += _differences(observed)
     for each in observed.nodes:
         found += _member(observed, each, probes)
     if observed.is_out_of_contact:
-        found.append(findings.MAY_BE_BEHIND("node", since=_time(observed.here.contact_at)))
+        found.append(findings.MAY_BE_BEHIND("node", since=local_time(observed.here.contact_at)))
     found.sort(key=lambda each: WORST_FIRST.index(each.level))
-    return [_summary(observed, probes), *found]
+    summary = _summary(observed, probes)
+    if observed.is_alone and summary.level is Level.OK:
+        # "This site runs alone" would hide that visitors of the other nodes get other values.
+        split = [finding for finding in found if finding.code == findings.OTHER_CLUSTER.code]
+        if split:
+            summary = found.pop(found.index(split[0]))
+    return [summary, *found]
+
+
+def _before_founding(observed: Observation, probes: Probes) -> list[Finding]:
+    """Why an empty node neither founds a cluster nor has joined one: see `operate.join`.
+
+    Nothing after its first election, if all peers are empty too, or if one is in its own cluster.
+    """
+    own = observed.own
+    peers = [peer for peer in observed.peers if peer[0] in observed.config.peers]
+    founded = [answer.facts for *_, answer in peers if answer.facts and answer.facts.has_cluster]
+    if own.term or own.write_fault or not observed.voters:
+        return []
+    if any(facts.generation == own.generation for facts in founded):
+        return []
+    unknown = [peer for peer in peers if peer[2].facts is None]
+    in_use = {facts.generation: facts for facts in founded if facts.is_in_use}
+    if len(in_use) > 1:
+        clusters = [other_cluster(observed, *peer) for peer in other_clusters(observed)]
+        summary = replace(clusters[0], remedy=_(findings.OTHER_CLUSTER.remedy), stops_changes=True)
+    elif in_use or (founded and not unknown):
+        member = next(iter(in_use.values()), founded[0])
+        summary = _not_a_member(observed, replace(probes, join=member))
+    elif unknown:
+        summary = findings.WAITS_FOR_PEERS("node", nodes=", ".join(peer[0] for peer in unknown))
+    else:
+        return []
+    found = [_no_answer(observed, *peer) for peer in unknown]
+    found += [*_own_url(observed, probes), *_condition(observed, own, probes)]
+    return [summary, *sorted(found, key=lambda finding: WORST_FIRST.index(finding.level))]
+
+
+def _outsiders(observed: Observation) -> Iterator[Finding]:
+    """The nodes in PEERS that are no members, and will not join by themselves."""
+    if not observed.voters:
+        return  # this node is still joining
+    for node_id, url, facts in other_clusters(observed):
+        if node_id in observed.outsiders:
+            yield other_cluster(observed, node_id, url, facts)
+    for node_id, answer in observed.outsiders.items():
+        if answer.refuses and node_id not in observed.configuration.removed:
+            yield _no_answer(observed, node_id, observed.config.peers[node_id], answer)
 
 
 def _differences(observed: Observation) -> Iterator[Finding]:
@@ -106,7 +163,7 @@ def _differences(observed: Observation) -> Iterator[Finding]:
         yield findings.DISAGREEMENT("values", nodes=", ".join(differing))
 
 
-def _time(at: float | None) -> str:
+def local_time(at: float | None) -> str:
     if at is None:
         return _("an unknown time")
     return f"{datetime.fromtimestamp(at, get_current_timezone()):%Y-%m-%d %H:%M:%S %Z}"
@@ -227,10 +284,7 @@ def _not_a_member(observed: Observation, probes: Probes) -> Finding:
 
 def _this_node(observed: Observation, probes: Probes) -> Iterator[Finding]:
     here = observed.here
-    if probes.own_url is not None:  # first, because it is the cause of others
-        remedy = findings.OTHER_SETTINGS if isinstance(probes.own_url, PeerRejectedError) else ""
-        problem = localized_message(probes.own_url)
-        yield findings.OWN_URL_FAILS("own URL", remedy=remedy, problem=problem)
+    yield from _own_url(observed, probes)  # first, because it is the cause of others
     if observed.leader_id and observed.leader_id != ETCD:
         term = observed.leader.term if observed.leader else here.term
         yield findings.LEADER("leader", leader=observed.leader_id, term=term)
@@ -243,7 +297,14 @@ def _this_node(observed: Observation, probes: Probes) -> Iterator[Finding]:
         kind = _OF_ROLLOUTS.get(each.verdict.outcome, findings.ROLLOUT_WAITS)
         if problem := each.waiting_for:
             yield kind("roll-out", name=each.name, node=here.node_id, problem=problem)
-    if probes.own_url is None and probes.is_own_url_known:
+
+
+def _own_url(observed: Observation, probes: Probes) -> Iterator[Finding]:
+    if probes.own_url is not None:
+        remedy = findings.OTHER_SETTINGS if isinstance(probes.own_url, PeerRejectedError) else ""
+        problem = localized_message(probes.own_url)
+        yield findings.OWN_URL_FAILS("own URL", remedy=remedy, problem=problem)
+    elif probes.is_own_url_known:
         kind = findings.OWN_URL if observed.config.url else findings.NO_URL_NEEDED
         yield kind("own URL", url=observed.config.url)
 
@@ -305,11 +366,7 @@ def _member(observed: Observation, each: MemberOverview, probes: Probes) -> Iter
     names = {"node": each.node_id, "url": each.member.address}
     facts = each.facts
     if facts is None:
-        kind = findings.NODE_SILENT if each.is_silent else findings.NODE_UNREACHABLE
-        kind = findings.NODE_REFUSES if each.refuses else kind
-        needs_leader = kind is findings.NODE_UNREACHABLE and observed.spare_voters < 0
-        remedy = findings.START_IT if needs_leader else ""
-        yield kind(subject, remedy=remedy, problem=each.problem, **names)
+        yield _no_answer(observed, each.node_id, each.member.address, each)
         return
     if not each.member.is_self:
         if (fault := wrong_database(observed, each, facts)) is not None:
@@ -324,6 +381,14 @@ def _member(observed: Observation, each: MemberOverview, probes: Probes) -> Iter
     if each.node_id in probes.stuck:
         yield findings.NODE_STUCK(subject, leader=observed.leader_id, **names)
     yield from _condition(observed, facts, probes)
+
+
+def _no_answer(observed: Observation, node_id: str, url: str, answer: PeerAnswer) -> Finding:
+    kind = findings.NODE_SILENT if answer.is_silent else findings.NODE_UNREACHABLE
+    kind = findings.NODE_REFUSES if answer.refuses else kind
+    lacks_leader = observed.spare_voters < 0 or not observed.own.last_log_index
+    remedy = findings.START_IT if kind is findings.NODE_UNREACHABLE and lacks_leader else ""
+    return kind(f"node {node_id}", remedy=remedy, problem=answer.problem, node=node_id, url=url)
 
 
 def _condition(observed: Observation, facts: Facts, probes: Probes) -> Iterator[Finding]:

@@ -28,17 +28,19 @@ from ...schema import DecryptionError, SchemaError
 from ...schema.encryption import key_ids
 from ...storage.write_faults import require_readable
 from ...transport.calls import Probe, read_reply
+from ...transport.client import HttpTransport
 from . import findings
-from .diagnosis import Probes, ReverseProbe, diagnose, with_protocol
+from .diagnosis import Probes, ReverseProbe, diagnose, local_time, with_protocol
 from .driver_check import inspect_queue
 from .facts import Facts
 from .finding_types import Finding, Level, as_sentence
 from .notify_check import check_notifications
 from .observation import Observation, combine
 from .overview import may_be_a_copy
-from .survey import ask, ask_all, ask_others, ping
+from .survey import ask, ask_all, ask_others, members_and_peers, ping
 
 STUCK_SECONDS = 3.0
+CERTIFICATE_WARNING_SECONDS = 14 * 24 * 3600
 
 
 def examine_cluster(node: Node) -> list[Finding]:
@@ -56,11 +58,11 @@ def _examine(node: Node) -> list[Finding]:
     with suppress(*CANNOT_TAKE_PART):  # the findings say so
         node.lead_if_alone()
     node.wake_and_wait()
-    observed = combine(node, ask_others(node))
+    observed = combine(node, ask_others(node, members_and_peers(node)))
     if observed.own.is_rolled_back:
         return diagnose(observed)
     found = [*diagnose(observed, _probe(node, observed)), *_check_project(node), *_check_values()]
-    found += check_notifications(node)
+    found += [*_check_certificates(node, observed), *check_notifications(node)]
     return [*found, *_check_etcd(node)] if isinstance(node, EtcdNode) else found
 
 
@@ -100,6 +102,22 @@ def _check_values() -> Iterator[Finding]:
                 yield findings.UNREADABLE_SCHEDULE(
                     name, problem=localized_message(error), name=name, id=planned.schedule_id
                 )
+
+
+def _check_certificates(node: Node, observed: Observation) -> Iterator[Finding]:
+    """When the certificate of each member that answers expires, that of this node included."""
+    if isinstance(node, EtcdNode) or not isinstance(node.transport, HttpTransport):
+        return
+    for member in observed.nodes:
+        node_id, url = member.node_id, node.address_of(member.node_id)
+        if member.facts is None or not url.lower().startswith("https:"):
+            continue
+        with suppress(RaftConfigError):  # other findings say that it does not answer
+            if expires_at := node.transport.certificate_expiry(node_id, url):
+                is_soon = expires_at - time.time() < CERTIFICATE_WARNING_SECONDS
+                kind = findings.CERTIFICATE_EXPIRES if is_soon else findings.CERTIFICATE
+                until = local_time(expires_at)
+                yield kind(observed.subject_of(node_id), node=node_id, url=url, until=until)
 
 
 def _probe(node: Node, observed: Observation) -> Probes:

@@ -9,10 +9,12 @@ from ... import __version__
 from ...core.configuration import Configuration
 from ...live.keys import lacks_key
 from ...live.writing.gate import approval_hash
+from ...models import AnsweredRequest
 from ...node.node import Node
 from ...schema.encryption import key_ids
 from ...storage.buckets import Tally
 from ...storage.machines.digests import StateDigest, stored_digests
+from ...storage.rebuild import has_changes
 from ...storage.tallies import Tallies
 from ...transport.auth import signer_for
 from ...transport.validation import NodeId
@@ -93,6 +95,19 @@ class Facts:
     without_tallies: tuple[str, ...] = ()
     """For etcd: the nodes that run such a release."""
 
+    has_changes: bool | None = None
+    """Whether people or programs may have stored anything; None from an earlier release."""
+
+    @property
+    def has_cluster(self) -> bool:
+        """Whether it belongs to a cluster that has been founded, if only to one of its own."""
+        return bool(self.members and self.commit_index)
+
+    @property
+    def is_blank(self) -> bool:
+        """Whether it has nothing but the defaults, and no history."""
+        return self.values_hash == 0 if self.has_changes is None else not self.has_changes
+
     @property
     def is_in_use(self) -> bool:
         """Whether there is something to lose in the cluster of this node."""
@@ -155,11 +170,19 @@ def describe(node: Node, here: status.ClusterStatus | None = None, *, trial: boo
         key_ids=key_ids(),
         approval_hash=approval_hash(),
         lacks_key=lacks_key(scheduled=True),
+        has_changes=_has_changes(node),
         members=tuple(configuration.by_id),
         member_incarnations=tuple(each.incarnation for each in configuration.members),
         write_fault=fault[0].value if (fault := node.storage.write_fault(trial=trial)) else "",
         up=tuple(each.node_id for each in here.members if each.is_up) if state.is_leader else (),
     )
+
+
+def _has_changes(node: Node) -> bool:
+    alias = node.config.database
+    # The commands of a project's state machines are not in the history.
+    has_commands = node.config.state_machines and AnsweredRequest.objects.using(alias).exists()
+    return bool(has_commands) or has_changes(alias)
 
 
 def survivors(configuration: Configuration, found: Iterable[Facts]) -> list[Facts]:

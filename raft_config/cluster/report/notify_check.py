@@ -39,7 +39,7 @@ def check_notifications(node: Node) -> Iterator[Finding]:
     with suppress(RaftConfigError):  # etcd does not answer, or a declaration is wrong
         older = node.older_members(REWRITE_VERSION).keys() - {node.node_id}
         if older and node.state.last_applied:  # an empty database knows no member's release
-            yield findings.NOTIFY_NEEDS_UPGRADE("notifications", nodes=", ".join(sorted(older)))
+            yield _held_by(node, older)
             return
         known = positions(node)
         for target in node.config.notify:
@@ -57,6 +57,14 @@ def check_notifications(node: Node) -> Iterator[Finding]:
                 seconds = time.time() - first.note.changed_at
                 if seconds > PATIENCE_SECONDS:
                     yield findings.NOTIFY_WAITS(name, target=name, minutes=seconds // 60)
+
+
+def _held_by(node: Node, older: set[str]) -> Finding:
+    """A member that has never answered counts as the oldest release, but may run this one."""
+    members = node.state.configuration.members
+    outdated = older - {member.node_id for member in members if not member.incarnation}
+    kind = findings.NOTIFY_NEEDS_UPGRADE if outdated else findings.NOTIFY_NEEDS_ANSWER
+    return kind("notifications", nodes=", ".join(sorted(outdated or older)))
 
 
 def notification_gauges(node: Node) -> tuple[bool, dict[str, bool]]:

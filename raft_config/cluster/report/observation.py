@@ -68,6 +68,16 @@ class Observation:
     is_out_of_contact: bool
     """Too few voters answer or are heard to know whether there are later changes."""
     rollouts: tuple[RolloutStatus, ...] = field(default=(), kw_only=True)
+    outsiders: Mapping[str, PeerAnswer] = field(default_factory=dict, kw_only=True)
+    """The answers of the nodes in PEERS that are not members."""
+
+    @property
+    def peers(self) -> list[tuple[str, str, PeerAnswer]]:
+        """The id, URL and answer of each other node that was asked, member or not."""
+        return [
+            *((peer.node_id, peer.member.address, peer) for peer in self.others),
+            *((name, self.config.peers[name], peer) for name, peer in self.outsiders.items()),
+        ]
 
     @property
     def others(self) -> tuple[MemberOverview, ...]:
@@ -143,6 +153,9 @@ def observe(
     configuration: Configuration,
 ) -> Observation:
     """Decide who leads, is up and is behind. It is pure; `answers` has this node's facts too."""
+    outside = config.peers.keys() - configuration.by_id.keys() - {here.node_id}
+    outsiders = {node_id: answer for node_id, answer in answers.items() if node_id in outside}
+    answers = {node_id: answer for node_id, answer in answers.items() if node_id not in outside}
     facts = {node_id: each.facts for node_id, each in answers.items() if each.facts is not None}
     counting = {
         node_id: each
@@ -184,7 +197,15 @@ def observe(
         )
     own = facts[here.node_id]
     return Observation(
-        config, here, own, configuration, tuple(nodes), leader_id, is_leader_slow, is_out_of_contact
+        config,
+        here,
+        own,
+        configuration,
+        tuple(nodes),
+        leader_id,
+        is_leader_slow,
+        is_out_of_contact,
+        outsiders=outsiders,
     )
 
 

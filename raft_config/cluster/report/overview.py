@@ -97,7 +97,9 @@ def overview_of(observed: Observation, *more: Finding) -> ClusterOverview:
         return ClusterOverview(
             **vars(replace(observed, nodes=(), leader_id=None)), summary=summary, findings=()
         )
-    missing = new_peers(observed.config, observed.configuration)
+    explained = {finding.subject for finding in (summary, *others)}
+    new = new_peers(observed.config, observed.configuration)
+    missing = [node_id for node_id in new if observed.subject_of(node_id) not in explained]
     has_peers = (
         observed.nodes and observed.config.engine != ETCD and not observed.is_between_engines
     )

@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from dataclasses import dataclass
 
+from ...conf import ETCD
 from ...conf.translation import localized_message
 from ...exceptions import (
     PeerSilentError,
@@ -118,6 +119,16 @@ def ask_others(node: Node, urls: Mapping[str, str] | None = None) -> dict[str, P
     return collect(begin_survey(node, node.config.rpc_timeout_seconds, urls))
 
 
+def members_and_peers(node: Node) -> dict[str, str]:
+    """The URLs that a diagnosis asks: a node in PEERS that is no member may have a cluster too."""
+    state, config = node.state, node.config
+    members = {node_id: node.address_of(node_id) for node_id in state.configuration.by_id}
+    if config.engine == ETCD or ETCD in members:
+        return members
+    # Until there is a log, no URL has been agreed on.
+    return {**config.peers, **members} if state.last_log_index else {**members, **config.peers}
+
+
 def ask_all(node: Node) -> dict[str, PeerAnswer]:
     """The answers of all members, this node included."""
     answers = ask_others(node)
@@ -139,10 +150,11 @@ _last = _LastSurvey()
 
 
 def recent_survey(node: Node) -> dict[str, PeerAnswer]:
-    """The answers of all other members, at most a second old; takes less than a second."""
+    """The answers of `members_and_peers`, at most a second old; takes less than a second."""
     with _last.lock:  # others who ask meanwhile get the same answers
         if _last.node is not node or time.monotonic() - _last.at > REPEAT_SECONDS:
             node.wake()
-            _last.answers = collect(begin_survey(node, PAGE_SECONDS), PAGE_SECONDS)
+            futures = begin_survey(node, PAGE_SECONDS, members_and_peers(node))
+            _last.answers = collect(futures, PAGE_SECONDS)
             _last.node, _last.at = node, time.monotonic()
         return _last.answers

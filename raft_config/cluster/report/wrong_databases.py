@@ -19,10 +19,12 @@ def wrong_database(observed: Observation, each: MemberOverview, facts: Facts) ->
         return older_copy(observed, facts)
     if each.follows_etcd:
         return findings.MOVE_UNFINISHED(subject, **names)
-    if facts.is_newcomer and not facts.generation:  # it takes that of the cluster that adds it
-        facts = replace(facts, generation=observed.own.generation)
+    if (facts.is_newcomer and not facts.generation) or (facts.members and not facts.last_log_index):
+        # It is empty, and has no cluster yet. With another generation, it will ask to join ours.
+        is_newcomer = facts.is_newcomer or facts.generation != observed.own.generation
+        facts = replace(facts, generation=observed.own.generation, is_newcomer=is_newcomer)
     if facts.generation != observed.own.generation:
-        return _other_cluster(observed, each, facts)
+        return other_cluster(observed, each.node_id, each.member.address, facts)
     if not has_known_database(observed.configuration, facts):
         remedy, places = how_to_rejoin(observed, each.node_id)
         if facts.is_newcomer and remedy == findings.REJOIN:
@@ -40,27 +42,65 @@ def older_copy(observed: Observation, facts: Facts) -> Finding:
     return findings.OLDER_COPY(observed.subject_of(facts.node_id), remedy=remedy, **places)
 
 
-def _other_cluster(observed: Observation, each: MemberOverview, facts: Facts) -> Finding:
-    """Two clusters. If this one has ended or never had a setting, the choice is clear."""
-    remedy = ""
-    is_over = observed.leader_id is None or not observed.own.values_hash
-    if is_over and _leads_another_cluster(facts, observed.own):
+def other_cluster(observed: Observation, node_id: str, url: str, facts: Facts) -> Finding:
+    """Two clusters. The nodes of both name the same one to keep, or all say to compare them."""
+    own, remedy, joining = observed.own, "", observed.own.node_id
+    if _should_join(observed, facts):
         remedy = findings.REJOIN_AFTER_RECOVERY
+    elif _gives_way(facts, to=_own_facts(observed)):
+        remedy, joining, url = findings.REJOIN_AFTER_RECOVERY, node_id, observed.config.url
     return findings.OTHER_CLUSTER(
-        f"node {each.node_id}",
+        f"node {node_id}",
         remedy=remedy,
-        node=each.node_id,
-        own=observed.own.node_id,
-        url=each.member.address,
+        node=node_id,
+        own=joining,
+        url=url,
         theirs=facts.last_log_index,
-        ours=observed.own.last_log_index,
+        ours=own.last_log_index,
     )
 
 
-def _leads_another_cluster(facts: Facts, own: Facts) -> bool:
-    """Whether it leads another cluster, with a log that is at least as long as this node's."""
-    is_another = facts.role == "leader" and facts.generation != own.generation
-    return is_another and facts.last_log_index >= own.last_log_index > 0
+def other_clusters(observed: Observation) -> list[tuple[str, str, Facts]]:
+    """The id, URL and facts of each member or node in PEERS that has another cluster."""
+    return [
+        (node_id, url, answer.facts)
+        for node_id, url, answer in observed.peers
+        if answer.facts
+        and answer.facts.has_cluster
+        and answer.facts.generation != observed.own.generation
+    ]
+
+
+def _own_facts(observed: Observation) -> Facts:
+    """With the leader that the members confirm: a node without a driver does not miss its own."""
+    return replace(observed.own, leader_id=observed.leader_id or "")
+
+
+def _should_join(observed: Observation, facts: Facts) -> bool:
+    """Whether this node should join that node's cluster, and not a third one with settings."""
+    if facts.is_blank and not all(other.is_blank for *_, other in other_clusters(observed)):
+        return False
+    return _gives_way(_own_facts(observed), to=facts)
+
+
+def _gives_way(facts: Facts, *, to: Facts) -> bool:
+    """Whether the first of two clusters can be given up for the other; never true both ways."""
+    if not to.has_cluster:
+        return False
+    if facts.is_blank != to.is_blank:
+        return facts.is_blank
+    if facts.is_blank:  # nothing to lose, so let the fewest nodes move
+        first, second = ((bool(f.leader_id), len(f.members), f.generation) for f in (facts, to))
+        return first < second
+    # The first one has ended, and the other was recovered from it.
+    return bool(to.leader_id) and not facts.leader_id and to.last_log_index >= facts.last_log_index
+
+
+def _how_to_join_another(observed: Observation) -> tuple[str, dict[str, str]] | None:
+    for _, url, facts in other_clusters(observed):
+        if _should_join(observed, facts):
+            return findings.REJOIN_AFTER_RECOVERY, {"url": url}
+    return None
 
 
 def how_to_rejoin(observed: Observation, node_id: str) -> tuple[str, dict[str, str]]:
@@ -75,14 +115,13 @@ def how_to_rejoin(observed: Observation, node_id: str) -> tuple[str, dict[str, s
             "leader": observed.leader.node_id,
             "url": address[observed.leader.node_id],
         }
-    for each in observed.others:
-        if each.facts and _leads_another_cluster(each.facts, observed.own):
-            return findings.REJOIN_AFTER_RECOVERY, {**places, "url": address[each.node_id]}
+    if step := _how_to_join_another(observed):
+        return step[0], {**places, **step[1]}
     sound = observed.sound_voters
     if observed.configuration.is_majority(sound):
         return findings.LEADER_FIRST, {**places, "survivor": sound[0]}
     remedy, more = how_to_recover(observed)
-    return remedy, {**places, **more}
+    return remedy, {**more, **places}
 
 
 def how_to_recover(observed: Observation) -> tuple[str, dict[str, str]]:
@@ -90,6 +129,10 @@ def how_to_recover(observed: Observation) -> tuple[str, dict[str, str]]:
     down = ", ".join(each.node_id for each in observed.voters if each.facts is None)
     survivor = next(iter(observed.survivors), observed.own)
     places = {"down": down, "survivor": survivor.node_id}
+    if step := _how_to_join_another(observed):
+        return step[0], {**places, **step[1], "own": observed.own.node_id}
+    if not all(facts.is_blank for *_, facts in other_clusters(observed)):
+        return findings.OTHER_CLUSTER.remedy, places  # a recovery would make a third one
     if not survivor.last_log_index:
         return findings.NOTHING_TO_RECOVER, places
     return findings.NO_QUORUM.remedy if down else findings.RECOVER, places

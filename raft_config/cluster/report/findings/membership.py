@@ -19,6 +19,22 @@ NOT_A_MEMBER: Final = warning(
 """This is normal for a new node during its first seconds. Do not send visitors to it yet: it shows
 the defaults.
 """
+WAITS_FOR_PEERS: Final = error(
+    "waits-for-peers",
+    noop(
+        "This node is empty, and waits for %(nodes)s: the settings may be there. A new cluster "
+        "begins only when every node in PEERS has answered that it is empty too."
+    ),
+    noop(
+        "Start them with the same PEERS and SECRETS; the other findings say what fails. Only if "
+        "they are lost for good, restore a backup with `raft_restore`."
+    ),
+    stops_changes=True,
+)
+"""This is normal until the last node has started. To begin without a node that never had settings,
+leave it out of `PEERS` on all nodes, and add it later. Do not leave out your old server, and do not
+run `raft_recover`: the new cluster would serve the defaults.
+"""
 NOTHING_TO_JOIN: Final = noop(
     "Set RAFT_CONFIG['JOIN'] to the URL of a member and start the driver, `raft_node`; or run "
     "`raft_recover --join` with that URL."

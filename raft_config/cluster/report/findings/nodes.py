@@ -89,8 +89,8 @@ DRAINED: Final = warning(
     noop("Node %(node)s is drained: it will not lead."),
     noop("If its driver is stopped, start it. Otherwise: `manage.py raft_drain %(node)s --off`"),
 )
-"""It still votes and stores changes. Stopping a driver drains its node until it starts again. Do
-not drain all voters.
+"""It still votes and stores changes. Stopping a driver drains its node until a driver runs again.
+Do not drain all voters.
 """
 SAME_SECRETS: Final = ok("same-secrets", noop("Node %(node)s has the same SECRETS."))
 OTHER_SECRETS: Final = warning(
@@ -135,8 +135,8 @@ PEERS_NOT_JOINED: Final = warning(
     noop("PEERS names %(nodes)s, which this cluster does not have as members."),
     noop("Start them. If they are running and do not join, run `raft_doctor` on them."),
 )
-"""This is normal while new nodes start. If it lasts, they may have a cluster of their own. Do not
-empty their databases before you have compared their settings.
+"""This is normal while new nodes start. Do not empty their databases: `raft_doctor` says if they
+have settings of their own.
 """
 
 EXPECTED_DURING_A_DEPLOY: Final = frozenset(
@@ -182,6 +182,18 @@ WAY_BACK_UNKNOWN: Final = unknown(
     noop("Run `raft_doctor` again in a moment."),
 )
 """The node was too busy to check. Do not change the network because of this alone."""
+
+CERTIFICATE: Final = ok(
+    "certificate", noop("The certificate of node %(node)s is valid until %(until)s.")
+)
+CERTIFICATE_EXPIRES: Final = warning(
+    "certificate-expires",
+    noop("The certificate of node %(node)s expires soon, at %(until)s."),
+    noop("Renew the certificate of %(url)s, and reload the server that presents it."),
+)
+"""`raft_doctor` warns two weeks ahead. Once it has expired, no other node sends messages to that
+one. Do not wait if the nodes share a certificate: all changes would stop at once.
+"""
 
 # -- clocks
 

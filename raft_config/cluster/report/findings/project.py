@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 from ....exceptions import noop
@@ -101,6 +102,11 @@ NOTIFY_NEEDS_UPGRADE: Final = warning(
 """An earlier release cannot store how far the messages were sent. Do not expect messages for the
 changes that are made before a target has begun.
 """
+NOTIFY_NEEDS_ANSWER: Final = replace(
+    NOTIFY_NEEDS_UPGRADE,
+    text=noop("No notifications are sent until these nodes have answered the leader: %(nodes)s."),
+    remedy=noop("See the findings about those nodes."),
+)
 OF_NOTIFICATIONS: Final = (
     *(NOTIFY_FAILS, NOTIFY_GONE, NOTIFY_REFUSED, NOTIFY_WRONG),
     *(NOTIFY_WAITS, NOTIFY_MUTED, NOTIFY_NEEDS_UPGRADE),
