@@ -31,6 +31,7 @@ from raft_config.transport.client import transport_for
 from ..peers import SECRETS, URLS, adopt, put
 
 STEP_SECONDS = 0.4
+CAUSED_BY_THE_TEST = ("not-driven", "clock-ahead", "clock-behind")
 IN_CLUSTER = {"PEERS": URLS, "SECRETS": SECRETS}
 
 
@@ -151,13 +152,11 @@ class Sites:
         return found
 
     def findings(self, node_id):
-        """Those of the cluster page and raft_doctor, except about the driver and clock of a test."""
+        """Those of the cluster page and raft_doctor, except about the driver and the clock."""
         with self.on(node_id):
             found = overview.read()
         findings = (found.summary, *found.findings)
-        return [
-            finding for finding in findings if finding.code not in ("not-driven", "clock-ahead")
-        ]
+        return [finding for finding in findings if finding.code not in CAUSED_BY_THE_TEST]
 
     # -- time and the network
 

@@ -8,6 +8,7 @@ import pytest
 
 from raft_config import cluster
 from raft_config.cluster.operate import recovery
+from raft_config.cluster.operate.backup import take_backup
 from raft_config.cluster.operate.join import Joining
 from raft_config.cluster.report.finding_types import Level
 from raft_config.core.events import Drain
@@ -213,6 +214,38 @@ def test_machines_that_have_run_alone_wait_for_the_old_server_too(sites):
     assert all(node.state.is_alone for node in sites.running.values())
     sites.start("a")
     await_one_cluster(sites)
+
+
+@pytest.mark.long
+def test_old_server_that_gets_a_new_database_restores_its_backup_before_it_starts(sites):
+    with sites.on("a") as node:
+        backup = take_backup(node)
+    sites.start("b")
+    sites.start("c")
+    wait(sites)
+    sites.replace("a")
+    sites.start("a")
+    with sites.on("a") as node:
+        recovery.restore_backup(node, backup)
+    await_one_cluster(sites)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("last", "ac")
+def test_cluster_shrinks_to_one_server_by_the_steps_of_the_manual(sites, last):
+    for node_id in "abc":
+        sites.start(node_id)
+    await_one_cluster(sites)
+    leaving = sorted({*"abc"} - {last}, reverse=True)
+    for node_id in leaving:
+        operate(sites, last, "raft_members", "remove", node_id)
+    for node_id in leaving:
+        sites.stop(node_id)
+    sites.start(last, {})
+    assert sites.served() == {last: REAL}
+    sites.set(last, OTHER)
+    assert sites.served() == {last: OTHER}
+    assert [finding.code for finding in sites.findings(last) if finding.remedy] == []
 
 
 @pytest.mark.long
