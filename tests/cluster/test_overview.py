@@ -34,7 +34,9 @@ def node(one_of_three):
 
 
 def said(node_id, **more):
-    return PeerAnswer(Facts(**{**facts(node_id), **more}), offset_seconds=0.0)
+    sent = facts(node_id)
+    sent["tallies"] = tuple(sent.pop("counts"))
+    return PeerAnswer(Facts(**{**sent, **more}), offset_seconds=0.0)
 
 
 DOWN = PeerAnswer(error=PeerUnreachableError("connection refused"))
