@@ -150,6 +150,13 @@ EXAMPLES = [
     (JSON, "null", None),
 ]
 
+# The admin has inputs of its own for these, so its advice differs.
+IN_ADMIN = {
+    "2026-10-25T02:30": Refused("This time occurs twice in Europe/Berlin."),
+    "soon": Refused("Enter a number, and choose its unit."),
+    "{a: 1}": Refused("Line 1: This is not valid JSON."),
+}
+
 
 # What programs send as JSON, to the API. All values have a text too, and are in EXAMPLES.
 IN_JSON = [
@@ -178,8 +185,10 @@ IN_JSON = [
 def through_admin(text):
     page = "/admin/raft_config/storedvalue/edit/?name=VALUE"
     client = signed_in()
-    form = read_form(client.get(page).content.decode())
-    response = client.post(page, {**form, "value-VALUE": text.replace("\n", "\r\n")})
+    with timezone.override(BERLIN):  # only the admin reads a time in the zone of its user
+        form = read_form(client.get(page).content.decode())
+        form |= {"value-VALUE": text.replace("\n", "\r\n"), "value-VALUE-unit": "s"}
+        response = client.post(page, form)
     assert response.status_code == HTTPStatus.FOUND, response.content.decode()
 
 
@@ -290,6 +299,8 @@ def test_text_has_the_same_meaning_at_every_door(site, setting, text, expected):
     found["environment"] = in_environment(text)
     if setting.kind.stored != "json":
         found["default"] = as_default(setting, text)
+    if text in IN_ADMIN:
+        assert agrees(found.pop("through_admin"), IN_ADMIN[text])
     assert {door: each for door, each in found.items() if not agrees(each, expected)} == {}
 
 
