@@ -163,7 +163,7 @@ class Codec(Generic[T]):
         if self.default is None or self.kind_name == "json":
             return True
         if schema.form_fields.is_factory(self.type):
-            return schema.form_fields.is_none_when_empty(self.type)
+            return schema.form_fields.is_none_when_empty(self.type, self.kind_name)
         return schema.registry.without_none(self.type) is not self.type
 
     @cached_property
@@ -428,7 +428,8 @@ class Codec(Generic[T]):
             return value
         # A project's choice field takes its keys, although it may give them as strings.
         is_key = isinstance(field, forms.ChoiceField) and self.offered_choices is None
-        given = value if is_key else self._acceptable(value)
+        is_json_number = isinstance(field, forms.JSONField) and isinstance(value, int | float)
+        given = value if is_key or is_json_number else self._acceptable(value)
         return schema.form_fields.cleaned(field, given, self.kind_name)
 
     def _cleaned_offline(self, value: Any) -> Any:

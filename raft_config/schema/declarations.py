@@ -20,6 +20,7 @@ from ..exceptions import ConfigurationError, SchemaError
 from .constance import fieldset_problems, file_kind, groups_of, named_field
 from .declarative import Settings, attributes, place_of, registry
 from .fields import are_lazy
+from .form_fields import cleaned_if_valid, is_factory
 from .setting import Setting
 from .strict_json import has_translation
 from .text import as_earlier_duration
@@ -203,9 +204,12 @@ def _with_clean_default(setting: Setting, *, is_checked: bool) -> Setting:
     try:
         cleaned = setting.clean_offline(setting.default)
     except ValidationError as error:
-        with suppress(SchemaError):
-            if not is_checked:  # constance validates only new values
-                return replace(setting, default=setting.decode(setting.encode(setting.default)))
+        if not is_checked:  # constance validates only new values
+            default = setting.default
+            if is_factory(setting.type):  # its field may take another type, such as 5 for "5"
+                default = cleaned_if_valid(setting.type, default)
+            with suppress(SchemaError):
+                return replace(setting, default=setting.decode(setting.encode(default)))
         problem = " ".join(error.messages).rstrip(".")
         raise SchemaError(f"has a default that is not valid: {problem}") from error
     is_translated = kind.stored == "json" and has_translation(setting.default)

@@ -8,6 +8,7 @@ Every read needs the type, so that is found with a `sample_field`, which has no 
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
@@ -18,7 +19,7 @@ from django.core.exceptions import ValidationError
 from django.utils.translation import gettext_lazy as _
 
 from ..exceptions import SchemaError
-from .fields import are_lazy, setting_field
+from .fields import SettingField, are_lazy, choice_keys, setting_field
 from .kinds import Kind
 from .offline import QueryRefusedError, refusing_queries
 from .registry import KINDS, kind_of_value
@@ -62,7 +63,10 @@ def kind_of_factory(factory: Factory, default: object) -> str:
     for unstorable, problem in _NOT_STORABLE.items():
         if isinstance(field, unstorable):
             raise SchemaError(f"has the values of {type(field).__name__}: {problem}")
-    if default is None:
+    is_empty = default is None or (default == "" and not field.required)
+    if is_empty and isinstance(field, forms.TypedChoiceField):
+        found: str | None = _kind_of_choices(field)
+    elif default is None:
         found = next((name for each, name in _KINDS_OF_FIELDS if isinstance(field, each)), None)
     elif isinstance(default, list | dict) and _is_plain_text(field):
         found = kind_of_value(default)
@@ -76,6 +80,15 @@ def kind_of_factory(factory: Factory, default: object) -> str:
             "its values are stored: give another default, or register_kind() their type"
         )
     return found
+
+
+def _kind_of_choices(field: forms.TypedChoiceField) -> str:
+    """The kind of what `coerce` makes of a choice. Lazy choices are not fetched: "1" stands in."""
+    keys = ["1"] if are_lazy(field.choices) else choice_keys(field.choices)
+    key = next((key for key in keys if key not in field.empty_values), "")
+    with suppress(Exception, QueryRefusedError), refusing_queries():  # a project's own `coerce`
+        return kind_of_value(field.coerce(str(key))) or "str"
+    return "str"
 
 
 def kind_with_field(factory: Factory, name: str) -> Kind:
@@ -107,12 +120,16 @@ def kind_with_field(factory: Factory, name: str) -> Kind:
     return replace(kind, field=build, accepts=accepts, reads=reads, may_be_blank=False)
 
 
-def is_none_when_empty(factory: Factory) -> bool:
-    """Whether the field may be left empty, and then gives None, as a number's does."""
+def is_none_when_empty(factory: Factory, kind_name: str) -> bool:
+    """Whether the field may be left empty, and that means None, as it does for a number."""
     try:
         field = sample_field(factory)
         with refusing_queries():
-            return field is not None and field.clean("") is None
+            if field is None:
+                return False
+            empty = field.clean("")
+            is_typed = isinstance(field, forms.TypedChoiceField) and kind_name != "str"
+            return empty is None or (is_typed and empty == "")
     except (Exception, QueryRefusedError):  # noqa: BLE001 - a project's own field, given what it may not expect
         return False
 
@@ -122,7 +139,11 @@ def cleaned(field: forms.Field, value: object, kind_name: str = "str") -> Any:
     if isinstance(field, forms.MultiValueField):
         return _compressed(field, _whole_value(value, kind_name))
     if isinstance(field, forms.MultipleChoiceField):
+        if value and isinstance(value, str) and _takes_only_lists(field):
+            value = [value]  # one key, which the widget shows as chosen
         return field.clean(_whole_value(value, kind_name))
+    if isinstance(field, forms.JSONField) and value in ([], (), {}):
+        return field.clean(json.dumps(value))  # it would take the value itself for no input
     try:
         return field.clean(value)
     except (AttributeError, TypeError):
@@ -189,6 +210,14 @@ def _is_plain_text(field: forms.Field | None) -> bool:
     """Whether the field gives the text as it was typed."""
     given = forms.Field if field is None else type(field)
     return given.to_python is forms.CharField.to_python and given.clean is forms.Field.clean
+
+
+def _takes_only_lists(field: forms.MultipleChoiceField) -> bool:
+    """Whether it cleans as Django's does. A project's subclass may give a string a meaning."""
+    methods = ("clean", "to_python", "prepare_value")
+    classes = [base for base in type(field).__mro__ if base is not SettingField]
+    own = [base for base in classes if not base.__module__.startswith("django.forms.")]
+    return not any(method in vars(base) for base in own for method in methods)
 
 
 def _makes_list(field: forms.Field) -> bool:

@@ -65,6 +65,8 @@ def require_json(value: object, depth: int = 0) -> None:
         raise too_deep()
     if isinstance(value, dict):
         for key, each in value.items():
+            if not isinstance(key, str):
+                raise SchemaError(noop("has a key that is not text; put the key in quotes"))
             require_text(key)
             require_json(each, depth + 1)
     elif isinstance(value, list | tuple):

@@ -305,3 +305,46 @@ def test_form_field_decides_the_type_although_it_needs_a_table(declare):
     )
     wanted = {"TEXT": "1", "MADE": "1", "NUMBER": 1, "PRICE": Decimal("0.5")}
     assert repr(config.all()) == repr(wanted)
+
+
+# -- Django's own form fields
+
+
+def optional(field_class, **options):
+    return lambda: field_class(required=False, **options)
+
+
+OPTIONAL_NUMBER = optional(forms.TypedChoiceField, choices=[("", "-"), (1, "One")], coerce=int)
+OPTIONAL_ROW = optional(forms.TypedChoiceField, choices=lambda: [(7, "Seven")], coerce=int)
+SEVERAL = optional(forms.MultipleChoiceField, choices=[("a", "A"), ("b", "B")])
+
+
+@pytest.mark.parametrize(
+    ("default", "field", "value"),
+    [
+        ({}, optional(forms.JSONField), {"a": 1}),
+        ({"a": 1}, optional(forms.JSONField), {}),
+        (["a"], optional(forms.JSONField), []),
+        (None, optional(forms.JSONField), 5),
+        (None, OPTIONAL_NUMBER, 1),
+        (None, OPTIONAL_ROW, 7),
+        (1, OPTIONAL_NUMBER, None),
+    ],
+)
+def test_setting_takes_each_value_that_its_form_field_gives(declare, default, field, value):
+    declare(VALUE=Setting(default, type=field))
+    assert repr(config.VALUE) == repr(default)
+    config.VALUE = value
+    assert repr(config.VALUE) == repr(value)
+
+
+def test_one_key_as_the_default_of_several_choices_is_a_list(declare):
+    declare(VALUE=Setting("a", type=SEVERAL))
+    assert config.VALUE == ["a"]
+    config.VALUE = ["a", "b"]
+    assert config.VALUE == ["a", "b"]
+
+
+def test_dict_with_numbers_as_keys_is_refused_with_advice():
+    with pytest.raises(ValidationError, match="put the key in quotes"):
+        Setting({}).clean({5: 3})
