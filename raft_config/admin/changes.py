@@ -8,6 +8,7 @@ from datetime import datetime
 from itertools import groupby
 from typing import Any, Final, Literal
 
+from django.utils.html import escape, format_html
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
@@ -18,7 +19,15 @@ from ..live.forecast import forecast
 from ..live.setting_state import state_in
 from ..live.writing.gate import WITHOUT_APPROVAL
 from ..node.node import get_node
-from ..schema import Setting, declared, display, display_text, present_names, stored_name_of
+from ..schema import (
+    Setting,
+    declared,
+    display,
+    display_text,
+    present_names,
+    setting_of,
+    stored_name_of,
+)
 from ..schema.differences import NEW, OLD, SAME, Part, difference, shortened
 from ..schema.files import StoredFile, file_preview
 from ..schema.formatting import written_text
@@ -57,6 +66,14 @@ class Step:
     texts: tuple[str | None, str | None] = field(repr=False)
     """The stored strings that `old` and `new` display. No template may show them."""
     style: HtmlStyle
+
+    @property
+    def title(self) -> str:
+        """The name as HTML, after the setting's label if it has one."""
+        setting = setting_of(self.name)
+        if setting is None or not setting.label:
+            return escape(self.name)
+        return format_html('{} <code class="raft-code">{}</code>', setting.label, self.name)
 
     @property
     def is_change(self) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import datetime as dt
 import json
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any, Final, TypeVar
 
 from django.utils import timezone
@@ -104,7 +105,9 @@ def _plain(value: object) -> str:
     if isinstance(value, bool):
         return _("on") if value else _("off")
     if isinstance(value, dt.datetime):
-        return (timezone.localtime(value) if timezone.is_aware(value) else value).isoformat(" ")
+        with suppress(OverflowError, ValueError):  # datetime.max for "never"; a naive one
+            value = timezone.localtime(value)
+        return value.isoformat(" ")
     if isinstance(value, StoredFile):
         return value.described()
     if isinstance(value, list | dict):

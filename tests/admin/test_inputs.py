@@ -14,7 +14,7 @@ from raft_config import config
 from raft_config.live.states import current_state
 from raft_config.schema import Setting
 
-from .conftest import EDIT, LIST, markup_of, text_of
+from .conftest import EDIT, HISTORY, LIST, markup_of, text_of
 
 OWN_PAGE = f"{EDIT}?name=KEY"
 UTC = dt.timezone.utc
@@ -104,6 +104,14 @@ def test_duration_is_a_number_and_a_unit(editor, declare, typed, unit, seconds):
     assert config.KEY.total_seconds() == seconds
 
 
+def test_duration_keeps_its_unit_if_a_program_sends_the_page_back_without_selects(editor, declare):
+    declare(Setting(HALF_HOUR))
+    editor.send(LIST, LIMIT="11", value__KEY__unit=None)
+    assert (config.LIMIT, config.KEY) == (11, HALF_HOUR)
+    editor.send(LIST, KEY="30", value__KEY__unit=None, value__KEY__shown=None)
+    assert config.KEY.total_seconds() == 30
+
+
 @pytest.mark.parametrize("typed", ["soon", "1e99", "nan"])
 def test_duration_that_is_not_a_number_is_refused(editor, declare, typed):
     declare(Setting(HALF_HOUR))
@@ -163,6 +171,17 @@ def test_untouched_datetime_stays_if_the_zone_changes_under_the_page(editor, dec
     assert (config.LIMIT, config.source("KEY")) == (11, "default")
 
 
+@pytest.mark.parametrize("zone", ["Asia/Tokyo", "America/Los_Angeles"])
+@pytest.mark.parametrize("never", [dt.datetime.min, dt.datetime.max])  # noqa: DTZ901
+def test_datetime_at_an_end_of_the_calendar_is_shown(editor, declare, settings, zone, never):
+    settings.TIME_ZONE = "UTC"
+    declare(Setting(never.replace(tzinfo=UTC)))
+    with timezone.override(zone):
+        editor.send(LIST, LIMIT="11")
+        assert "Nothing was changed." in text_of(editor.send(OWN_PAGE))
+    assert (config.LIMIT, config.source("KEY")) == (11, "default")
+
+
 def test_datetime_with_an_offset_keeps_it(editor, declare):
     declare(Setting(None, type=dt.datetime))
     with timezone.override("America/Los_Angeles"):
@@ -176,6 +195,7 @@ def test_datetime_with_an_offset_keeps_it(editor, declare):
         ("user is one of ada\r\nbob\r\n", "user is one of ada, bob"),
         ("user is one of\nada\nDoe, John", 'user is one of ada, "Doe, John"'),
         ("user is not ada,\nbob, eve\nand staff", "user is not ada, bob, eve and staff"),
+        ("user ends with a\nb", "user ends with a, b"),
         ("user is ada and\nstaff", "user is ada and staff"),
     ],
 )
@@ -206,6 +226,22 @@ def test_calendar_is_loaded_with_the_scripts_that_it_needs(editor, declare):
         page = markup_of(editor.get(url))
         assert page.index("jsi18n") < page.index("DateTimeShortcuts.js")
         assert "core.js" in page
+
+
+def test_media_carries_the_nonce_of_the_policy(editor, declare, settings):
+    [engine] = settings.TEMPLATES
+    processors = [*engine["OPTIONS"]["context_processors"], "tests.admin.test_list.with_a_nonce"]
+    settings.TEMPLATES = [{**engine, "OPTIONS": {"context_processors": processors}}]
+    declare(Setting("", type=lambda: forms.CharField(widget=RichText)))
+    assert '<script nonce="n0nce" src="/static/shop/rich.js">' in markup_of(editor.get(OWN_PAGE))
+
+
+def test_review_and_history_have_the_label(editor, declare):
+    declare(Setting(1, label="Fish & chips"))
+    review = editor.send(LIST, 200, KEY="2", _preview="1")
+    editor.send_again(review)
+    for page in (review, editor.get(HISTORY)):
+        assert "Fish &amp; chips KEY" in text_of(page)
 
 
 def test_label_is_shown_and_found_beside_the_name_in_the_code(editor, declare):

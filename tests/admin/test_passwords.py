@@ -11,6 +11,7 @@ from django.core.management import call_command
 from django.utils import timezone
 
 from raft_config import Conditional, config, rollouts
+from raft_config.live.states import current_state
 from raft_config.schema import Setting
 
 from .conftest import EDIT, HISTORY, LIST, SCHEDULES, SETTINGS
@@ -69,6 +70,12 @@ def test_only_somebody_who_may_change_it_can_export_it(editor, staff, url):
 def test_empty_input_keeps_it(editor):
     editor.send(LIST, LIMIT="11")
     assert (config.LIMIT, config.KEY) == (11, PASSWORD)
+
+
+def test_new_one_keeps_the_conditions(editor):
+    editor.send(f"{EDIT}?name=KEY", KEY="pear-tree-88")
+    expected = Conditional("pear-tree-88", {"superuser": f"other-{PASSWORD}"})
+    assert current_state("KEY").conditional == expected
 
 
 @pytest.mark.parametrize("first", [{"_preview": "1"}, {"LIMIT": "many"}])

@@ -71,9 +71,8 @@ def test_editors_and_the_calendar_save_what_is_entered(widgets, visit):
     ada.page.wait_for_function(
         """document.querySelector("[name=value-RATES]").value == '{"b":2}'"""
     )
-    ada.problems[:] = [
-        text for text in ada.problems if "onChange" not in text
-    ]  # while it was empty
+    # The editor logs an error for the moment in which it is empty.
+    ada.problems[:] = [text for text in ada.problems if "onChange" not in text]
     ada.press("Save")
     assert config.RATES == {"b": 2}
 
@@ -99,10 +98,11 @@ class Picky(forms.TextInput):
 def test_constraint_of_an_untouched_widget_does_not_block_a_save(visit, declare):
     declare(NOTE=Setting("", type=field(forms.CharField, widget=Picky)))
     ada = visit()
-    ada.goto(LIST)
-    ada.type(LIMIT="11")
-    ada.press("Save")
-    assert config.LIMIT == 11
+    for limit, path in enumerate((LIST, f"{LIST}edit/?group="), 11):
+        ada.goto(path)
+        ada.type(LIMIT=str(limit))
+        ada.press("Save")
+        assert limit == config.LIMIT
 
 
 @WITHOUT_JAVASCRIPT

@@ -25,7 +25,8 @@ BLANK: Final = "__number__"
 MAX_OPERANDS: Final = 30
 """A condition with more operands than this is edited as text, not in the builder."""
 _ENDS_IN_LIST: Final = re.compile(
-    r"\b(?P<operator>is( not)?( one of)?)(?=\s|$)(?!.*\sand(\s|$))", re.IGNORECASE
+    r"\b(?P<operator>is( not)?( one of)?|starts with|ends with|contains)(?=\s|$)(?!.*\sand(\s|$))",
+    re.IGNORECASE,
 )
 
 

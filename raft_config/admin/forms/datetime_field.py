@@ -33,13 +33,16 @@ class LocalDateTimeField(WrappedField):
         self.key = key
         self.names_zone = True
         """False if the posted form does not say in which zone its page showed the time."""
-        self._use_zone(get_current_timezone())
+        try:
+            self._use_zone(get_current_timezone())
+        except OverflowError:  # datetime.max for "never" is beyond the calendar east of UTC
+            self._use_zone(timezone.utc)
 
     def _use_zone(self, zone: tzinfo) -> None:
-        self.zone = self.inner.time_zone = zone
-        self.hint = _("Time zone: %s") % zone
         value = self.inner.initial
         local = value.astimezone(zone) if isinstance(value, datetime) and is_aware(value) else None
+        self.zone = self.inner.time_zone = zone
+        self.hint = _("Time zone: %s") % zone
         self.local = local
         """The time in the input."""
         self.fold = self.shown_fold = str(local.fold) if local and self._occurs_twice(local) else ""
@@ -48,7 +51,7 @@ class LocalDateTimeField(WrappedField):
         """Take the zone that the page named, and the choice in the select, from the form's data."""
         self.names_zone = self.key + ZONE in data
         if self.names_zone and data[self.key + ZONE] != str(self.zone):
-            with suppress(KeyError, OSError, ValueError):  # not the name of a zone
+            with suppress(KeyError, OSError, OverflowError, ValueError):  # not a usable zone
                 self._use_zone(ZoneInfo(data[self.key + ZONE]))
         if not self.widget.value_omitted_from_data(data, {}, self.key):
             self.local = self._local_time(self.widget.value_from_datadict(data, {}, self.key))

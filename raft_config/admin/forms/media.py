@@ -6,12 +6,15 @@ for the value on the page of its own setting. Elsewhere a plain input stands in 
 
 from __future__ import annotations
 
+import re
 from typing import Any, Final
 
 from django import forms
 from django.contrib.admin import ModelAdmin
+from django.utils.safestring import SafeString
 
 _FILLED_IN: Final = (forms.widgets.Input, forms.widgets.ChoiceWidget, forms.MultiWidget)
+_AFTER_TAG_NAME: Final = re.compile(r"(?:(?<=<script)|(?<=<link))(?=[\s>])")
 
 
 def is_editor(widget: forms.Widget) -> bool:
@@ -29,8 +32,11 @@ def stand_in(editor: forms.Widget) -> forms.Widget:
     return forms.Textarea()
 
 
-def media_of(form: forms.BaseForm | None, admin: ModelAdmin[Any]) -> forms.Media | None:
-    """The Media of a form, after what Django's admin loads for any form; None if it has none."""
+def media_of(form: forms.BaseForm | None, admin: ModelAdmin[Any]) -> list[SafeString]:
+    """The HTML of a form's Media, after what Django's admin loads for any form; [] if it has none.
+
+    It is split where the template adds the nonce of a Content-Security-Policy.
+    """
     if form is None or not (media := form.media).render():
-        return None
-    return admin.media + media
+        return []
+    return list(map(SafeString, _AFTER_TAG_NAME.split((admin.media + media).render())))

@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from django import forms
 from django.core.exceptions import ValidationError
+from django.utils.safestring import SafeString
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
@@ -32,8 +33,8 @@ DURATION_UNITS: Final = {
 }
 """The seconds and the label of each unit of a duration."""
 
+_SHOWN: Final = "-shown"
 _MICROSECOND: Final = timedelta(microseconds=1)
-_MICROSECONDS_PER_SECOND: Final = 1_000_000
 # Also JSON with a mistake, which must not become one item. `[draft]` and `[::1]` are items.
 _BEGINS_LIKE_JSON: Final = re.compile(
     r"""\s*(\[\s*([-\d"'“„\[\]{]|true\b|false\b|null\b|\Z)|\{\s*["'}]|null\s*\Z)"""
@@ -173,7 +174,11 @@ def _at_line(number: int, problem: str) -> ValidationError:
 
 
 class DurationInput(forms.MultiWidget):
-    """A number, which has the name of the field, and its unit."""
+    """A number, which has the name of the field, and its unit.
+
+    A program may send a page back without its selects, and a number alone means seconds. So a
+    hidden input repeats the number with its unit, and an unchanged number keeps that unit.
+    """
 
     use_fieldset = False
 
@@ -188,15 +193,22 @@ class DurationInput(forms.MultiWidget):
         if not value:
             return ["" if value is None else "0", self.usual_unit]
         unit = _unit_of(value)
-        amount = Decimal(value // _MICROSECOND) / (
-            DURATION_UNITS[unit][0] * _MICROSECONDS_PER_SECOND
-        )
-        return [write(amount), unit]
+        return [write(Decimal(value // _MICROSECOND) / _microseconds_in(unit)), unit]
 
     def get_context(self, name: str, value: Any, attrs: dict[str, Any] | None) -> dict[str, Any]:
         context = super().get_context(name, value, attrs)
         context["widget"]["subwidgets"][1]["attrs"]["aria-label"] = _("Unit")
         return context
+
+    def render(self, name: str, value: Any, *args: Any, **kwargs: Any) -> SafeString:
+        number, unit = value if isinstance(value, list) else self.decompress(value)
+        shown = forms.HiddenInput().render(name + _SHOWN, f"{number} {unit}")
+        return shown + super().render(name, value, *args, **kwargs)
+
+    def value_from_datadict(self, data: Any, files: Any, name: str) -> list[Any]:
+        number, unit = super().value_from_datadict(data, files, name)
+        shown_number, _space, shown_unit = data.get(name + _SHOWN, "").rpartition(" ")
+        return [number, unit or (shown_unit if number == shown_number else "s")]
 
     def value_omitted_from_data(self, data: Any, files: Any, name: str) -> bool:
         return name not in data
@@ -215,13 +227,13 @@ class DurationField(WrappedField):
     def translate(self, data: Any) -> Any:
         if not isinstance(data, list):  # the initial value of a disabled field
             return data
-        text, unit = data[0] or "", data[1] or "s"
+        text, unit = data[0] or "", data[1]
         try:
             amount = parse_decimal(text)
         except ValueError:
             return text
         try:
-            return round(amount * DURATION_UNITS[unit][0] * _MICROSECONDS_PER_SECOND) * _MICROSECOND
+            return round(amount * _microseconds_in(unit)) * _MICROSECOND
         except (ArithmeticError, KeyError, ValueError) as error:
             raise ValidationError(_("Enter a number, and choose its unit."), "invalid") from error
 
@@ -237,9 +249,10 @@ class DurationField(WrappedField):
 
 def _unit_of(duration: timedelta) -> str:
     """The largest unit in which the duration is a whole number; otherwise seconds."""
-    whole = (
-        key
-        for key in reversed(DURATION_UNITS)
-        if not duration % timedelta(seconds=DURATION_UNITS[key][0])
-    )
+    length = duration // _MICROSECOND
+    whole = (unit for unit in reversed(DURATION_UNITS) if not length % _microseconds_in(unit))
     return next(whole, "s")
+
+
+def _microseconds_in(unit: str) -> int:
+    return DURATION_UNITS[unit][0] * 1_000_000

@@ -74,7 +74,7 @@ function gatherChanges(form) {
       row.classList.toggle("raft-changed", is);
       return is;
     });
-    const names = changed.map((row) => row.dataset.raftRow);
+    const names = changed.map((row) => row.dataset.raftLabel ?? row.dataset.raftRow);
     const text = names.length ? `${changes.dataset.raftChanges.replace("#", names.length)} ${names.join(", ")}` : "";
     if (changes.textContent !== text) changes.textContent = text;
     bar.hidden = !names.length;
@@ -83,10 +83,6 @@ function gatherChanges(form) {
   form.addEventListener("keyup", apply); // half a date is no input yet
   // A calendar or a colour picker fills in its field without an input event.
   ["change", "click", "focusin"].forEach((type) => document.addEventListener(type, () => setTimeout(apply)));
-  // A widget may bring constraints of its own. Those of an untouched field must not stop a save.
-  form.addEventListener("click", ({ target }) => {
-    if (target.type === "submit") form.noValidate = !Array.from(form.querySelectorAll("[name]:invalid")).some(isChanged);
-  });
   // The browser refuses to send half a date, and can only say so where it is seen.
   form.addEventListener("invalid", ({ target }) => {
     for (let each = target; each !== form; each = each.parentElement) {
@@ -97,6 +93,15 @@ function gatherChanges(form) {
   form.addEventListener("reset", () => setTimeout(apply));
   window.addEventListener("pageshow", apply);
   apply();
+}
+
+/* A widget may bring constraints of its own. Those of an untouched value must not stop a save. */
+function skipUntouchedConstraints(form) {
+  const isUntouchedValue = (field) => /^(value|then)-/.test(field.name) && !isChanged(field);
+  form.addEventListener("click", ({ target }) => {
+    if (target.type !== "submit") return;
+    form.noValidate = Array.from(form.querySelectorAll(":is(input, select, textarea):invalid")).every(isUntouchedValue);
+  });
 }
 
 /* A time that is hidden by the choice of “Now” or “Later” is not sent. */
@@ -165,6 +170,7 @@ async function loadClusterWarning(note) {
 
 function enhance(form) {
   gatherChanges(form);
+  if (!form.noValidate) skipUntouchedConstraints(form);
   form.querySelectorAll(".raft-decide").forEach(omitHiddenTimes);
   form.querySelectorAll(".raft-effect").forEach(previewEffect);
   warnOfUnsavedChanges(form);
