@@ -41,7 +41,8 @@ def test_each_state_is_one_line_with_one_action_and_has_its_filter(editor, setti
         "PAGE_SIZE": "Roll-out paused: 10 %, step 1 of 2 Give everybody 20",
         "OPENS_AT": "08:00:00 · 07:00:00 from THEN Change",
     }
-    assert {len(re.findall("<(a|button|input) ", cell)) for cell in busy.values()} == {1}
+    controls = {name: len(re.findall("<(a|button|input) ", cell)) for name, cell in busy.items()}
+    assert controls == dict.fromkeys(busy, 1) | {"RECOMMENDATIONS": 2}  # it can be dismissed
     assert list(found)[:3] == ["RECOMMENDATIONS", "VAT", "GIFT_CARDS"]
     assert editor.text(LIST).count("Needs approval") == 2
 
