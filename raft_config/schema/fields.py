@@ -179,7 +179,7 @@ class SettingField(forms.Field):
 
     def _is_reordered(self, initial: Any, data: Any) -> bool:
         """Django's fields take a dict with its keys in another order for the same value."""
-        if self.disabled or not isinstance(initial, list | dict):
+        if self.disabled or not _key_order(initial):
             return False
         sent = _key_order(self.to_python(data))
         # A widget's script sends what it has parsed, even if nobody has touched it.
