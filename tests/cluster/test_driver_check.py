@@ -13,7 +13,7 @@ from kombu.transport.filesystem import Channel
 from raft_config.cluster.report import status
 from raft_config.cluster.report.driver_check import Queue, check_driver, inspect_queue
 
-from ..peers import eventually
+from ..peers import elect, eventually
 
 WORKER = Queue("raft.a", consumers=("celery@one",))
 
@@ -56,6 +56,24 @@ def test_driver_counts_as_late_from_half_an_election_timeout_on(leader, share, i
     leader.journal.sample(leader.storage.load)
     leader.journal.flush(is_asked=True)
     assert status.read().is_late is is_late
+
+
+@pytest.mark.parametrize("has_log", [False, True])
+def test_time_that_a_new_node_spends_joining_does_not_make_its_driver_late(node, has_log):
+    if has_log:
+        elect(node)
+
+    def skip(seconds):
+        node.clock.skipped += seconds
+
+    node.sleep = skip
+    node.before_founding = lambda _state: False
+    for _ in range(2):
+        node.run_for(0.05)
+        skip(5.0)
+    node.journal.sample(node.storage.load)
+    node.journal.flush(is_asked=True)
+    assert status.read().is_late is has_log
 
 
 def test_node_driven_without_celery_needs_no_worker():
