@@ -194,15 +194,15 @@ def leader_only(function: Callable[Arguments, Returned]) -> Callable[Arguments, 
 
 def _common_queue(node_id: str) -> str:
     """The queue of the running task, unless it is named after this node, such as "reports.a"."""
-    delivery = current_task.request.delivery_info if current_task else None
-    queue = (delivery or {}).get("routing_key") or ""
+    request = getattr(current_task, "request", None)  # outside a worker there is no task
+    queue = (getattr(request, "delivery_info", None) or {}).get("routing_key") or ""
     return "" if re.search(rf"(?<![^\W_]){re.escape(node_id)}(?![^\W_])", queue) else queue
 
 
 def _has_one_beat(app: Celery) -> bool:
     """Whether the app's schedule has the ticks of several nodes: see `beat_schedule`."""
     entries = (app.conf.beat_schedule or {}).values()
-    return sum(entry.get("task") == tick.name for entry in entries) > 1
+    return [entry.get("task") for entry in entries].count(tick.name) > 1
 
 
 def _name_sender(sender: str, headers: dict[str, Any], **_: Any) -> None:

@@ -49,7 +49,9 @@ def inspect_queue(name: str) -> Queue | None:
                 if name in [queue["name"] for queue in queues]
             )
             if consumers and not waiting:
-                asked.destination = consumers
+                asked = current_app.control.inspect(
+                    destination=consumers, timeout=ANSWER_SECONDS, connection=connection
+                )
                 waiting = _prefetched_ticks(name, asked.reserved() or {})
     except Exception as problem:  # noqa: BLE001 - each broker has errors of its own
         return Queue(name, problem=str(problem) or type(problem).__name__)
