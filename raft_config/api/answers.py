@@ -183,7 +183,7 @@ class SpanSerializer(Serializer):
     )
 
 
-class TimelineSerializer(Serializer):
+class TimelineSerializer(IndexedSerializer):
     name = s.CharField()
     text = s.CharField(help_text="The timeline, for display.")
     timeline = SpanSerializer(many=True)

@@ -27,9 +27,9 @@ class SchedulesView(SettingsView):
         """List the scheduled changes of settings that the user may see, the next one first."""
         index = latest().version
         rows = [
-            replace(each, values={n: text for n, text in each.values.items() if self.may_view(n)})
-            for each in history.scheduled()
-            if any(self.may_view(name) for name in each.values)
+            replace(row, values={n: text for n, text in row.values.items() if self.may_view(n)})
+            for row in history.scheduled()
+            if any(self.may_view(name) for name in row.values)
         ]
         data = answers.SchedulesSerializer({"index": index, "schedules": rows}).data
         return self.conditional_response(data, index)
@@ -40,9 +40,9 @@ class TimelineView(SettingsView):
     def get(self, _request: Request, name: str) -> Response:
         """Show from when until when visitors get which value, if nobody changes anything."""
         self.require_known(name)
-        timeline = states.timeline(name)
+        index, timeline = latest().version, states.timeline(name)
         text, spans = timeline_in_words(timeline), timeline_data(timeline)
-        return uncached({"name": name, "text": text, "timeline": spans})
+        return uncached({"index": index, "name": name, "text": text, "timeline": spans})
 
 
 class PlanView(WritingView):

@@ -91,7 +91,7 @@ def changes_in_words(timeline: Timeline, wording: Wording, limit: int = 3) -> st
             parts[-1] = _("%(plan)s until %(at)s") % {**facts, "plan": parts[-1]}
         else:
             parts.append(_("%(value)s from %(at)s") % facts)
-    return ", ".join([*parts[:limit], *(["…"] if parts[limit:] else [])])
+    return "; ".join([*parts[:limit], *(["…"] if parts[limit:] else [])])
 
 
 class Segment(NamedTuple):

@@ -219,6 +219,20 @@ def test_a_revert_in_the_api_cancels_only_for_those_who_may_change_all_of_it(edi
     assert history.scheduled() == []
 
 
+def test_the_api_has_the_timeline(editor):
+    index = plan(20, 1, 9)
+
+    answer = editor.client.get(f"{API}LIMIT/timeline/").json()
+
+    first, last = at(1).isoformat(), at(9).isoformat()
+    assert answer["index"] == index
+    assert answer["timeline"] == [
+        {"start": None, "end": first, "value": 10},
+        {"start": first, "end": last, "value": 20},
+        {"start": last, "end": None, "value": 10},
+    ]
+
+
 def test_a_timeline_is_shown_only_to_those_who_see_the_setting(staff):
     eve = staff("change_group_look")
     index = config.set("SITE_NAME", "Old")

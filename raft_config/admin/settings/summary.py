@@ -199,8 +199,8 @@ class Summary:
             text = _("%(value)s (replaced)") if plan.is_empty else text
         elif plan.start and plan.state.is_off:
             warning = _("Visitors get it only once the setting is resumed.")
-        rows = (*state.planned, *filter(None, [state.end]))
-        user = next((row.note.user for row in rows if row.schedule_id == plan.schedule_id), "")
+        authors = {row.schedule_id: row.note.user for row in state.planned}
+        user = authors.get(plan.schedule_id, state.end.note.user if state.end else "")
         return Fact(text % facts, None, "", user, plan.schedule_id, tuple(verbs), warning)
 
     @property

@@ -209,7 +209,8 @@ def effects_of_cancelling(
 
     The differences are those that it would have made. Cancelling an end changes no value.
     """
-    found, differences, is_end = [], [], False
+    found: list[Consequence] = []
+    differences, is_end = [], False
     for name, text in sorted(texts.items()):
         trial = tried(CancelSchedule("", schedule_id), name, present)
         now = trial.before.text

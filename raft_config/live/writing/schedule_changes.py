@@ -90,7 +90,7 @@ class Replacement(ChangePlan):
 
     @classmethod
     def of(cls, plan: ChangePlan, replaces: Collection[int]) -> Replacement:
-        given = {each.name: getattr(plan, each.name) for each in fields(ChangePlan)}
+        given = {part.name: getattr(plan, part.name) for part in fields(ChangePlan)}
         ids = tuple(sorted({*replaces, *getattr(plan, "replaces", ())}))
         summary = " ".join(_("Replaces scheduled change %d.") % number for number in ids)
         return cls(**{**given, "summary": summary}, replaces=ids)
@@ -182,7 +182,7 @@ def plan_undo(index: int) -> ChangePlan | Cancellation:
         if row.schedule_id == index and not row.end_of:
             return Cancellation(index, row.values)
     plan = plan_revert(index)
-    entry = {"after_index": index - 1, "before_index": index + 1}
+    entry: dict[str, Any] = {"after_index": index - 1, "before_index": index + 1}
     if plan.is_empty and any(history.plans(**entry)) and not history.changes(**entry):
         problem = noop(
             "Index %(index)d changed only the schedule, and nothing of it is pending. If a value "

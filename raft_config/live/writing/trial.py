@@ -96,8 +96,8 @@ class Trial(NamedTuple):
     without: Timeline
     place: int
     """Which of `timeline.changes` the change makes."""
-    index: int
-    """The index that the change has in the trial."""
+    schedule_id: int
+    """The number that the change has in the trial, if it makes a plan."""
 
     @property
     def own(self) -> Span:
@@ -113,7 +113,7 @@ class Trial(NamedTuple):
     def clashes(self, replaced: Collection[int]) -> Iterator[Clash]:
         """The change itself if it does not hold, and the plans that lose time because of it."""
         own = self.own
-        if own.schedule_id == self.index and (gaps := self.timeline.gaps(own)):
+        if own.schedule_id == self.schedule_id and (gaps := self.timeline.gaps(own)):
             rivals = frozenset(gap.schedule_id for gap in gaps if gap.schedule_id)
             yield Clash(own, gaps, is_own=True, rivals=rivals)
         for plan in self.without.plans:

@@ -64,7 +64,7 @@ def _scheduled_lines(change: Scheduled) -> list[str]:
     values = {one_line(name): text_line(name, text) for name, text in change.values.items()}
     return [
         f"{change.schedule_id}  {title}{comment}",
-        *(f"    {name} = {each}" for name, each in values.items()),
+        *(f"    {name} = {value}" for name, value in values.items()),
     ]
 
 
