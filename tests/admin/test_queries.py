@@ -48,7 +48,7 @@ READS = ("SELECT", "PRAGMA query_only", "SET LOCAL lock_timeout", "SET SESSION",
 def viewer(settings):
     """Not a superuser, because Django needs two more queries for anybody else's permissions.
 
-    The site has a schedule, a roll-out, conditions and a request for approval.
+    The site has overlapping plans, a roll-out, conditions and a request for approval.
     """
     declared = {**SETTINGS, "PRICE": Setting(10, approval=True)}
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
@@ -58,8 +58,9 @@ def viewer(settings):
     user = User.objects.create_user("ada", is_staff=True)
     user.user_permissions.set(Permission.objects.filter(content_type__app_label="raft_config"))
     config.update({"LIMIT": 20, "SITE_NAME": "Market", "COLOUR": "#ffffff"})
-    config.OPEN = Conditional(False, {"50 %": True})
     config.set("LIMIT", 30, apply_at=timezone.now() + timedelta(hours=1))
+    config.OPEN = Conditional(False, {"50 %": True})
+    config.set("LIMIT", 25, expires_at=timezone.now() + timedelta(hours=2))
     return Browser(user)
 
 
