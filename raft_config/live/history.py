@@ -41,6 +41,7 @@ from ..state_machine import (
     read_scheduled,
     rewritten,
 )
+from ..state_machine import Value as ValueRecord
 from ..storage import stored_settings, stored_version
 from ..storage.rows import last_records, plans_of, records_of, whole_schedule
 from .setting_state import SettingState, before_and_after, state_in
@@ -277,13 +278,20 @@ def scheduled() -> list[Scheduled]:
 
     The end of a temporary change leaves out the settings that were changed again since.
     """
+    return schedule_of(None)
+
+
+def schedule_of(stored: Mapping[str, ValueRecord] | None) -> list[Scheduled]:
+    """Like `scheduled`. It saves a query if the stored values are loaded already."""
     rows = [(each, read_scheduled(each)) for each in whole_schedule(database())]
     pending = [each for each, kind in rows if not isinstance(kind, ChangeRequest)]
     has_ends = any(isinstance(kind, TemporaryEnd) for _each, kind in rows)
     present = present_names()
     if not (has_ends or any(each.values.keys() & present.keys() for each in pending)):
         return pending
-    state = State(stored_settings(database())[1], {}, {each.schedule_id: each for each in pending})
+    if stored is None or present:  # a caller may have listed renamed settings under both names
+        stored = stored_settings(database())[1]
+    state = State(dict(stored), {}, {row.schedule_id: row for row in pending})
     renamed = {name: declared()[name].renamed_from for name in present.values()}
     state = rewritten(state, Rewrite("", renamed=renamed))
     found = [replace(each, values=state.still_wanted(each)) for each in state.scheduled.values()]

@@ -47,7 +47,7 @@ class Present:
         stored = stored_settings(history.database())[1] if stored is None else stored
         self.values = {**stored, **resolve(stored)}
         """The stored values. Renamed settings are also listed under their current names."""
-        rows = history.scheduled()
+        rows = history.schedule_of(stored)
         self.schedule = [each for each in rows if not isinstance(read_scheduled(each), ChangePart)]
 
     @cached_property
