@@ -121,10 +121,9 @@ class Codec(Generic[T]):
         # The keys of Django's own Choices classes are plain values, so there the default decides.
         if not classes and (self.default is None or not hasattr(self.choices, "choices")):
             classes = {self.choices} if isinstance(self.choices, EnumMeta) else set()
-        first = classes.pop() if len(classes) == 1 else object
-        if not issubclass(first, Enum):
+        found: builtins.type[Any] = classes.pop() if len(classes) == 1 else object
+        if not issubclass(found, Enum):
             return None
-        found: builtins.type[Enum] = first
         if schema.form_fields.is_factory(self.type):
             is_chosen = isinstance(schema.form_fields.sample_field(self.type), forms.ChoiceField)
             return found if is_chosen else None

@@ -23,6 +23,7 @@ from .fields import SettingField, are_lazy, choice_keys, setting_field
 from .kinds import Kind
 from .offline import QueryRefusedError, refusing_queries
 from .registry import KINDS, kind_of_value
+from .typed_items import ITEM_KINDS, with_typed_items
 
 Factory = Callable[[], forms.Field]
 
@@ -82,7 +83,7 @@ def kind_of_factory(factory: Factory, default: object) -> str:
     return found
 
 
-def _kind_of_choices(field: forms.TypedChoiceField) -> str:
+def _kind_of_choices(field: forms.TypedChoiceField | forms.TypedMultipleChoiceField) -> str:
     """The kind of what `coerce` makes of a choice. Lazy choices are not fetched: "1" stands in."""
     keys = ["1"] if are_lazy(field.choices) else choice_keys(field.choices)
     key = next((key for key in keys if key not in field.empty_values), "")
@@ -93,7 +94,9 @@ def _kind_of_choices(field: forms.TypedChoiceField) -> str:
 
 def kind_with_field(factory: Factory, name: str) -> Kind:
     """The kind of that name, edited and cleaned with the field."""
-    kind = KINDS[name]
+    kind, sample = KINDS[name], sample_field(factory)
+    if name == "list" and isinstance(sample, forms.TypedMultipleChoiceField):
+        kind = with_typed_items(kind) if _kind_of_choices(sample) in ITEM_KINDS else kind
 
     def build(*, nullable: bool, **options: Any) -> forms.Field:
         field: Any = _make_field(factory)
@@ -115,7 +118,7 @@ def kind_with_field(factory: Factory, name: str) -> Kind:
 
     accepts = (*kind.accepts, list, tuple, dict) if kind.stored == "json" else kind.accepts
     # Earlier releases stored a text for a list or dict with such a field.
-    was_text = kind.stored == "json" and _is_plain_text(sample_field(factory))
+    was_text = kind.stored == "json" and _is_plain_text(sample)
     reads = {**kind.reads, **KINDS["str"].reads} if was_text else kind.reads
     return replace(kind, field=build, accepts=accepts, reads=reads, may_be_blank=False)
 

@@ -1,7 +1,7 @@
 """Lists and dicts with items that JSON does not have, such as dates. Constance allows them.
 
 In JSON such an item states its type: `{"__type__": "date", "__value__": "2030-01-31"}`. Only a
-setting whose default has such an item reads JSON in this way.
+setting whose default or form field has such items reads JSON in this way.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ from .strict_json import MAX_JSON_DEPTH
 
 TYPE: Final = "__type__"
 VALUE: Final = "__value__"
-_KINDS: Final = ("date", "datetime", "decimal", "time", "timedelta", "uuid")
-_TYPES: Final = tuple(each for each, name in PYTHON_TYPES.items() if name in _KINDS)
+ITEM_KINDS: Final = ("date", "datetime", "decimal", "time", "timedelta", "uuid")
+_TYPES: Final = tuple(each for each, name in PYTHON_TYPES.items() if name in ITEM_KINDS)
 
 
 def has_typed_items(value: Any) -> bool:
@@ -54,6 +54,6 @@ def _loaded(raw: Any) -> Any:
         return [_loaded(each) for each in raw]
     if not isinstance(raw, dict):
         return raw
-    if raw.keys() == {TYPE, VALUE} and raw[TYPE] in _KINDS:
+    if raw.keys() == {TYPE, VALUE} and raw[TYPE] in ITEM_KINDS:
         return BUILTIN[raw[TYPE]].reads[raw[TYPE]](raw[VALUE])
     return {key: _loaded(each) for key, each in raw.items()}

@@ -316,6 +316,7 @@ def optional(field_class, **options):
 
 OPTIONAL_NUMBER = optional(forms.TypedChoiceField, choices=[("", "-"), (1, "One")], coerce=int)
 OPTIONAL_ROW = optional(forms.TypedChoiceField, choices=lambda: [(7, "Seven")], coerce=int)
+PRICES = optional(forms.TypedMultipleChoiceField, choices=[("1.50", "Low")], coerce=Decimal)
 SEVERAL = optional(forms.MultipleChoiceField, choices=[("a", "A"), ("b", "B")])
 
 
@@ -329,6 +330,7 @@ SEVERAL = optional(forms.MultipleChoiceField, choices=[("a", "A"), ("b", "B")])
         (None, OPTIONAL_NUMBER, 1),
         (None, OPTIONAL_ROW, 7),
         (1, OPTIONAL_NUMBER, None),
+        ([], PRICES, [Decimal("1.50")]),
     ],
 )
 def test_setting_takes_each_value_that_its_form_field_gives(declare, default, field, value):
