@@ -119,6 +119,7 @@ def test_column_pasted_into_a_rule_is_a_list(visit, declare, javascript):
         ada.page.evaluate("text => navigator.clipboard.writeText(text)", column)
         ada.page.get_by_label("Compared with").first.press("Control+V")
     else:
+        ada.page.get_by_text("Rules for some visitors").click()
         ada.page.locator("[data-raft-rules] [name=if-0]").first.fill(f"user is one of {column}")
     ada.press("Save")
     assert current_state("FLAG").conditional.cases == (('user is one of ada, "Doe, John"', True),)
