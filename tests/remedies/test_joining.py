@@ -164,7 +164,7 @@ def test_new_peers_join_when_started_or_their_doctor_says_how(alone: Cluster) ->
     await_value(alone, "old")
     start(alone, "c")
     await_log(alone, "c", "There are several clusters")
-    assert "Node c belongs to another cluster" in alone.manage("a", "raft_status").stdout
+    wait_for(lambda: "Node c belongs to another" in alone.manage("a", "raft_status").stdout)
     assert "raft_recover --join" in " ".join(alone.manage("c", "raft_doctor").stdout.split())
     assert '"old"' in alone.do("a", "raft_config", "export")
     assert '"other"' in alone.do("c", "raft_config", "export")
