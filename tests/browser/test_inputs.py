@@ -31,6 +31,7 @@ def field(kind, **options):
     return lambda: kind(**options)
 
 
+PASSWORD_FIELD = field(forms.CharField, widget=forms.PasswordInput)
 AWKWARD = {
     # the setting, and what is stored
     "SWITCH": (Setting(default=True), False),
@@ -64,7 +65,8 @@ AWKWARD = {
     "IMAGE": (Setting(None, type="image"), lambda: SimpleUploadedFile("a.png", PNG)),
     "SECRET": (Setting("", secret=True), "one\ntwo"),
     "SPLIT": (Setting(DAY, type=forms.SplitDateTimeField), DAY.replace(microsecond=5)),
-    "PASSWORD": (Setting("a", type=field(forms.CharField, widget=forms.PasswordInput)), "b"),
+    "MASKED": (Setting("a", type=PASSWORD_FIELD), "b"),
+    "PASSWORD": (Setting("a", type=PASSWORD_FIELD, public=True), "b"),
     "YEARS": (
         Setting(DAY.date(), type=field(forms.DateField, widget=forms.SelectDateWidget)),
         dt.date(1999, 1, 1),
@@ -166,7 +168,7 @@ def test_saving_one_setting_leaves_every_other_as_it_is(visit, declare, javascri
 def test_changing_a_condition_leaves_every_value_as_it_is(visit, declare, javascript):
     declare(**{name: setting for name, (setting, _) in AWKWARD.items()})
     ada = visit(javascript)
-    for name in sorted(AWKWARD.keys() - {"SECRET"})[javascript::2]:  # half of them each way
+    for name in sorted(AWKWARD.keys() - {"MASKED", "SECRET"})[javascript::2]:  # half each way
         value = stored(AWKWARD[name][1])
         config.set(name, Conditional(value, {"staff": value}))
         before = history.changes()[0]
