@@ -215,6 +215,8 @@ _VERSIONS: Final = {FireSchedule: 1, CancelSchedule: 1, CombineParts: 2, Machine
 
 def version_needed(command: AnyCommand) -> int:
     """The protocol version that every member must speak before this command may be in the log."""
+    if isinstance(command, FileRequest) and f'"kind":"{REPLACE}"' in str(command.encoded_command):
+        return REPLACE_VERSION  # an older node could not make the change when it is approved
     if not isinstance(command, Command):
         return _VERSIONS.get(type(command), REWRITE_VERSION)
     if command.replaces:
