@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import uuid
+from itertools import count
 
 import pytest
 
@@ -12,6 +13,8 @@ HISTORY = "raft_config/change/"
 SCHEDULES = "raft_config/scheduledchange/"
 LOOK = "group=Look"
 PAYMENT = "group=Payment"
+FREE_YEARS = count(2101)
+"""The tests share one site, where two plans for the same instant would lead to a review."""
 
 WITHOUT_JAVASCRIPT = pytest.mark.parametrize("javascript", [True, False], ids=["js", "no-js"])
 
@@ -119,7 +122,7 @@ def test_scheduled_change_is_listed_and_cancelled(person, javascript):
     ada.edit("name=GOODS_SHOWN")
     ada.type(GOODS_SHOWN=str(int(ada.value("GOODS_SHOWN")) + 1))
     ada.page.get_by_label("When?").select_option("later")
-    ada.page.fill("[name=apply_at]", "2101-01-01T00:00:00")
+    ada.page.fill("[name=apply_at]", f"{next(FREE_YEARS)}-01-01T00:00:00")
     ada.page.fill("[name=comment]", comment)
     ada.press("Save")
     assert "Scheduled:" in ada.text()
@@ -286,7 +289,7 @@ def pages(ada):
     ada.edit("name=GOODS_SHOWN")
     ada.type(GOODS_SHOWN=str(int(ada.value("GOODS_SHOWN")) + 1))
     ada.page.get_by_label("When?").select_option("later")
-    ada.page.fill("[name=apply_at]", "2101-01-01T00:00:00")
+    ada.page.fill("[name=apply_at]", f"{next(FREE_YEARS)}-01-01T00:00:00")
     ada.press("Save")
     scheduled = index_of(ada)
 
@@ -344,6 +347,8 @@ def pages(ada):
         "problem": f"{HISTORY}999999/restore/",
         "schedules": SCHEDULES,
         "cancel": f"{SCHEDULES}{scheduled}/cancel/",
+        "edit a plan": f"{SCHEDULES}{scheduled}/edit/",
+        "setting with a plan": f"{LIST}edit/?name=GOODS_SHOWN",
         "cluster": "raft_config/node/",
     }
     return {

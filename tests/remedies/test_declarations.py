@@ -82,7 +82,7 @@ def test_scheduled_value_of_an_earlier_type_is_scheduled_again(alone: Cluster) -
     remedy = await_finding(alone, "a", "unreadable-schedule")["remedy"]
     change(alone, "set", 'BANNER=["Cake"]', "--apply-at", "+1d")
     change(alone, *remedy.split("`")[1].split()[2:])
-    assert show(alone, "schedule").count("BANNER") == 1
+    assert show(alone, "schedule").count("BANNER = ") == 1
     wait_for(Operator(alone).is_healthy)
 
 
