@@ -18,8 +18,8 @@ from raft_config.models import ScheduledChange
 from .conftest import SETTINGS, Browser
 
 MAX_QUERIES = 15
-MAX_QUERIES_OF_STATUS = 35
-"""It reads each of the node's tables."""
+MAX_QUERIES_OF_STATUS = 36
+"""It reads each of the node's tables. MySQL needs four more queries than SQLite."""
 
 STATUS = ("node_changelist", "node_picture", "node_attention", *(f"node_{n}" for n in OPERATIONS))
 
@@ -41,7 +41,14 @@ QUERY_STRINGS = {
     "storedvalue_changelist": ("",),
 }
 
-READS = ("SELECT", "PRAGMA query_only", "SET LOCAL lock_timeout", "SET SESSION", "SET @@")
+READS = (
+    "SELECT",
+    "(SELECT",
+    "PRAGMA query_only",
+    "SET LOCAL lock_timeout",
+    "SET SESSION",
+    "SET @@",
+)
 
 
 @pytest.fixture
