@@ -172,7 +172,7 @@ def timeline_in(state: State, name: str, now: float) -> Timeline:
     """The timeline of a setting in this state of the state machine."""
     present = Span(None, None, state_in(name, state.text_of(name)))
     end = state.scheduled.get(state.index_of(name))
-    if end and end.end_of and name in end.values:
+    if end and isinstance(read_scheduled(end), TemporaryEnd) and name in end.values:
         present = replace(present, schedule_id=end.schedule_id, until=end.apply_at)
     spans = [present]
     for event in forecast(state.values, state.scheduled.values(), now):

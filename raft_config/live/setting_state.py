@@ -257,6 +257,12 @@ def _end_of(name: str, found: Mapping[str, Value], ends: Mapping[int, TemporaryE
         end = end_under(stored_name)
         return end.texts[stored_name] if end else inner_texts(found[stored_name].text)[0]
 
+    # Callers may list a renamed value under its present name too. Its end knows only one of them.
+    in_use = next(iter(found.values()), None)
+    if any(value == in_use and end_under(known) for known, value in found.items()):
+        found = {
+            known: value for known, value in found.items() if value != in_use or end_under(known)
+        }
     end = end_under(next(iter(found))) if found else None
     if end is None:
         return None

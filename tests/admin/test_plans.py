@@ -9,7 +9,7 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
-from raft_config import config, history
+from raft_config import Setting, config, history
 from raft_config.exceptions import UnavailableError
 from raft_config.live.writing import proposals
 from raft_config.live.writing.plan import plan_restore, plan_revert
@@ -267,3 +267,14 @@ def test_going_back_leaves_out_what_the_user_may_not_change(
 
     assert limited.names == ["SITE_NAME"]
     assert bool(limited.forbidden) == bool(permissions)
+
+
+def test_a_sale_under_a_former_name_keeps_its_end_on_the_page(editor, settings):
+    plan(20, None, 2)
+    renamed = {"CAP": Setting(10, renamed_from="LIMIT")}
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": renamed}
+
+    page = editor.get(f"{LIST}edit/?name=CAP")
+
+    assert re.findall(r"raft-width.*?<bdi>\W*(\d+)", page.content.decode()) == ["20", "10"]
+    assert "Then back to 10," in text_of(editor.send_again(page, **{"value-CAP": "21"}))

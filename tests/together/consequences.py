@@ -40,8 +40,9 @@ def check_consequences(said, before, after, setting, *, is_cancellation):
     """`before` and `after` are the model, and `said` is the list of `Consequence`."""
     kinds = {each.kind for each in said}
     without, future = future_of(before, setting), future_of(after, setting)
-    known = {plan.at for plan in before.data.plans}
-    new_plans = [plan for plan in after.data.plans if plan.at not in known and not plan.ends_change]
+    known = {(plan.at, plan.until) for plan in before.data.plans}  # an edit moves the end
+    changes = (plan for plan in after.data.plans if not plan.ends_change)
+    new_plans = [plan for plan in changes if (plan.at, plan.until) not in known]
     start = seconds(new_plans[0].at) if new_plans else 0
     made = next((each.new for each in future if each.at == start), after.when_on(setting))
 

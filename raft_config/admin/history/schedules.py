@@ -19,7 +19,7 @@ from ...live.states import current_states
 from ...live.timeline_text import gaps_in_words
 from ...live.writing import proposals
 from ...live.writing.consequences import Kind
-from ...live.writing.schedule_changes import Cancellation, find_scheduled, plan_end
+from ...live.writing.schedule_changes import Cancellation, find_scheduled, is_end, plan_end
 from ...node.node import get_node
 from ...state_machine import Scheduled
 from ..base import PageAdmin
@@ -89,7 +89,7 @@ class CancelPage(SavingView):
 
     def __init__(self, page: PageAdmin, request: HttpRequest, row: Scheduled) -> None:
         super().__init__(page, request)
-        self.plan, self.is_end = Cancellation(row.schedule_id, row.values), bool(row.end_of)
+        self.plan, self.is_end = Cancellation(row.schedule_id, row.values), is_end(row)
 
     def submit(self) -> HttpResponseBase:
         request_id = self.form.request_id("cancel", self.plan.schedule_id)

@@ -25,6 +25,8 @@ from ...state_machine import (
     Command,
     Origin,
     Scheduled,
+    TemporaryEnd,
+    read_scheduled,
 )
 from .. import history
 from ..cache import latest
@@ -120,6 +122,11 @@ def find_scheduled(schedule_id: int) -> Scheduled:
     raise NotPendingError(schedule_id)
 
 
+def is_end(row: Scheduled) -> bool:
+    """Whether it is the end of a running temporary value."""
+    return isinstance(read_scheduled(row), TemporaryEnd)
+
+
 def plan_cancel(schedule_id: int) -> Cancellation:
     """Cancel a scheduled change, or the end of a temporary one. This node may not know it yet."""
     found = (row.values for row in history.scheduled() if row.schedule_id == schedule_id)
@@ -152,7 +159,7 @@ def plan_edit(
     row, values = find_scheduled(schedule_id), values or {}
     start, end = planned_times(row)
     start, end = start if apply_at is ... else apply_at, end if expires_at is ... else expires_at
-    if row.end_of and start:
+    if is_end(row) and start:
         raise InvalidCommandError(noop("This value is in force already, so it has no start."))
     states = planned_states(row)
     new = {name: _edited(states.get(name), value) for name, value in values.items()}
@@ -166,7 +173,7 @@ def plan_edit(
     plan = ChangePlan(
         new,
         () if end else tuple(sorted(resets)),
-        expected=dict.fromkeys(states, schedule_id) if row.end_of else {},
+        expected=dict.fromkeys(states, schedule_id) if is_end(row) else {},
         apply_at=start,
         expires_at=end,
     )
@@ -179,7 +186,7 @@ def plan_undo(index: int) -> ChangePlan | Cancellation:
     Raises HistoryUnavailableError, InvalidCommandError.
     """
     for row in history.scheduled():
-        if row.schedule_id == index and not row.end_of:
+        if row.schedule_id == index and not is_end(row):
             return Cancellation(index, row.values)
     plan = plan_revert(index)
     entry: dict[str, Any] = {"after_index": index - 1, "before_index": index + 1}
@@ -229,20 +236,20 @@ def plan_continuations(plan: ChangePlan, clash: Clash) -> list[ChangePlan]:
 
 def planned_times(row: Scheduled) -> tuple[datetime | None, datetime | None]:
     """The start and the end of a plan. A running temporary value has no start."""
-    start, end = (None, row.apply_at) if row.end_of else (row.apply_at, row.expires_at)
+    start, end = (None, row.apply_at) if is_end(row) else (row.apply_at, row.expires_at)
     return _moment(start), _moment(end)
 
 
 def planned_states(row: Scheduled) -> dict[str, SettingState]:
     """The values that a plan sets or, for a running temporary one, has set."""
-    if row.end_of:
+    if is_end(row):
         return {name: state_of(name, latest().stored) for name in row.values}
     return {name: state_in(name, text) for name, text in row.values.items()}
 
 
 def _find_end(schedule_id: int) -> Scheduled:
     row = find_scheduled(schedule_id)
-    if not row.end_of:
+    if not is_end(row):
         problem = noop("Scheduled change %(id)d has not begun. Edit it, or cancel it.")
         raise InvalidCommandError(problem, id=schedule_id)
     return row
