@@ -121,9 +121,13 @@ class PageAdmin:
         title: str,
         *,
         problem: PageProblem | None = None,
+        to_approve: int | None = None,
         **context: Any,
     ) -> HttpResponse:
-        """Render a page in the admin's layout. A `problem` also sets the HTTP status."""
+        """Render a page in the admin's layout. A `problem` also sets the HTTP status.
+
+        A page that knows how many requests the user could approve saves queries with `to_approve`.
+        """
         if not request.POST:
             show_notices(request)
         query = self.list_query(request)
@@ -132,7 +136,7 @@ class PageAdmin:
             "title": title,
             "opts": self.opts,
             "breadcrumbs": self._breadcrumbs(request),
-            "tabs": self._tabs(request),
+            "tabs": self._tabs(request, to_approve),
             "attention": self.attention(),
             "breadcrumbs_are_a_list": django.VERSION >= (6, 1),  # as in the admin's own pages
             "problem": problem or (problems.NOT_SAVED_YET if "_resumed" in request.POST else None),
@@ -165,7 +169,7 @@ class PageAdmin:
         """The problem of the cluster to show in the banner at the top of the page, if any."""
         return cluster_problem()
 
-    def _tabs(self, request: HttpRequest) -> list[Tab]:
+    def _tabs(self, request: HttpRequest, to_approve: int | None) -> list[Tab]:
         """Only the pages that tabs lead to have them. A setting would seem to own them."""
         names = {
             StoredValue: _("Settings"),
@@ -187,8 +191,9 @@ class PageAdmin:
             if entry.has_view_permission(request)
         ]
         if gate.is_in_use() and permissions.viewable(request.user):
-            waiting = requests.waiting_for(request.user, requests.open_requests())
-            tabs.insert(1, Tab(url, _("Requests"), is_request, len(waiting)))
+            if to_approve is None:
+                to_approve = len(requests.waiting_for(request.user, requests.open_requests()))
+            tabs.insert(1, Tab(url, _("Requests"), is_request, to_approve))
         return tabs
 
     def _breadcrumbs(self, request: HttpRequest) -> list[tuple[str, str]]:

@@ -3,6 +3,7 @@
 from datetime import timedelta
 
 import pytest
+from django.apps import apps
 from django.contrib import admin
 from django.contrib.auth.models import Permission, User
 from django.db import connection
@@ -14,6 +15,7 @@ from raft_config.admin.cluster.operations import ACTIONS
 from raft_config.admin.model_admins import OPERATIONS, RoutedAdmin
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.models import ScheduledChange
+from raft_config.permissions import create_group_permissions
 
 from .conftest import SETTINGS, Browser
 
@@ -59,6 +61,7 @@ def viewer(settings):
     """
     declared = {**SETTINGS, "PRICE": Setting(10, approval=True)}
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    create_group_permissions(apps.get_app_config("raft_config"))  # to approve
     with pytest.raises(AwaitingApprovalError):
         config.set("PRICE", 12, user=User.objects.create_user("bob"), comment="Costs rose")
     rollouts.start("LOOSE", 2, [("10 %", "1h"), ("50 %", "1h")])

@@ -49,6 +49,7 @@ class SettingsPages(PageAdmin):
         config, stored = get_config(), stored_values()
         in_groups = [name for names in groups().values() for name in names if name in settings]
         details = details_of({name: settings[name] for name in in_groups}, stored, request.user)
+        to_approve = {filed.number for row in details.values() for filed in row.to_answer}
         filters = ListForm(details, request.GET)
         found = [Summary(each) for each in filters.find()] if filters.is_valid() else []
         pages = _paged(request, sorted(found, key=lambda each: not each.needs_person))
@@ -70,6 +71,7 @@ class SettingsPages(PageAdmin):
             "list",
             _("Settings"),
             problem=None if filters.is_valid() else bad_request(_("Please correct the filter.")),
+            to_approve=len(to_approve),
             filters=filters,
             form=form,
             groups=[
