@@ -48,7 +48,7 @@ TOOLS = (
 
 ONE_NODE = (
     *("schema", "admin/test_editor.py", "admin/test_history.py", "admin/test_list.py"),
-    *("api/test_settings.py", "api/test_writes.py", "cli/test_values.py", "live/test_config.py"),
+    *("api/test_settings.py", "api/test_writes.py", "cli/test_values.py", "writing/test_config.py"),
 )
 """They need no second node, no server and no fork."""
 

@@ -60,7 +60,7 @@ def logged_in() -> object:
 
 def save(client: object, url: str, turn: int) -> tuple[int, float, int, float]:
     """Queries and seconds of the form, then of its POST with one value changed."""
-    from tests.html_forms import read_form  # noqa: PLC0415 - a browser's eyes
+    from tests.support.html_forms import read_form  # noqa: PLC0415 - a browser's eyes
 
     shown, seconds, page = measured(lambda: client.get(url))  # type: ignore[attr-defined]
     data = read_form(page)

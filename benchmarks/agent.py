@@ -35,8 +35,8 @@ def answer(request: dict[str, Any]) -> dict[str, object]:
 
     from raft_config import config  # noqa: PLC0415 - needs Django set up
     from raft_config.exceptions import RaftConfigError  # noqa: PLC0415
-    from raft_config.live.writing import proposals  # noqa: PLC0415 - needs Django set up
     from raft_config.node.node import get_node  # noqa: PLC0415
+    from raft_config.writing import proposals  # noqa: PLC0415 - needs Django set up
 
     if "doctor" in request:
         from raft_config.cluster.report.doctor import examine_cluster  # noqa: PLC0415

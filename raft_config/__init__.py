@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from .conf.environment import from_environment
     from .live import config
-    from .live.replicate import replicate, state_of
-    from .live.rollouts.counting import report_failure
+    from .rollouts.counting import report_failure
     from .schema import Conditional, Setting, Settings
+    from .writing.replicate import replicate, state_of
 
 __version__ = "0.2.0"
 
@@ -36,9 +36,9 @@ _NEEDS_DJANGO = {
     "Settings": ".schema",
     "config": ".live",
     "from_environment": ".conf.environment",
-    "replicate": ".live.replicate",
-    "report_failure": ".live.rollouts.counting",
-    "state_of": ".live.replicate",
+    "replicate": ".writing.replicate",
+    "report_failure": ".rollouts.counting",
+    "state_of": ".writing.replicate",
 }
 
 

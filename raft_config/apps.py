@@ -85,7 +85,7 @@ def _make_permissions(**facts: Any) -> None:
 def _note_migrated(**facts: Any) -> None:
     _module("conf").notice_tests()
     _module("live.cache").note_migrated(**facts)
-    _module("live.watcher").watcher.announce()
+    _module("history.watcher").watcher.announce()
 
 
 def _begin_load(*, raw: bool, instance: Any, using: str, **_: Any) -> None:
@@ -99,12 +99,12 @@ def _begin_request(sender: Any, **_: Any) -> None:
         config = _module("conf").get_config()
     except _module("exceptions").ConfigurationError:
         return  # the checks report it; no page should fail
-    _module("live.watcher").watcher.listen()
-    _module("cluster.timed_work").timed_work.start(has_request=True)
+    _module("history.watcher").watcher.listen()
+    _module("background.timed_work").timed_work.start(has_request=True)
     if config.url:
         _note_served_from_now_on()
     if (config.has_peers or config.driver == "web") and _is_web_server(sender):
-        _module("cluster.driver").standby_driver.start()
+        _module("background.driver").standby_driver.start()
 
 
 @cache

@@ -27,9 +27,9 @@ from django.views.decorators.http import require_safe
 
 from .exceptions import RaftConfigError
 from .live.cache import latest, shows
-from .live.keys import lacks_key
 from .node.copies import Standing
 from .node.node import Node, get_node
+from .writing.encryption_keys import lacks_key
 
 logger = logging.getLogger("raft_config")
 

@@ -27,7 +27,7 @@ from django.urls import resolve
 from django.utils.cache import patch_vary_headers
 from django.utils.decorators import sync_and_async_middleware
 
-from .cluster.timed_work import timed_work
+from .background.timed_work import timed_work
 from .conf import get_config
 from .conf.loader import cookie_options
 from .exceptions import RaftConfigError

@@ -24,12 +24,12 @@ from openfeature.flag_evaluation import FlagResolutionDetails, Reason
 from openfeature.provider import AbstractProvider, Metadata
 
 from .conf import ETCD, did_you_mean, get_config
+from .history.watcher import watcher
 from .live import config
 from .live.cache import latest
 from .live.flags import FOR_EVERYBODY, FlagVisitor, evaluate
 from .live.pins import current
 from .live.visitors import current_visitor, served_visitor
-from .live.watcher import watcher
 from .process.refresher import refresher_of
 from .process.worker import Worker
 from .schema import Setting, declared

@@ -1,14 +1,7 @@
 """Changing settings from code, where `config.set` is not enough."""
 
-from .live.writing.proposals import (
-    catch_up,
-    earlier_answer,
-    propose,
-    read_index,
-    read_latest,
-    submit,
-)
-from .live.writing.schedule_changes import cancel_schedule, edit_schedule, end_now, keep_for_good
+from .writing.proposals import catch_up, earlier_answer, propose, read_index, read_latest, submit
+from .writing.schedule_changes import cancel_schedule, edit_schedule, end_now, keep_for_good
 
 __all__ = [
     "cancel_schedule",

@@ -23,8 +23,8 @@ from celery.signals import before_task_publish, celeryd_after_setup, worker_shut
 from django.apps import apps
 from django.db import close_old_connections, connections
 
+from .background.driver import drive
 from .cluster import prepare_to_stop, resume
-from .cluster.driver import drive
 from .compat import close_pools
 from .conf import get_config
 from .core.events import TakeSnapshot

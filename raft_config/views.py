@@ -40,11 +40,11 @@ from rest_framework.request import Request
 from rest_framework.views import APIView
 
 from . import cluster
-from .cluster.driver import standby_driver
+from .background.driver import standby_driver
 from .cluster.operate.join import add_joining_node
 from .compat import django_request
 from .conf import get_config
-from .conf.ongoing import OngoingProblems
+from .conf.problem_log import OngoingProblems
 from .core import messages
 from .core.encoding import dump_json
 from .exceptions import (

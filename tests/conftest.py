@@ -12,7 +12,7 @@ from hypothesis import settings
 from raft_config import compat
 from raft_config.process import poll_connection, refresher
 
-from .quick_starts import quick_starts
+from .support.quick_starts import quick_starts
 
 IS_MISSING = re.compile("not installed|could not import|has no commit|Chromium|C compiler")
 
@@ -95,7 +95,7 @@ def _no_file_left_behind():
 @pytest.fixture(scope="session", autouse=True)
 def _permissions_are_kept():
     """After each test that commits, Django creates all permissions again, for half of its time."""
-    from .quick_flush import kept_permissions  # noqa: PLC0415 - a test may have to set Django up
+    from .support.quick_flush import kept_permissions  # noqa: PLC0415 - a test may have to set Django up
 
     with kept_permissions():
         yield
@@ -113,9 +113,9 @@ def _only_the_test_drives(monkeypatch):
     from django.apps import apps  # noqa: PLC0415 - a test may have to set Django up
 
     if apps.ready:  # otherwise no message can arrive
-        monkeypatch.setattr("raft_config.cluster.driver.standby_driver.start", lambda: None)
-        monkeypatch.setattr("raft_config.cluster.timed_work.timed_work.start", lambda **_: None)
-        monkeypatch.setattr("raft_config.cluster.duties.is_under_test", lambda: True)
+        monkeypatch.setattr("raft_config.background.driver.standby_driver.start", lambda: None)
+        monkeypatch.setattr("raft_config.background.timed_work.timed_work.start", lambda **_: None)
+        monkeypatch.setattr("raft_config.background.jobs.is_under_test", lambda: True)
 
 
 @pytest.fixture(autouse=True)
@@ -127,7 +127,7 @@ def _nobody_watches_on():
     yield
     config_changed.receivers[:] = before  # with a listener left, each request would load settings
     config_changed.sender_receivers_cache.clear()
-    if module := sys.modules.get("raft_config.live.watcher"):
+    if module := sys.modules.get("raft_config.history.watcher"):
         module.watcher.stop()
     for each in refresher.refreshers.values():
         each.worker.stop()
@@ -149,7 +149,7 @@ def raft_settings(tmp_path):
     """Those of the node a of three."""
     from django.test import override_settings  # noqa: PLC0415 - before Django is set up it cannot be
 
-    from .peers import SECRETS, URLS  # noqa: PLC0415 - likewise
+    from .support.peers import SECRETS, URLS  # noqa: PLC0415 - likewise
 
     config = {"NODE_ID": "a", "PEERS": URLS, "SECRETS": SECRETS, "VERSION_FILE": tmp_path / "v"}
     with override_settings(RAFT_CONFIG=config):
@@ -159,7 +159,7 @@ def raft_settings(tmp_path):
 @pytest.fixture
 def one_of_three(raft_settings, transactional_db):
     """That node, as the one of this process, among peers that answer as a test says."""
-    from .peers import Peers, adopt, make_node  # noqa: PLC0415 - likewise
+    from .support.peers import Peers, adopt, make_node  # noqa: PLC0415 - likewise
 
     made = adopt(make_node(Peers()))
     yield made

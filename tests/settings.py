@@ -11,7 +11,7 @@ from pathlib import Path
 
 from raft_config.storage import sqlite_database
 
-from . import servers
+from .support import servers
 
 SECRET_KEY = "for the tests only"
 

@@ -185,7 +185,7 @@ A_SECRET = {"A": Setting("", secret=True)}
         ({"SESSION": 5}, ["E001"]),
         ({"STATE_MACHINES": {"stock": "no.such", "old": None}}, ["E037", "W039"]),
         ({"STATE_MACHINES": {"stock": "builtins.dict"}}, ["E037", "W039"]),
-        ({"STATE_MACHINES": {"stock": "tests.live.test_replicate.Journal"}}, ["W039"]),
+        ({"STATE_MACHINES": {"stock": "tests.writing.test_replicate.Journal"}}, ["W039"]),
         ({"STATE_MACHINES": {"stock": 5}}, ["E001"]),
         ({"FIELDS": 5}, ["E001"]),
         ({"FIELDSETS": 5}, ["E001"]),
@@ -202,7 +202,7 @@ def test_each_fault_of_a_declaration_has_an_id(ids, monkeypatch, changes, found)
 def test_files_need_the_urls_of_the_app(ids, settings):
     declared = {**CLUSTER, "SETTINGS": {"LOGO": Setting(None, type="image")}}
     assert ids(declared) == []
-    settings.ROOT_URLCONF = "tests.no_urls"
+    settings.ROOT_URLCONF = "tests.support.no_urls"
     assert ids(declared) == ["W038"]
 
 
@@ -436,7 +436,7 @@ def test_state_machine_without_tables_needs_no_model_there(ids):
 def test_replicated_model_needs_no_other_router_and_must_have_its_table(
     ids, settings, monkeypatch, django_db_blocker
 ):
-    config = {**CLUSTER, "STATE_MACHINES": {"stock": "tests.live.test_replicate.Journal"}}
+    config = {**CLUSTER, "STATE_MACHINES": {"stock": "tests.writing.test_replicate.Journal"}}
 
     def migrate(*arguments, **options):
         with django_db_blocker.unblock():

@@ -20,7 +20,7 @@ from raft_config.management.commands import raft_node
 from raft_config.node.node import Node
 from raft_config.tasks import queue_name, tick
 
-from .peers import SECRETS, URLS, Peers, adopt, elect, make_node
+from .support.peers import SECRETS, URLS, Peers, adopt, elect, make_node
 
 pytestmark = pytest.mark.django_db(transaction=True)
 

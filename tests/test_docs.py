@@ -36,7 +36,7 @@ PAGES_ABOUT_THE_PROJECT = ["docs/settings.md", "docs/using.md"]
 RUN_BY_THEIR_OWN_TEST = {
     "README.md": ("installed/test_quickstart.py", 4),
     "docs/api.md": ("api/test_page.py", 8),
-    "docs/approval.md": ("approval/test_page.py", 4),
+    "docs/approval.md": ("approvals/test_page.py", 4),
     "docs/cli.md": ("cli/test_pages.py", 4),
     "docs/conditions.md": ("cli/test_pages.py", 7),
     "docs/constance.md": ("cli/test_pages.py", 2),

@@ -104,7 +104,7 @@ def test_import_needs_no_settings_and_loads_no_large_library():
 @pytest.fixture
 def _strict_site(settings):
     settings.RAFT_CONFIG = from_environment(CLUSTER)
-    settings.ROOT_URLCONF, settings.ALLOWED_HOSTS = "tests.no_urls", ["shop.example.com"]
+    settings.ROOT_URLCONF, settings.ALLOWED_HOSTS = "tests.support.no_urls", ["shop.example.com"]
     common = "django.middleware.common.CommonMiddleware"
     settings.MIDDLEWARE = ["raft_config.middleware.node_urls", common]
 

@@ -17,10 +17,10 @@ from raft_config.models import Event
 from raft_config.process.refresher import Refresher
 from raft_config.state_machine import Command, encode_command
 
-from .lone import stop_periodic_check
-from .peers import append, elect, from_peer
 from .storage.helpers import statements
 from .storage.write_faults import locked, read_only
+from .support.peers import append, elect, from_peer
+from .support.single_node import stop_periodic_check
 
 pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.usefixtures("raft_settings")]
 

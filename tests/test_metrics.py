@@ -16,7 +16,7 @@ from raft_config.core.state import PROTOCOL_VERSION
 from raft_config.exceptions import PeerUnavailableError
 from raft_config.node import instruments
 
-from .peers import append, elect, eventually, from_peer, put
+from .support.peers import append, elect, eventually, from_peer, put
 
 pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.usefixtures("raft_settings")]
 

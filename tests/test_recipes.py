@@ -10,7 +10,7 @@ from pathlib import Path
 import django
 import pytest
 
-from .project import ROOT, Project
+from .support.project import ROOT, Project
 
 pytestmark = pytest.mark.long
 
@@ -25,7 +25,7 @@ SITE = """
 from tests.settings import INSTALLED_APPS, MIDDLEWARE, STATIC_URL, TEMPLATES
 INSTALLED_APPS += ["shop"]
 DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
-ROOT_URLCONF = "recipes_in_project" if "test" in __import__("sys").argv else "tests.no_urls"
+ROOT_URLCONF = "recipes_in_project" if "test" in __import__("sys").argv else "tests.support.no_urls"
 """
 KEY = 'RAFT_CONFIG["ENCRYPTION_KEYS"] = ["for the tests only, and long enough for that"]\n'
 WAGTAIL = """
@@ -69,7 +69,7 @@ def copy(migrated, tmp_path):
 
 def test_recipes_for_mail_pages_flags_models_and_menus(copy):
     site = copy()
-    shutil.copy(Path(__file__).with_name("recipes_in_project.py"), site.folder)
+    shutil.copy(Path(__file__).parent / "support/recipes_in_project.py", site.folder)
     said = site.run("django", "test", "recipes_in_project")
     assert "Ran 11 tests" in said
     assert ("skipped=3" in said) is not HAS_WAGTAIL

@@ -20,7 +20,7 @@ from raft_config.core.events import TakeSnapshot
 from raft_config.exceptions import ConfigurationError
 from raft_config.node.node import Node
 
-from .peers import (
+from .support.peers import (
     SECRETS,
     URLS,
     Clock,

@@ -16,7 +16,7 @@ from rest_framework.settings import api_settings
 from rest_framework.views import APIView
 
 from raft_config import views
-from raft_config.conf.ongoing import QUIET_SECONDS
+from raft_config.conf.problem_log import QUIET_SECONDS
 from raft_config.core import messages
 from raft_config.core.configuration import Configuration, Member
 from raft_config.core.effects import Accepted

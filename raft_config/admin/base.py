@@ -21,15 +21,15 @@ from django.utils.text import capfirst
 from django.utils.translation import gettext as _
 
 from .. import permissions
+from ..approvals import requests
 from ..cluster.report.finding_types import Finding
 from ..cluster.report.status import is_single_site
 from ..health import log_quietly
-from ..live import requests
 from ..live.tracebacks import hides_secrets
-from ..live.writing import gate
 from ..models import Change, Node, ScheduledChange, StoredValue
+from ..writing import gate
 from . import problems
-from .carrying import fields_of, fits, is_upload, sealed, take_uploads, unseal
+from .carried_input import fields_of, fits, is_upload, sealed, take_uploads, unseal
 from .csrf import Continuation, csrf_refusal, lacks_only_token, renew_token
 from .forms.media import media_of
 from .index import CLUSTER_PAGE_NAME, ReadOnlyAdmin, Request

@@ -13,11 +13,11 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
 from .. import permissions
-from ..live import history, requests
-from ..live.change_summary import summarize
-from ..live.forecast import forecast
+from ..approvals import requests
+from ..history import records
+from ..history.change_summary import summarize
+from ..history.forecast import forecast
 from ..live.setting_state import state_in
-from ..live.writing.gate import WITHOUT_APPROVAL
 from ..node.node import get_node
 from ..schema import (
     Setting,
@@ -33,6 +33,7 @@ from ..schema.files import StoredFile, file_preview
 from ..schema.formatting import written_text
 from ..state_machine import ChangeRequest, Note, Origin, Value
 from ..state_machine.state import Plan
+from ..writing.gate import WITHOUT_APPROVAL
 from .differences import HtmlStyle, truncated
 from .times import in_words, moment, with_date, with_zone
 
@@ -207,7 +208,7 @@ def request_rows(
             )
 
 
-def made_rows(found: Iterable[history.Change], user: Any) -> Iterator[ChangeRow]:
+def made_rows(found: Iterable[records.Change], user: Any) -> Iterator[ChangeRow]:
     """One row for each entry among these changes."""
     changeable = permissions.changeable(user)
     for index, group in groupby(found, key=lambda change: change.index):
@@ -224,7 +225,7 @@ def made_rows(found: Iterable[history.Change], user: Any) -> Iterator[ChangeRow]
 
 def planning_rows(plans: Iterable[Plan], user: Any) -> Iterator[ChangeRow]:
     """One row for each entry that scheduled a change or cancelled one."""
-    pending = {each.schedule_id: each.values for each in history.scheduled()}
+    pending = {each.schedule_id: each.values for each in records.scheduled()}
     for plan in plans:
         yield ChangeRow(
             "cancelled" if plan.is_cancelled else "planned",
@@ -241,7 +242,7 @@ def planning_rows(plans: Iterable[Plan], user: Any) -> Iterator[ChangeRow]:
 def scheduled_rows(stored: Mapping[str, Value], user: Any) -> Iterator[ChangeRow]:
     """What the scheduled changes will do to these values, the next one first."""
     visible = permissions.visible_names(user)
-    for each in forecast(stored, history.scheduled(), get_node().clock()):
+    for each in forecast(stored, records.scheduled(), get_node().clock()):
         scheduled = each.scheduled
         names = sorted(name for name in each.texts if visible is None or name in visible)
         if names:

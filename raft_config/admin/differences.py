@@ -9,7 +9,7 @@ from django.utils.html import conditional_escape, format_html
 from django.utils.safestring import SafeString
 from django.utils.translation import gettext as _
 
-from ..live.change_summary import Style
+from ..history.change_summary import Style
 from ..schema.differences import NEW, OLD, SAME, Part, shortened
 
 MARKS: Final = {

@@ -7,11 +7,11 @@ from typing import Final, NamedTuple
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from ..live import history
-from ..live.writing.gate import needing_approval
-from ..live.writing.plan import ChangePlan
-from ..live.writing.schedule_changes import Replacement, plan_continuations
-from .outlook import WORDING, Outlook
+from .. import history
+from ..writing.gate import needing_approval
+from ..writing.plan import ChangePlan
+from ..writing.schedule_changes import Replacement, plan_continuations
+from .change_preview import WORDING, Outlook
 
 CHOSEN_OFFER: Final = "_offer"
 """The name of the buttons. Each sends the key of its offer."""

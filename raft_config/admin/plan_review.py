@@ -18,13 +18,13 @@ from django.utils.translation import gettext as _
 from .. import permissions
 from ..conf.translation import localized_message
 from ..exceptions import ConflictError, RaftConfigError
-from ..live.writing.plan import ChangePlan
 from ..state_machine import Origin
+from ..writing.plan import ChangePlan
 from .base import PageAdmin
-from .carrying import sealed
+from .carried_input import sealed
+from .change_preview import Outlook
 from .changes import stored_values
 from .forms.why_and_when import CommentForm, Period
-from .outlook import Outlook
 from .problems import CHANGED_MEANWHILE, PageProblem, error_page_if_forgotten
 from .saving import Review, SavingView
 

@@ -19,19 +19,19 @@ from django.utils.translation import gettext as _
 from .. import permissions
 from ..conf.translation import localized_message
 from ..exceptions import AwaitingApprovalError, RaftConfigError
-from ..live.states import timeline
-from ..live.timeline_text import timeline_in_words
-from ..live.writing import gate
-from ..live.writing.command_builder import username_of
-from ..live.writing.consequences import Kind, if_muted
-from ..live.writing.plan import ChangePlan
+from ..history.states import timeline
+from ..history.timeline_text import timeline_in_words
 from ..models import Change, ScheduledChange, StoredValue
 from ..schema import setting_of
 from ..state_machine import Origin
+from ..writing import gate
+from ..writing.command_builder import username_of
+from ..writing.consequences import Kind, if_muted
+from ..writing.plan import ChangePlan
 from .base import PageAdmin
+from .change_preview import WORDING, Outlook
 from .csrf import is_confirmation
 from .forms.why_and_when import CommentForm
-from .outlook import WORDING, Outlook
 from .problems import INVALID, PageProblem, not_stored, problem_of, visible_errors
 from .unanswered_saves import saving
 

@@ -28,7 +28,7 @@ from ..exceptions import (
     RaftConfigError,
     UnavailableError,
 )
-from ..live.writing import gate, proposals
+from ..writing import gate, proposals
 
 SESSION_KEY: Final = "raft_config_unanswered"
 NOTICE_SECONDS: Final = 600.0

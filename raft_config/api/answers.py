@@ -12,12 +12,12 @@ from typing import Any
 
 from rest_framework import serializers as s
 
-from ..live.rollouts.guard import Outcome
-from ..live.rollouts.status import STATES
 from ..live.setting_state import state_in
-from ..live.writing.consequences import Kind
+from ..rollouts.guard import Outcome
+from ..rollouts.progress import STATES
 from ..schema import Conditional, Setting, for_everybody
 from ..schema.formatting import json_value, written_text
+from ..writing.consequences import Kind
 from .fields import Instant, Serializer
 from .inputs import CaseSerializer, StepSerializer
 
@@ -306,7 +306,7 @@ class StoredValueSerializer(Serializer):
 
 
 class FileSerializer(Serializer):
-    """Written and checked by `live.exchange.import_export`."""
+    """Written and checked by `exchange.import_export`."""
 
     format = s.IntegerField()
     cluster_id = s.CharField(required=False)

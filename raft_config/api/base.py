@@ -27,16 +27,16 @@ from rest_framework.response import Response
 from rest_framework.views import APIView
 
 from .. import permissions
-from ..conf.ongoing import OngoingProblems
+from ..conf.problem_log import OngoingProblems
 from ..exceptions import InvalidImportError
 from ..health import log_quietly
 from ..live import wait_until_applied
 from ..live.tracebacks import hides_secrets
 from ..live.visitors import for_everybody
-from ..live.writing import proposals
 from ..schema import declared
 from ..storage import exempt_from_atomic_requests
 from ..storage.write_faults import is_fault_of_database
+from ..writing import proposals
 from . import etags, problems
 from .fields import StrictSerializer
 from .parsing import StrictJSONParser

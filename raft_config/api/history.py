@@ -9,12 +9,11 @@ from django.utils.translation import gettext as _
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from .. import permissions
-from ..live import history
+from .. import history, permissions
 from ..live.cache import latest
-from ..live.writing.differences import Difference
-from ..live.writing.plan import ChangePlan, plan_restore, plan_revert
-from ..live.writing.schedule_changes import Cancellation, plan_undo
+from ..writing.differences import Difference
+from ..writing.plan import ChangePlan, plan_restore, plan_revert
+from ..writing.schedule_changes import Cancellation, plan_undo
 from . import answers, inputs
 from .base import SettingsView
 from .openapi import conditional_read, operation

@@ -1,12 +1,12 @@
-"""Settings as a file (see `live.exchange.import_export`). Over HTTP it never has secrets."""
+"""Settings as a file (see `exchange.import_export`). Over HTTP it never has secrets."""
 
 from __future__ import annotations
 
 from rest_framework.request import Request
 from rest_framework.response import Response
 
+from ..exchange import import_export
 from ..live.cache import latest
-from ..live.exchange import import_export
 from . import answers, inputs, parsing
 from .base import SettingsView, uncached
 from .openapi import conditional_read, operation

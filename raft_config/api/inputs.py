@@ -11,8 +11,8 @@ from typing import Final
 from django.utils.translation import gettext_lazy as _
 from rest_framework import serializers as s
 
-from ..live.rollouts.changes import ACTIONS
 from ..models import MAX_COMMENT_CHARACTERS, MAX_NAME_CHARACTERS
+from ..rollouts.changes import ACTIONS
 from .fields import MAX_INDEX, Flag, Index, Instant, Number, StrictSerializer, Text
 
 MAX_PAGE: Final = 500

@@ -26,15 +26,15 @@ from django.http import HttpRequest, HttpResponseBase
 from django.utils.translation import gettext as _
 from rest_framework.request import Request
 
+from .. import history
 from ..compat import is_uvicorn_stopping
 from ..conf import get_config
 from ..exceptions import PeerError, ProposalError
-from ..live import history
 from ..live.cache import latest
-from ..live.writing import proposals
 from ..process.refresher import refresher_of
 from ..state_machine import Record
 from ..storage.local.version_file import TOKEN
+from ..writing import proposals
 from .base import SettingsView
 from .problems import RETRY_AFTER_SECONDS, Problem
 

@@ -14,7 +14,7 @@ from rest_framework.request import Request
 
 from ..compat import django_request
 from ..conf.translation import localized_message
-from ..live.exchange.file_formats import MAX_IMPORT_BYTES
+from ..exchange.file_formats import MAX_IMPORT_BYTES
 from ..schema import SchemaError
 from ..schema.strict_json import parse_json
 from .problems import Problem

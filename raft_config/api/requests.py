@@ -8,11 +8,11 @@ from django.http import Http404
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from ..live import requests
+from ..approvals import requests
 from ..live.cache import latest
-from ..live.writing.consequences import Effects, if_muted
-from ..live.writing.trial import Present
 from ..state_machine import ChangeRequest, RequestStatus
+from ..writing.consequences import Effects, if_muted
+from ..writing.trial import Present
 from . import answers, inputs
 from .base import SettingsView
 from .openapi import conditional_read, operation

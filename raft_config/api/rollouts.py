@@ -6,8 +6,8 @@ from django.http import Http404
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from ..live.rollouts import changes
-from ..live.rollouts.status import status
+from ..rollouts import changes
+from ..rollouts.progress import status
 from . import answers, inputs
 from .openapi import operation
 from .writes import WritingView, cleaned

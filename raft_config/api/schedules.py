@@ -11,10 +11,11 @@ from django.utils.translation import gettext as _
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from ..live import history, states
+from .. import history
+from ..history import states
+from ..history.timeline_text import timeline_data, timeline_in_words
 from ..live.cache import latest
-from ..live.timeline_text import timeline_data, timeline_in_words
-from ..live.writing.schedule_changes import plan_cancel, plan_edit, plan_end, plan_keep
+from ..writing.schedule_changes import plan_cancel, plan_edit, plan_end, plan_keep
 from . import answers, inputs, problems, writes
 from .base import SettingsView, uncached
 from .openapi import conditional_read, operation

@@ -12,17 +12,17 @@ from rest_framework.exceptions import APIException
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from .. import permissions
+from .. import history, permissions
 from ..conf import get_config
-from ..live import config, history
+from ..live import config
 from ..live.explanation import described_visitor, explain
-from ..live.loaded import Loaded
 from ..live.pins import current, pinned
-from ..live.writing.plan import ChangePlan, plan_switch
+from ..live.value_set import Loaded
 from ..schema import declared
 from ..schema.fields import choice_keys
 from ..schema.formatting import json_value
 from ..state_machine import Record
+from ..writing.plan import ChangePlan, plan_switch
 from . import answers, etags, inputs, writes
 from .base import SettingsView, uncached
 from .openapi import conditional_read, operation

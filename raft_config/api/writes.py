@@ -19,18 +19,19 @@ from django.utils.translation import gettext as _
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from .. import permissions
+from .. import history, permissions
+from ..approvals import requests
 from ..conf.translation import localized_message
 from ..exceptions import AwaitingApprovalError, ConflictError, InvalidCommandError
-from ..live import history, requests, wait_until_applied
+from ..live import wait_until_applied
 from ..live.cache import latest
-from ..live.writing import gate, proposals
-from ..live.writing.consequences import Effects
-from ..live.writing.plan import ChangePlan
-from ..live.writing.schedule_changes import Cancellation
 from ..schema import MASK, Conditional, declared
 from ..schema.text import is_doubtful_duration
 from ..state_machine import Origin
+from ..writing import gate, proposals
+from ..writing.consequences import Effects
+from ..writing.plan import ChangePlan
+from ..writing.schedule_changes import Cancellation
 from . import answers, etags, inputs, problems
 from .base import SettingsView, uncached
 from .fields import StrictSerializer

@@ -39,7 +39,7 @@ class Address(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Kind:
-    """A kind of target. `live.notify.channels` has the code that delivers to each kind."""
+    """A kind of target. `notify.channels` has the code that delivers to each kind."""
 
     read: Callable[[Any], Address]
     """Raises WrongValueError, whose text follows the name of the kind."""

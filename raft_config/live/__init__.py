@@ -16,7 +16,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from .config_object import (
+    from ..writing.config_object import (
         CONSISTENCIES,
         Config,
         DeclaredConfig,
@@ -32,4 +32,4 @@ def __getattr__(name: str) -> Any:
     # Imported lazily: this package may be imported before Django's settings can be read.
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(".config_object", __name__), name)
+    return getattr(import_module("..writing.config_object", __name__), name)

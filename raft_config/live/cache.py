@@ -38,8 +38,8 @@ from ..state_machine import has_conditions, is_off
 from ..storage import queries
 from ..storage.local.version_file import VERSION
 from ..storage.queries import MAX_KEYS
-from .loaded import Loaded
 from .tracebacks import hides_secrets
+from .value_set import Loaded
 
 if TYPE_CHECKING:
     from ..storage.recent_applies import RecentApplies

@@ -16,8 +16,8 @@ from .. import permissions
 from ..exceptions import InvalidCommandError, noop
 from ..schema import Conditional, Setting, declared, display
 from ..schema.conditions.conditional import ALL, NODE, Clause, Condition, parse_condition
-from ..schema.conditions.words import clause_phrase, phrase
-from .config_object import config
+from ..schema.conditions.localized import clause_phrase, phrase
+from ..writing.config_object import config
 from .pins import pinned
 from .visitors import USER_ATTRIBUTES, Visitor, for_everybody
 

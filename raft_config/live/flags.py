@@ -7,8 +7,8 @@ from typing import Any, Final, NamedTuple
 
 from ..schema import Conditional, declared, own
 from ..schema.conditions import parse_condition
+from ..writing.config_object import config
 from .cache import state
-from .config_object import config
 from .pins import current
 from .visitors import Visitor, lower_names
 

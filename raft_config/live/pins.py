@@ -16,7 +16,7 @@ from typing import Any, Final
 
 from ..storage.local.version_file import TOKEN
 from .cache import latest, state
-from .loaded import Loaded
+from .value_set import Loaded
 
 
 class Pin:

@@ -23,8 +23,8 @@ from ..conf import did_you_mean
 from ..schema import MASK, Conditional, Setting, declared, own
 from ..storage.local.version_file import TOKEN
 from .cache import ProcessValues, latest, state
-from .loaded import Loaded
 from .pins import Pin, current, pin, pinned
+from .value_set import Loaded
 from .visitors import Visitor, value_for_visitor, visiting
 
 T = TypeVar("T")

@@ -39,7 +39,7 @@ from ..state_machine import (
     inner_texts,
     is_off,
 )
-from .rollouts.rollout import Rollout
+from .rollout import Rollout
 
 _DECODER: Final = Decoder(ignores_unknown=True)
 

@@ -27,7 +27,7 @@ from django.utils.translation import get_language
 from django.utils.translation import gettext_lazy as _
 
 from ..conf import did_you_mean, get_config, name_of
-from ..conf.ongoing import OngoingProblems
+from ..conf.problem_log import OngoingProblems
 from ..exceptions import ConfigurationError
 from ..process.queries import query_in_thread
 from ..schema import Conditional, SchemaError
@@ -36,7 +36,7 @@ from ..schema.conditions.conditional import NODE, SHARE, WAFFLE_COOKIE
 from ..schema.resolution import declared_salt
 
 if TYPE_CHECKING:
-    from .rollouts.counting import Visit
+    from ..rollouts.counting import Visit
 
 logger = logging.getLogger("raft_config")
 

@@ -39,7 +39,7 @@ from ..core.state import NodeState
 from ..exceptions import CopiedDatabaseError, PeerRejectedError, RaftConfigError
 from ..process.queries import query_in_thread
 from ..storage import DatabaseStorage
-from ..storage.home import ELSEWHERE, home_of, leave_mark, marks_in, place_of, set_home
+from ..storage.database_identity import ELSEWHERE, home_of, leave_mark, marks_in, place_of, set_home
 from .dispatcher import Transport
 
 ASK_AGAIN_SECONDS: Final = 2.0

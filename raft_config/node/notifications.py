@@ -9,7 +9,7 @@ import logging
 from collections.abc import Collection, Mapping, Sequence
 
 from .. import signals
-from ..conf.ongoing import OngoingProblems
+from ..conf.problem_log import OngoingProblems
 from ..core.configuration import Configuration
 from ..core.effects import (
     Effect,

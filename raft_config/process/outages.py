@@ -7,7 +7,7 @@ from typing import Final
 
 from django.db import Error as DatabaseFailure
 
-from ..conf.ongoing import OngoingProblems
+from ..conf.problem_log import OngoingProblems
 from ..storage.vendors import WriteFault, vendor_raising
 
 logger = logging.getLogger("raft_config")

@@ -10,7 +10,7 @@ from contextlib import suppress
 from typing import Final
 
 from ..compat import is_under_test
-from ..conf.ongoing import OngoingProblems
+from ..conf.problem_log import OngoingProblems
 from ..exceptions import ConfigurationError
 from .forks import is_about_to_fork
 from .threads import spawn

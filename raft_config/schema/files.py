@@ -4,7 +4,7 @@
     what people give                       Python                              the log
 
 The log, the values in memory and the history only have what identifies a file. Its content is
-replicated once, before the value (see `live.writing.files`), no matter how many settings have it.
+replicated once, before the value (see `writing.files`), no matter how many settings have it.
 
 As text, a file is a data URL (RFC 2397) that also has the name. So it works wherever text is
 accepted: the command line, the API, a form's hidden field, an export.

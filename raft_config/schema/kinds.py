@@ -159,7 +159,7 @@ _TEXT: Final = {"text": require_text}
 _FILE: Final = Kind(
     stored="file",
     reads={"file": load_file},
-    dump=lambda file: sorted_keys(asdict(file)),  # `live.writing.files` searches for this order
+    dump=lambda file: sorted_keys(asdict(file)),  # `writing.files` searches for this order
     accepts=FILES,
     field=_plain(FileField),
 )

@@ -15,7 +15,7 @@ from django.core.exceptions import ValidationError
 from django.utils.functional import Promise
 
 from ..conf import get_config, name_of
-from ..conf.ongoing import OngoingProblems
+from ..conf.problem_log import OngoingProblems
 from .callables import load_callable
 from .conditions import Conditional, for_everybody
 from .declarations import declared, present_names

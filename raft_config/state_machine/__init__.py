@@ -70,6 +70,9 @@ if TYPE_CHECKING:
     from .state import Record as Record
     from .state import Scheduled as Scheduled
     from .state import State as State
+    from .string_enum import Origin as Origin
+    from .string_enum import RequestStatus as RequestStatus
+    from .string_enum import StrEnum as StrEnum
     from .switching import changed_text as changed_text
     from .switching import inner_texts as inner_texts
     from .switching import is_off as is_off
@@ -81,9 +84,6 @@ if TYPE_CHECKING:
     from .values import Value as Value
     from .values import has_conditions as has_conditions
     from .values import is_internal as is_internal
-    from .words import Origin as Origin
-    from .words import RequestStatus as RequestStatus
-    from .words import StrEnum as StrEnum
 
 _NAMES = {
     "commands": (
@@ -134,7 +134,7 @@ _NAMES = {
     "switching": ("changed_text", "inner_texts", "is_off", "switched_text"),
     "transition": ("apply",),
     "values": ("has_conditions", "INTERNAL", "ROLLOUTS", "SEAL", "Value", "is_internal"),
-    "words": ("Origin", "RequestStatus", "StrEnum"),
+    "string_enum": ("Origin", "RequestStatus", "StrEnum"),
 }
 
 if not TYPE_CHECKING:

@@ -16,7 +16,7 @@ from typing import Final
 
 from .commands import CancelSchedule, Command, decode_command
 from .state import REQUEST, Answer, Changes, Note, Record, Scheduled
-from .words import RequestStatus
+from .string_enum import RequestStatus
 
 DECISIONS: Final = (RequestStatus.APPROVED, RequestStatus.DECLINED, RequestStatus.WITHDRAWN)
 """The statuses with which a person can close a request."""

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 from .requests import ChangeRequest
 from .state import Note, Scheduled
-from .words import Origin
+from .string_enum import Origin
 
 
 @dataclass(frozen=True, slots=True)

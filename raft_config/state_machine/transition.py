@@ -39,9 +39,9 @@ from .state import (
     Scheduled,
     State,
 )
+from .string_enum import Origin, RequestStatus
 from .switching import changed_text, is_off, kept_text, switched_text
 from .values import ROLLOUTS, SEAL, Value
-from .words import Origin, RequestStatus
 
 Texts = Mapping[str, str | None]
 """New values by name; None resets a name."""

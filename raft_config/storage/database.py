@@ -36,6 +36,7 @@ from ..state_machine import (
     digest_of,
 )
 from .command_validation import refuse_own_records
+from .database_identity import place_of
 from .durability import (
     DurabilityNeededError,
     FlushWatch,
@@ -43,7 +44,6 @@ from .durability import (
     node_transaction,
     require_autocommit,
 )
-from .home import place_of
 from .local.rollback_detection import RollbackDetector
 from .log import DatabaseLog
 from .machines.registry import require_machine

@@ -21,8 +21,8 @@ from ..core.state import NodeState
 from ..exceptions import InvariantViolatedError
 from ..models import NODE_ROW, AnsweredRequest, Change, Member, Node, ScheduledChange, StoredValue
 from ..state_machine import EMPTY_SNAPSHOT, MUTED, Value, digest_of, dump_snapshot, load_snapshot
+from .database_identity import place_of
 from .durability import node_transaction
-from .home import place_of
 from .log import STORED_CHUNK_BYTES, DatabaseLog
 from .node_row import Columns, NodeRow, decode_configuration, decode_state, encode_state
 from .state_machine import HASHES, VALUES, DatabaseMachine, hash_of

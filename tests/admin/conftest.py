@@ -11,11 +11,11 @@ from django.contrib.auth.models import Permission
 from django.test import Client
 from django.utils import timezone
 
-from raft_config.live.writing import proposals
 from raft_config.permissions import create_group_permissions
 from raft_config.schema import Setting
+from raft_config.writing import proposals
 
-from ..html_forms import read_form
+from ..support.html_forms import read_form
 
 TIME = r"(\d+(:\d\d)? [ap]\.m\.|noon|midnight)"
 """A time of day as Django writes it."""

@@ -11,11 +11,10 @@ from django.core.exceptions import ValidationError
 from django.utils import timezone
 from django.utils.functional import Promise
 
-from raft_config import config
-from raft_config.live import history
-from raft_config.live.writing import proposals
+from raft_config import config, history
 from raft_config.models import AnsweredRequest, LogEntry, Member, Snapshot
 from raft_config.state_machine import Command, Rewrite, encode_command
+from raft_config.writing import proposals
 
 from .conftest import DIFF, EDIT, HISTORY, LIST, SCHEDULES, changed, markup_of, text_of
 

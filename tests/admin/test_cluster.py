@@ -14,11 +14,11 @@ from raft_config.admin.cluster.operations import ACTIONS
 from raft_config.cluster import OperationPlan
 from raft_config.cluster.report.overview import ClusterOverview
 from raft_config.exceptions import MembershipError, UnavailableError
-from raft_config.live.writing import proposals
 from raft_config.models import Event, Sample
 from raft_config.node.node import get_node
 from raft_config.schema import MASK, Setting
 from raft_config.storage.journal_tables import SAMPLE_SECONDS
+from raft_config.writing import proposals
 
 from .conftest import SETTINGS, markup_of, text_of
 

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from raft_config import config
-from raft_config.live import history
+from raft_config import config, history
 from raft_config.schema import Setting
 
-from ..html_forms import read_form
+from ..support.html_forms import read_form
 from .conftest import EDIT, changed, markup_of, text_of
 
 ORDERS = f"{EDIT}?group=Orders"

@@ -11,14 +11,13 @@ import pytest
 from django.contrib import admin
 from django.db import connections
 
-from raft_config import config
+from raft_config import config, history
 from raft_config.exceptions import OutcomeUnknownError
-from raft_config.live import history
-from raft_config.live.writing import proposals
 from raft_config.models import StoredValue
 from raft_config.schema import Setting
+from raft_config.writing import proposals
 
-from ..html_forms import read_form
+from ..support.html_forms import read_form
 from .conftest import (
     EDIT,
     HISTORY,

@@ -8,7 +8,7 @@ import pytest
 from django.core.exceptions import ValidationError
 from django.test import Client
 
-from raft_config import config
+from raft_config import config, history
 from raft_config.exceptions import (
     EntryLostError,
     InvalidCommandError,
@@ -17,10 +17,9 @@ from raft_config.exceptions import (
     PeerUnavailableError,
     UnavailableError,
 )
-from raft_config.live import history
-from raft_config.live.writing import proposals
+from raft_config.writing import proposals
 
-from ..html_forms import read_form
+from ..support.html_forms import read_form
 from .conftest import (
     HISTORY,
     LIMIT,

@@ -5,13 +5,12 @@ from unittest.mock import Mock
 import pytest
 from django.core.files.uploadedfile import SimpleUploadedFile
 
-from raft_config import config
+from raft_config import config, history
 from raft_config.exceptions import UnavailableError
-from raft_config.live import history
-from raft_config.live.writing import proposals
 from raft_config.schema import Setting
+from raft_config.writing import proposals
 
-from ..live.test_files import GIF, PNG
+from ..writing.test_files import GIF, PNG
 from .conftest import EDIT, HISTORY, LIST, text_of
 
 LOGO = f"{EDIT}?name=LOGO"

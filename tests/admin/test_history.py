@@ -14,15 +14,15 @@ from django.utils import timezone
 from raft_config import config
 from raft_config.admin.history import page as pages
 from raft_config.exceptions import ConflictError, NotLeaderError, OutcomeUnknownError
-from raft_config.live import history
-from raft_config.live.writing import proposals
+from raft_config.history import records
 from raft_config.models import Change
 from raft_config.proposals import cancel_schedule
 from raft_config.schema import Setting
 from raft_config.state_machine import FireSchedule
+from raft_config.writing import proposals
 
-from ..html_forms import read_form
-from ..lone import shorten_history
+from ..support.html_forms import read_form
+from ..support.single_node import shorten_history
 from .conftest import DIFF, HISTORY, TIME, markup_of, text_of
 
 
@@ -45,9 +45,9 @@ def entries(browser, query=""):
 
 def test_links_work_with_a_thousands_separator(editor, elsewhere, settings, monkeypatch):
     elsewhere(LIMIT=20)
-    (change,) = history.changes()
+    (change,) = records.changes()
     late = replace(change, index=12345)
-    monkeypatch.setattr(history, "changes", lambda **_: [late])
+    monkeypatch.setattr(records, "changes", lambda **_: [late])
     settings.USE_THOUSAND_SEPARATOR = True
     page = editor.get(HISTORY).content.decode()
     assert 'href="/admin/raft_config/change/diff/?from=12345"' in page
@@ -224,7 +224,7 @@ def test_cancelled_end_of_a_change_that_was_scheduled_is_shown(editor):
     start = timezone.now() + timedelta(hours=1)
     plan = proposals.propose({"LIMIT": 30}, apply_at=start, expires_at=start + timedelta(hours=1))
     proposals.submit(FireSchedule.of(plan.index, start.timestamp()))
-    cancel_schedule(history.scheduled()[0].schedule_id)
+    cancel_schedule(records.scheduled()[0].schedule_id)
     assert "Cancelled the end of a temporary change: LIMIT stays 30" in editor.text(HISTORY)
 
 
@@ -271,9 +271,9 @@ def test_revert_shows_what_it_would_change_and_undoes_one_entry(editor, elsewher
     response = editor.send_again(page, comment="Wrong")
     assert "Saved:" in text_of(response)
     assert (config.LIMIT, config.OPEN, config.SITE_NAME) == (20, True, "Bakery")
-    last = history.changes()[0]
+    last = records.changes()[0]
     assert (last.note.user, last.note.origin, last.note.comment) == ("admin", "admin", "Wrong")
-    assert len({change.index for change in history.changes(limit=2)}) == 1
+    assert len({change.index for change in records.changes(limit=2)}) == 1
 
 
 def test_revert_tells_of_what_was_changed_again_since(editor, elsewhere):
@@ -393,7 +393,7 @@ def test_restore_brings_everything_back_in_one_entry(editor, elsewhere):
     editor.send_again(page)
     found = (config.LIMIT, config.OPEN, config.SITE_NAME, config.NOTE)
     assert found == (20, True, "Bakery", "")
-    assert {change.index for change in history.changes(after_index=last)} == {last + 1}
+    assert {change.index for change in records.changes(after_index=last)} == {last + 1}
 
 
 def test_restore_of_the_present_changes_nothing(editor, elsewhere):

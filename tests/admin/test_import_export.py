@@ -7,9 +7,8 @@ import json
 import pytest
 from django.core.files.uploadedfile import SimpleUploadedFile
 
-from raft_config import config
+from raft_config import config, history
 from raft_config.admin.settings import import_export as pages
-from raft_config.live import history
 from raft_config.schema import Setting
 
 from .conftest import LIST, SETTINGS, Browser, markup_of, text_of

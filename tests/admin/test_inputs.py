@@ -11,7 +11,7 @@ from django.utils import timezone, translation
 from django.utils.translation import gettext_lazy
 
 from raft_config import config
-from raft_config.live.states import current_state
+from raft_config.history.states import current_state
 from raft_config.schema import Setting
 
 from .conftest import EDIT, HISTORY, LIST, markup_of, text_of

@@ -10,13 +10,12 @@ from django.core.validators import MaxValueValidator, MinValueValidator
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
-from raft_config import config, health
+from raft_config import config, health, history
 from raft_config.cluster.report import findings, overview
 from raft_config.exceptions import NotLeaderError
-from raft_config.live import history
 from raft_config.schema import Setting
 
-from ..html_forms import read_form
+from ..support.html_forms import read_form
 from .conftest import EDIT, HISTORY, LIST, SCHEDULES, SETTINGS, changed, markup_of, text_of
 
 

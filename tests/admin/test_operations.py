@@ -21,7 +21,17 @@ from raft_config.exceptions import (
 from raft_config.models import Event
 from raft_config.storage import DatabaseStorage
 
-from ..peers import SECRETS, URLS, Peers, adopt, append, elect, from_peer, make_node, receive_apart
+from ..support.peers import (
+    SECRETS,
+    URLS,
+    Peers,
+    adopt,
+    append,
+    elect,
+    from_peer,
+    make_node,
+    receive_apart,
+)
 from .conftest import Browser, text_of
 
 CLUSTER = "/admin/raft_config/node/"

@@ -11,7 +11,7 @@ from django.core.management import call_command
 from django.utils import timezone
 
 from raft_config import Conditional, config, rollouts
-from raft_config.live.states import current_state
+from raft_config.history.states import current_state
 from raft_config.schema import Setting
 
 from .conftest import EDIT, HISTORY, LIST, SCHEDULES, SETTINGS

@@ -11,9 +11,9 @@ from django.utils import timezone
 
 from raft_config import Setting, config, history
 from raft_config.exceptions import UnavailableError
-from raft_config.live.writing import proposals
-from raft_config.live.writing.plan import plan_restore, plan_revert
 from raft_config.proposals import cancel_schedule
+from raft_config.writing import proposals
+from raft_config.writing.plan import plan_restore, plan_revert
 
 from .conftest import HISTORY, LIMIT, LIST, SCHEDULES, text_of
 

@@ -12,8 +12,8 @@ from django.utils.formats import date_format
 from raft_config import Conditional, config, history, rollouts
 from raft_config.schema import Setting
 
-from ..html_forms import read_form
-from ..rollouts import Supervisor, visit
+from ..support.html_forms import read_form
+from ..support.rollouts import Supervisor, visit
 from .conftest import LIMIT, LIST, markup_of, text_of
 
 PAGE = f"{LIST}rollout/?name=LIMIT"

@@ -9,16 +9,15 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
-from raft_config import config
+from raft_config import config, history
 from raft_config.exceptions import NotLeaderError, OutcomeUnknownError
-from raft_config.live import history
-from raft_config.live.writing import proposals
 from raft_config.models import ScheduledChange
 from raft_config.node.node import get_node
 from raft_config.proposals import cancel_schedule
 from raft_config.storage.journal_tables import Measured
+from raft_config.writing import proposals
 
-from ..html_forms import read_form
+from ..support.html_forms import read_form
 from .conftest import LIMIT, LIST, ORDERS, SCHEDULES, SETTINGS, TIME, moment, text_of
 
 

@@ -8,12 +8,11 @@ import pytest
 from django.core.exceptions import ValidationError
 from django.core.files.uploadedfile import SimpleUploadedFile
 
-from raft_config import config
-from raft_config.live import history
+from raft_config import config, history
 from raft_config.models import StoredValue
 from raft_config.schema import Setting
 
-from ..html_forms import read_form
+from ..support.html_forms import read_form
 from .conftest import EDIT, LIST, changed, markup_of, text_of
 
 

@@ -6,10 +6,9 @@ import re
 
 import pytest
 
-from raft_config import Conditional, config
-from raft_config.live import history
+from raft_config import Conditional, config, history
 
-from ..html_forms import read_form
+from ..support.html_forms import read_form
 from .conftest import EDIT, HISTORY, LIST, SCHEDULES, changed, markup_of, moment, text_of
 
 OFF, RESUME = f"{LIST}switch-off/?name=", f"{LIST}resume/?name="

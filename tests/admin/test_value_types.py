@@ -19,10 +19,10 @@ from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
 from raft_config import config, exchange, history
-from raft_config.live.writing.plan import plan_revert
 from raft_config.schema import Conditional, SchemaError, Setting, declared, display, problems, stubs
 from raft_config.signals import config_changed
 from raft_config.state_machine import load_snapshot
+from raft_config.writing.plan import plan_revert
 
 from .conftest import EDIT, HISTORY
 

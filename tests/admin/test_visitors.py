@@ -8,8 +8,7 @@ import re
 from django.contrib.auth.models import Permission, User
 from django.utils.html import escape
 
-from raft_config import Conditional, config
-from raft_config.live import history
+from raft_config import Conditional, config, history
 from raft_config.live.cache import latest
 from raft_config.schema import Setting
 

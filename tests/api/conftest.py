@@ -16,10 +16,10 @@ from rest_framework.exceptions import AuthenticationFailed
 from rest_framework.views import APIView
 
 from raft_config import permissions
-from raft_config.live.writing import proposals
 from raft_config.models import StoredValue
 from raft_config.schema import Setting
-from tests.peers import PATIENCE_SECONDS, eventually
+from raft_config.writing import proposals
+from tests.support.peers import PATIENCE_SECONDS, eventually
 
 PREFIX = "/api/settings/"
 SECRET = "xyzzy-the-secret-itself"

@@ -16,9 +16,9 @@ from django.test import AsyncClient
 
 from raft_config.api import event_stream, long_polling
 from raft_config.api.long_polling import WAITERS
-from tests.peers import PATIENCE_SECONDS, eventually
+from tests.support.peers import PATIENCE_SECONDS, eventually
 
-from ..lone import shorten_history
+from ..support.single_node import shorten_history
 from .conftest import PREFIX, SECRET, change, problem
 
 

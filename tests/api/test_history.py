@@ -9,7 +9,7 @@ from raft_config.live import config
 from raft_config.models import StoredValue
 from raft_config.schema import Setting
 
-from ..lone import shorten_history
+from ..support.single_node import shorten_history
 from .conftest import SETTINGS, change, problem
 
 

@@ -20,7 +20,7 @@ from openfeature.evaluation_context import EvaluationContext
 
 from raft_config import Conditional, Setting, config
 from raft_config.live.cache import state
-from tests.peers import PATIENCE_SECONDS
+from tests.support.peers import PATIENCE_SECONDS
 
 from .conftest import PREFIX, permission
 

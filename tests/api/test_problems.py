@@ -30,7 +30,7 @@ from raft_config.exceptions import (
     UnsupportedCommandError,
 )
 from raft_config.live import config
-from raft_config.live.writing import proposals
+from raft_config.writing import proposals
 
 from .conftest import SECRET, problem
 

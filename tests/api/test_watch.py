@@ -13,9 +13,9 @@ from django.test import Client
 from raft_config.api import long_polling
 from raft_config.api import watch as watching
 from raft_config.api.long_polling import WAITERS
-from tests.peers import eventually
+from tests.support.peers import eventually
 
-from ..lone import shorten_history
+from ..support.single_node import shorten_history
 from .conftest import Api, change, problem
 
 

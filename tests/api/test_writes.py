@@ -8,8 +8,9 @@ import pytest
 from django.core.exceptions import ValidationError
 from rest_framework.permissions import DjangoModelPermissionsOrAnonReadOnly
 
+from raft_config import history
 from raft_config.api.base import SettingsView
-from raft_config.live import config, history
+from raft_config.live import config
 from raft_config.schema import Setting
 
 from .conftest import SECRET, SETTINGS, change, problem

@@ -21,7 +21,7 @@ from raft_config.core.log import Entry
 from raft_config.core.messages import Envelope
 from raft_config.transport import wire
 from raft_config.transport.auth import Signer
-from tests.peers import GENERATION, eventually
+from tests.support.peers import GENERATION, eventually
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 SECRET = "for the tests only, thirty-two letters"

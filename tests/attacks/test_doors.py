@@ -13,8 +13,8 @@ import pytest
 from django.test import Client
 
 from raft_config import config
-from raft_config.live.writing import proposals
 from raft_config.models import ScheduledChange
+from raft_config.writing import proposals
 
 from .conftest import WORD, addresses, tables
 

@@ -19,7 +19,7 @@ from raft_config.transport import wire
 from raft_config.transport.auth import Signer
 from raft_config.transport.client import transport_for
 
-from ..peers import SECRETS, Clock, consent, eventually, put, reply_to
+from ..support.peers import SECRETS, Clock, consent, eventually, put, reply_to
 from .conftest import tables
 
 CLUSTER = "raft-config"

@@ -18,7 +18,7 @@ from raft_config.exceptions import (
     InvalidMessageError,
     UnknownCommandError,
 )
-from raft_config.live.exchange import import_export
+from raft_config.exchange import import_export
 from raft_config.schema import SchemaError, Setting
 from raft_config.schema.strict_json import parse_json
 from raft_config.state_machine import (

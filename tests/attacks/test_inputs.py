@@ -6,7 +6,7 @@ from itertools import product
 
 import pytest
 
-from raft_config.live.writing import proposals
+from raft_config.writing import proposals
 
 from .conftest import addresses, tables
 

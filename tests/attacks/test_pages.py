@@ -8,12 +8,11 @@ import logging
 import pytest
 from django.db import DatabaseError
 
-from raft_config import config
-from raft_config.live import history
-from raft_config.live.writing import proposals
+from raft_config import config, history
 from raft_config.models import Member
 from raft_config.node.journal import Journal
 from raft_config.state_machine import Command, Note
+from raft_config.writing import proposals
 
 from .conftest import addresses
 

@@ -10,9 +10,9 @@ import pytest
 from django.core import mail
 from django.utils.log import AdminEmailHandler
 
-from raft_config.live.writing import command_builder, proposals
+from raft_config.writing import command_builder, proposals
 
-from ..html_forms import read_form
+from ..support.html_forms import read_form
 from .conftest import WORD
 
 EDIT = "/admin/raft_config/storedvalue/edit/?name=PASSWORD"

@@ -29,7 +29,7 @@ from raft_config.core.messages import (
 from raft_config.state_machine import Command, encode_command
 from raft_config.transport import wire
 from raft_config.urls import rpc_patterns
-from tests.peers import GENERATION
+from tests.support.peers import GENERATION
 
 from .server import (
     SECRET,

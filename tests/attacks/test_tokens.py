@@ -14,12 +14,12 @@ from django.test import Client
 
 from raft_config import config
 from raft_config.exceptions import InvalidImportError
-from raft_config.live.exchange import import_export
-from raft_config.live.writing import proposals
+from raft_config.exchange import import_export
 from raft_config.models import StoredValue
 from raft_config.schema import Setting
+from raft_config.writing import proposals
 
-from ..html_forms import read_form
+from ..support.html_forms import read_form
 
 WORD = "hunter2"
 SETTINGS = {

@@ -14,7 +14,7 @@ import pytest
 
 from benchmarks.nodes import free_ports
 
-from ..demos import EDITOR, Demo
+from ..support.demos import EDITOR, Demo
 
 BINARIES = ("chromium", "chromium-browser", "google-chrome", "chrome")
 QUIET = (

@@ -69,7 +69,7 @@ def fill(visitors=250):
     from raft_config import Conditional, approvals, config, rollouts
     from raft_config.exceptions import AwaitingApprovalError
 
-    from ..rollouts import Supervisor, visit
+    from ..support.rollouts import Supervisor, visit
 
     for name in ("Beta testers", "Wholesale"):
         Group.objects.create(name=name)

@@ -13,7 +13,7 @@ from django.core.files.base import ContentFile
 
 from raft_config import approvals, config
 
-from ..approval.conftest import ada, bob, deploy, filed  # noqa: F401 - fixtures
+from ..approvals.conftest import ada, bob, deploy, filed  # noqa: F401 - fixtures
 from .conftest import Person
 
 LIST = "raft_config/storedvalue/"

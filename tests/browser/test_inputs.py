@@ -13,12 +13,11 @@ from django.contrib.staticfiles import finders
 from django.core.files.uploadedfile import SimpleUploadedFile
 from django.core.validators import MaxValueValidator
 
-from raft_config import Conditional, config
-from raft_config.live import history
+from raft_config import Conditional, config, history
 from raft_config.schema import Setting
 from raft_config.schema.kinds import BUILTIN
 
-from ..live.test_files import PNG
+from ..writing.test_files import PNG
 from .conftest import Person
 from .test_admin import HISTORY, LIST, WITHOUT_JAVASCRIPT
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from ..demos import ROOT
+from ..support.demos import ROOT
 from .test_admin import LIST, fresh
 
 COST = re.compile(r"^\| (.+?) \| (\d+) \| (\d+) \|$", re.MULTILINE)

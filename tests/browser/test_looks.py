@@ -18,7 +18,7 @@ import requests
 
 from benchmarks.nodes import free_ports
 
-from ..demos import ROOT, demo_environment
+from ..support.demos import ROOT, demo_environment
 from .conftest import Person
 from .test_admin import pages
 

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from django.contrib.auth.models import Group, User
 
-from raft_config import config
-from raft_config.live import history
+from raft_config import config, history
 from raft_config.live.cache import latest
 from raft_config.schema import Setting
 

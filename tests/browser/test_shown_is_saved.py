@@ -9,9 +9,8 @@ from decimal import Decimal
 import pytest
 from django.contrib.auth.models import Group
 
-from raft_config import Conditional, config, rollouts
-from raft_config.live import history
-from raft_config.live.states import current_state
+from raft_config import Conditional, config, history, rollouts
+from raft_config.history.states import current_state
 from raft_config.schema import Setting
 
 from .test_admin import LIST

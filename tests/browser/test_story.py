@@ -16,7 +16,7 @@ import pytest
 from benchmarks.nodes import running, wait_for
 from demo_site import processes
 
-from ..demos import ROOT
+from ..support.demos import ROOT
 from .conftest import Person
 from .test_admin import HISTORY, LIST
 

@@ -9,9 +9,8 @@ import pytest
 from django import forms
 from django.contrib.admin.widgets import AdminDateWidget, FilteredSelectMultiple
 
-from raft_config import config
-from raft_config.live import history
-from raft_config.live.states import current_state
+from raft_config import config, history
+from raft_config.history.states import current_state
 from raft_config.schema import Setting
 
 from .test_admin import LIST, WITHOUT_JAVASCRIPT

@@ -20,7 +20,7 @@ from django.test import Client, override_settings
 from raft_config.storage import sqlite_database
 
 from .. import settings as usual
-from ..html_forms import read_form
+from ..support.html_forms import read_form
 from .constance_cases import CASES
 
 WIDGETS = ["django_json_widget", "tinymce", "colorfield", "django_ace"]

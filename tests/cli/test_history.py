@@ -8,12 +8,11 @@ import datetime as dt
 import pytest
 from django.utils import timezone
 
-from raft_config import config
-from raft_config.live import history
-from raft_config.live.writing import proposals
-from raft_config.live.writing.command_builder import Author
-from raft_config.live.writing.plan import ChangePlan
+from raft_config import config, history
 from raft_config.schema import Setting
+from raft_config.writing import proposals
+from raft_config.writing.command_builder import Author
+from raft_config.writing.plan import ChangePlan
 
 from .conftest import SETTINGS, run
 

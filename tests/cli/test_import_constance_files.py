@@ -5,7 +5,7 @@ import json
 import pytest
 from PIL import Image
 
-from ..project import Project
+from ..support.project import Project
 
 pytestmark = pytest.mark.long
 

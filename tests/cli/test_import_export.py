@@ -6,8 +6,7 @@ import json
 
 import pytest
 
-from raft_config import config
-from raft_config.live import history
+from raft_config import config, history
 from raft_config.models import StoredValue
 from raft_config.schema import Setting
 

@@ -13,7 +13,6 @@ from django.db import connection
 from raft_config import config, history
 from raft_config.cluster.operate.backup import take_backup
 from raft_config.core.events import Propose
-from raft_config.live.writing.large_changes import rewrites_of
 from raft_config.models import PlanRecord, Snapshot
 from raft_config.node.node import Node, get_node
 from raft_config.proposals import submit
@@ -26,6 +25,7 @@ from raft_config.state_machine import (
     encode_command,
     load_snapshot,
 )
+from raft_config.writing.large_changes import rewrites_of
 
 from .conftest import run
 

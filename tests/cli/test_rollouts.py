@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from raft_config import config
-from raft_config.live import history
+from raft_config.history import records
 
-from ..rollouts import Supervisor, visit
+from ..support.rollouts import Supervisor, visit
 from .conftest import run
 
 START = ("rollout", "MAX_ITEMS", 30, "--step", "staff", "90m", "--step", "50%", "1d")
@@ -27,7 +27,7 @@ def test_rollout_is_started_paused_continued_and_moved_on_to_everybody():
         ("running", 2, True),
         ("finished", 2, False),
     ]
-    first = history.recent("MAX_ITEMS", 9)[-1].note
+    first = records.recent("MAX_ITEMS", 9)[-1].note
     assert (config.MAX_ITEMS, first.user, first.origin) == (30, "ada", "cli")
 
 

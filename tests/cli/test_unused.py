@@ -14,7 +14,7 @@ from raft_config.checks import check_declarations
 from raft_config.schema import Setting, Settings
 from raft_config.schema.declarative import registry
 
-from ..lone import shorten_history
+from ..support.single_node import shorten_history
 from .conftest import run
 
 DAY = dt.timedelta(days=1)

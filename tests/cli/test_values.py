@@ -13,16 +13,15 @@ from decimal import Decimal
 import pytest
 from django.core.management import CommandError, call_command, load_command_class
 
-from raft_config import config
+from raft_config import config, history
 from raft_config.exceptions import (
     EntryLostError,
     NotLeaderError,
     OutcomeUnknownError,
     UnavailableError,
 )
-from raft_config.live import history
-from raft_config.live.writing import proposals
 from raft_config.schema import Setting
+from raft_config.writing import proposals
 
 from .conftest import SETTINGS, run
 

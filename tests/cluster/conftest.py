@@ -9,7 +9,17 @@ from raft_config.core import messages
 from raft_config.node.copies import CopyCheck
 
 from ..cli.conftest import Stdin
-from ..peers import SECRETS, URLS, Clock, Peers, adopt, append, elect, make_node, receive_apart
+from ..support.peers import (
+    SECRETS,
+    URLS,
+    Clock,
+    Peers,
+    adopt,
+    append,
+    elect,
+    make_node,
+    receive_apart,
+)
 
 
 @pytest.fixture

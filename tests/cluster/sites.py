@@ -28,7 +28,7 @@ from raft_config.node.raft import RaftNode
 from raft_config.storage import sqlite_database
 from raft_config.transport.client import transport_for
 
-from ..peers import SECRETS, URLS, adopt, put
+from ..support.peers import SECRETS, URLS, adopt, put
 
 STEP_SECONDS = 0.4
 CAUSED_BY_THE_TEST = ("not-driven", "clock-ahead", "clock-behind")

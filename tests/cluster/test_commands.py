@@ -13,13 +13,13 @@ from django.db import connections
 from kombu import Queue
 
 from raft_config import tasks
-from raft_config.cluster.driver import drive
+from raft_config.background.driver import drive
 from raft_config.cluster.operate import leadership
 from raft_config.core.events import Drain
 from raft_config.management.cli.operator_command import confirm_by_typing
 
 from ..cli.conftest import Stdin, run
-from ..peers import eventually
+from ..support.peers import eventually
 from .conftest import let_take_over, newcomer
 
 MOVED = "http://moved.test/raft"

@@ -12,7 +12,7 @@ from raft_config.state_machine import Value
 from raft_config.storage.state_machine import HASHES, hash_of
 from raft_config.storage.transaction import CHECKED_ENTRIES
 
-from ..peers import Peers, adopt, append, elect, eventually, from_peer, make_node, put
+from ..support.peers import Peers, adopt, append, elect, eventually, from_peer, make_node, put
 from .test_overview import said
 
 pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.usefixtures("raft_settings")]

@@ -7,21 +7,21 @@ import pytest
 from django.db import OperationalError
 
 from raft_config import health, status
+from raft_config.background.driver import drive_or_raise
 from raft_config.cluster import Operation, perform
-from raft_config.cluster.driver import drive_or_raise
 from raft_config.cluster.operate.leadership import prepare_to_stop
 from raft_config.core import messages
 from raft_config.exceptions import CopiedDatabaseError, PeerRejectedError, PeerUnreachableError
-from raft_config.live.writing.proposals import read_index, submit
 from raft_config.models import Change
 from raft_config.models import Node as NodeRow
 from raft_config.node import copies
 from raft_config.node.copies import ASK_AGAIN_SECONDS, Standing
 from raft_config.state_machine import MUTED, Command
-from raft_config.storage import home
+from raft_config.storage import database_identity
+from raft_config.writing.proposals import read_index, submit
 
 from ..cli.conftest import run
-from ..peers import URLS, adopt, append, eventually, from_peer, make_node, put
+from ..support.peers import URLS, adopt, append, eventually, from_peer, make_node, put
 
 
 def refuses(**_):
@@ -33,7 +33,7 @@ def is_down(**_):
 
 
 URL = {
-    "leads here": lambda **_: {"term": 1, "marks": home.marks_in("default")},
+    "leads here": lambda **_: {"term": 1, "marks": database_identity.marks_in("default")},
     "leads to the original": lambda **_: {"term": 1, "marks": "others"},
     "refuses": refuses,
     "is down": is_down,
@@ -50,7 +50,7 @@ def restart(leader, peers):
 
     def begin(url, stored_home="another place"):
         if stored_home != "here":
-            home.set_home("default", stored_home)
+            database_identity.set_home("default", stored_home)
         peers.answers["ping"] = URL[url]
         peers.sent.clear()
         peers.calls.clear()
@@ -292,6 +292,6 @@ def test_move_is_confirmed_only_when_the_original_is_stopped(restart):
 def test_copy_of_a_single_node_works_and_knows_that_it_is_one(transactional_db):
     submit(Command("first", {"COLOUR": '"red"'}))
     assert not status.is_copy()
-    home.set_home("default", "another place")
+    database_identity.set_home("default", "another place")
     submit(Command("second", {"COLOUR": '"blue"'}))
     assert status.is_copy()

@@ -15,7 +15,7 @@ from raft_config.exceptions import PeerRejectedError, PeerUnavailableError, Peer
 from raft_config.models import Node as NodeRow
 
 from ..cli.conftest import run
-from ..peers import GENERATION, adopt, append, elect, from_peer, make_node
+from ..support.peers import GENERATION, adopt, append, elect, from_peer, make_node
 
 
 @pytest.fixture

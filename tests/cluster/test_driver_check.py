@@ -13,7 +13,7 @@ from kombu.transport.filesystem import Channel
 from raft_config.cluster.report import status
 from raft_config.cluster.report.driver_check import Queue, check_driver, inspect_queue
 
-from ..peers import elect, eventually
+from ..support.peers import elect, eventually
 
 WORKER = Queue("raft.a", consumers=("celery@one",))
 

@@ -13,10 +13,10 @@ from raft_config.cluster.operate.join import Joining
 from raft_config.cluster.report.finding_types import Level
 from raft_config.core.events import Drain
 from raft_config.exceptions import MembershipError
-from raft_config.live.writing.leader_client import Attempts
 from raft_config.state_machine import decode_command
+from raft_config.writing.leader_client import Attempts
 
-from ..peers import URLS, put
+from ..support.peers import URLS, put
 from .sites import IN_CLUSTER, Sites, make_empty_database
 
 REAL = '{"type":"int","value":5}'

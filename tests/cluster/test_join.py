@@ -7,7 +7,7 @@ from unittest.mock import Mock
 import pytest
 from django.test import override_settings
 
-from raft_config.cluster.driver import drive_or_raise
+from raft_config.background.driver import drive_or_raise
 from raft_config.cluster.operate.join import add_joining_node, forget_all, join_cluster
 from raft_config.cluster.operate.recovery import join_again
 from raft_config.cluster.report.doctor import examine_cluster
@@ -21,7 +21,7 @@ from raft_config.exceptions import (
     PeerUnavailableError,
 )
 
-from ..peers import (
+from ..support.peers import (
     GENERATION,
     SECRETS,
     URLS,

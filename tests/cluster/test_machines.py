@@ -14,8 +14,8 @@ from raft_config.models import MachineDigest
 from raft_config.storage.machines.digests import take_digests
 
 from ..cli.conftest import run
-from ..peers import eventually
 from ..storage.test_machine_skips import Words
+from ..support.peers import eventually
 
 ALARMS = ("machine-differs", "disagreement")
 

@@ -5,7 +5,7 @@ import pytest
 from raft_config.cluster.report import overview
 from raft_config.state_machine import SEAL
 
-from ..peers import PATIENCE_SECONDS, put
+from ..support.peers import PATIENCE_SECONDS, put
 
 ON_ETCD = {"members": ("etcd",), "generation": "moved"}
 

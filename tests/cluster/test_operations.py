@@ -18,7 +18,7 @@ from raft_config.exceptions import (
 )
 from raft_config.models import Event
 
-from ..peers import adopt, append, eventually, from_peer, make_node
+from ..support.peers import adopt, append, eventually, from_peer, make_node
 from .conftest import newcomer
 
 

@@ -23,7 +23,7 @@ from raft_config.exceptions import (
     PeerUnreachableError,
 )
 
-from ..peers import GENERATION, append, elect, eventually, facts, from_peer
+from ..support.peers import GENERATION, append, elect, eventually, facts, from_peer
 
 pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.usefixtures("raft_settings")]
 

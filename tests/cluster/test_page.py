@@ -15,7 +15,7 @@ from django.core.management import get_commands
 from raft_config.cluster import describe
 
 from ..cli.conftest import Stdin, run
-from ..peers import Clock, eventually
+from ..support.peers import Clock, eventually
 from .conftest import become_a_copy, newcomer
 
 PAGE = Path(__file__).resolve().parent.parent.parent / "docs" / "operations.md"

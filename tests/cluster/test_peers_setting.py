@@ -12,7 +12,7 @@ from raft_config.conf import get_config
 from raft_config.exceptions import MembershipError, PeerSilentError
 from raft_config.schema import Setting
 
-from ..peers import (
+from ..support.peers import (
     GENERATION,
     SECRETS,
     URLS,

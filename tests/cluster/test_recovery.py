@@ -11,6 +11,7 @@ import pytest
 from django.core.management import call_command
 from django.utils import translation
 
+from raft_config import history
 from raft_config.cluster.operate.backup import decode_backup, encode_backup, take_backup
 from raft_config.cluster.operate.recovery import AUDIT_NAME
 from raft_config.core import messages
@@ -18,12 +19,11 @@ from raft_config.core.encoding import dump_json
 from raft_config.core.messages import Rejected, Rejection
 from raft_config.core.state import Follower
 from raft_config.exceptions import InvalidBackupError
-from raft_config.live import history
 from raft_config.models import LogEntry
 from raft_config.state_machine import SEAL
 
 from ..cli.conftest import Screen, Stdin, run
-from ..peers import GENERATION, append, from_peer, put
+from ..support.peers import GENERATION, append, from_peer, put
 
 URL = "http://a.test/raft"
 

@@ -13,7 +13,7 @@ from raft_config.models import Event
 from raft_config.transport.auth import Signer
 from raft_config.transport.validation import load_json, read
 
-from ..peers import SECRETS
+from ..support.peers import SECRETS
 
 OPERATION = {
     "name": "snapshot",

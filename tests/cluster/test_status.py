@@ -12,7 +12,7 @@ from django.core.management import call_command
 from raft_config.cluster.report import status, survey
 from raft_config.management.commands import raft_status
 
-from ..peers import URLS, append, elect, eventually, from_peer
+from ..support.peers import URLS, append, elect, eventually, from_peer
 
 
 @pytest.fixture(autouse=True)

@@ -12,7 +12,7 @@ from raft_config.cluster.report.verify import verify
 from raft_config.models import Change, LogEntry, Member, Node, Snapshot, SnapshotChunk, StoredValue
 
 from ..cli.conftest import Screen, run
-from ..peers import make_node, put
+from ..support.peers import make_node, put
 
 
 @pytest.fixture

@@ -10,7 +10,7 @@ from typing import Any, Protocol
 from benchmarks.nodes import MeasuredCluster, wait_for
 from demo_site.cluster import Node
 
-from .. import servers
+from ..support import servers
 
 POSTGRES = "tests.e2e.postgres_settings"
 

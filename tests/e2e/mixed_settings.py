@@ -2,7 +2,7 @@
 
 from demo_site.settings import NODE_ID, PORT
 
-from ..servers import MIXED, entry
+from ..support.servers import MIXED, entry
 from .settings import *  # noqa: F403
 
 if MIXED[NODE_ID] != "sqlite":

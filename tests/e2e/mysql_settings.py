@@ -2,7 +2,7 @@
 
 from demo_site.settings import PORT
 
-from ..servers import entry
+from ..support.servers import entry
 from .settings import *  # noqa: F403
 
 DATABASES = {"default": {**entry("mysql", f"raft_e2e_{PORT}"), "CONN_MAX_AGE": None}}

@@ -14,7 +14,7 @@ import pytest
 from benchmarks.nodes import Agent, wait_for
 from demo_site import processes
 
-from ..releases import code_of
+from ..support.releases import code_of
 from .databases import rows
 from .growing import Cluster, Writer, growing
 from .test_growth import check_all

@@ -16,7 +16,7 @@ import pytest
 from benchmarks.nodes import Nodes, running, wait_for
 from demo_site.processes import RAFT, WEB
 
-from .. import servers
+from ..support import servers
 from .databases import POSTGRES, check_invariants, make_databases, rows
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long]

@@ -10,7 +10,7 @@ import pytest
 
 from demo_site.supervisor import BREAKING_ROLLOUT
 
-from ..demos import ROOT, demo_environment, run_demo
+from ..support.demos import ROOT, demo_environment, run_demo
 from ..test_demo import demo  # noqa: F401 - a fixture
 
 

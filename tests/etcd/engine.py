@@ -1,6 +1,6 @@
 """A pytest plugin: every cluster of one that a test makes follows a real etcd instead.
 
-    RAFT_CONFIG_TEST_ETCD=1 pytest -p tests.etcd.engine tests/live/test_config.py tests/api
+    RAFT_CONFIG_TEST_ETCD=1 pytest -p tests.etcd.engine tests/writing/test_config.py tests/api
 
 So the suites of all that stands above the node are run on both engines, as they are.
 """

@@ -22,7 +22,7 @@ from cryptography.x509.oid import NameOID
 from django.test import override_settings
 
 from benchmarks.nodes import free_ports
-from raft_config import config
+from raft_config import config, history
 from raft_config.conf import ETCD, EtcdOptions
 from raft_config.core.events import Wake
 from raft_config.exceptions import (
@@ -31,13 +31,12 @@ from raft_config.exceptions import (
     PeerUnavailableError,
     UnavailableError,
 )
-from raft_config.live import history
 from raft_config.node.etcd import following
 from raft_config.node.etcd.client import EtcdClient, encoded
 from raft_config.node.node import get_node
 from raft_config.state_machine import Command, encode_command
-from tests.alerts import assert_firing
-from tests.peers import eventually, put
+from tests.support.alerts import assert_firing
+from tests.support.peers import eventually, put
 
 from .conftest import settings_for
 from .server import HOST, Etcd, needs_etcd

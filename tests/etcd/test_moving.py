@@ -12,19 +12,18 @@ from django.core.management import CommandError, call_command
 from django.test import override_settings
 from django.utils import timezone
 
-from raft_config import Conditional, config, replicate
+from raft_config import Conditional, config, history, replicate
 from raft_config.cluster.operate.engine_migration import plan_to_raft, without_seal
 from raft_config.cluster.report.doctor import examine_cluster
 from raft_config.conf import ETCD, get_config
 from raft_config.exceptions import PeerRejectedError, UnavailableError
-from raft_config.live import history
-from raft_config.live.writing.proposals import submit
 from raft_config.models import FileContent
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
 from raft_config.state_machine import SEAL, Command, digest_of, dump_snapshot, load_snapshot
-from tests.live.test_replicate import PATH
-from tests.peers import put
+from raft_config.writing.proposals import submit
+from tests.support.peers import put
+from tests.writing.test_replicate import PATH
 
 from .conftest import settings_for
 from .server import needs_etcd

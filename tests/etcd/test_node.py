@@ -8,7 +8,7 @@ import pytest
 from django.test import override_settings
 from django.utils import timezone
 
-from raft_config import config, models
+from raft_config import config, history, models
 from raft_config.conf import ETCD, get_config
 from raft_config.exceptions import (
     ConflictError,
@@ -16,14 +16,13 @@ from raft_config.exceptions import (
     PeerRejectedError,
     UnavailableError,
 )
-from raft_config.live import history
-from raft_config.live.writing import proposals
 from raft_config.node.etcd import log as etcd_log
 from raft_config.node.etcd.client import EtcdClient
 from raft_config.node.etcd.log import EtcdLog
 from raft_config.node.node import get_node
 from raft_config.tasks import leader_only
-from tests.peers import eventually, put
+from raft_config.writing import proposals
+from tests.support.peers import eventually, put
 
 from .conftest import settings_for
 from .server import needs_etcd

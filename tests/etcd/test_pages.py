@@ -12,7 +12,7 @@ from raft_config.cluster.report.overview import Health
 from raft_config.node.etcd.log import MOVED
 from raft_config.node.etcd.status import OWN_TOOLS
 from raft_config.node.node import get_node
-from tests.peers import eventually
+from tests.support.peers import eventually
 
 from .conftest import settings_for
 from .server import needs_etcd

@@ -20,9 +20,9 @@ from raft_config.node.etcd.client import encoded
 from raft_config.node.etcd.roster import Announcement, Roster
 from raft_config.node.node import get_node
 from raft_config.tasks import leader_only
-from tests.live.test_replicate import PATH, words
-from tests.peers import eventually
-from tests.rollouts import Supervisor
+from tests.support.peers import eventually
+from tests.support.rollouts import Supervisor
+from tests.writing.test_replicate import PATH, words
 
 from .conftest import settings_for
 from .server import needs_etcd

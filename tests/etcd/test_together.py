@@ -1,4 +1,4 @@
-"""The test of all combinations (`tests/together`) on an etcd, with moves to it and back."""
+"""The test of all combinations (`tests/combinations`) on an etcd, with moves to it and back."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from hypothesis import strategies as st
 
 from raft_config.node.etcd.client import encoded
 
-from ..releases import code_of
-from ..together.model import Model
-from ..together.nodes import Node, Project, eventually
-from ..together.steps import Steps
-from ..together.stories import AT_ONCE, LATER, STORIES, TEMPORARILY
-from ..together.test_together import follow, project, search  # noqa: F401 - a fixture
+from ..combinations.model import Model
+from ..combinations.nodes import Node, Project, eventually
+from ..combinations.steps import Steps
+from ..combinations.stories import AT_ONCE, LATER, STORIES, TEMPORARILY
+from ..combinations.test_random_steps import follow, project, search  # noqa: F401 - a fixture
+from ..support.releases import code_of
 from .server import needs_etcd
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, needs_etcd]

@@ -17,13 +17,13 @@ from raft_config.api import base, problems
 from raft_config.core import effects, election, read_index, replication
 from raft_config.core.configuration import Configuration
 from raft_config.exceptions import OutcomeUnknownError
-from raft_config.live.writing import proposals
 from raft_config.node import reachability, runtime
 from raft_config.state_machine import transition
 from raft_config.storage import node_row, vendors
 from raft_config.storage.database import DatabaseStorage
 from raft_config.storage.local import version_file
 from raft_config.transport.auth import Signer
+from raft_config.writing import proposals
 from tests.simulation.planted import Bug, planted
 
 
@@ -134,7 +134,7 @@ MUTANTS: dict[str, Mutant] = {
     "answered before it is applied here": Mutant(
         edit(proposals._answer_when_applied, "if not node.wait_until_applied(", "if False and ("),
         test=(
-            "tests/live/test_proposals.py"
+            "tests/writing/test_proposals.py"
             "::test_change_that_this_node_does_not_apply_in_time_is_of_unknown_outcome"
         ),
     ),

@@ -7,8 +7,8 @@ from functools import cache
 
 import pytest
 
-from tests import servers
 from tests.power.recording import COMPILER, WHY_NOT
+from tests.support import servers
 
 from .catalogue import FAULTS
 from .cluster import running

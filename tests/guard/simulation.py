@@ -9,11 +9,11 @@ from dataclasses import replace
 from random import Random
 from typing import NamedTuple
 
-from raft_config.live.rollouts.batch import tallies_of
-from raft_config.live.rollouts.counting import Counted
-from raft_config.live.rollouts.guard import FAILED, Outcome, judge
-from raft_config.live.rollouts.rollout import Rollout, Step
-from raft_config.live.rollouts.shares import can_defer
+from raft_config.live.rollout import Rollout, Step
+from raft_config.rollouts.batch import tallies_of
+from raft_config.rollouts.counting import Counted
+from raft_config.rollouts.guard import FAILED, Outcome, judge
+from raft_config.rollouts.shares import can_defer
 from raft_config.schema import Conditional
 from raft_config.storage.buckets import Tally
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass, replace
 
-from raft_config.live.rollouts.counting import Counts
+from raft_config.rollouts.counting import Counts
 
 FAILURES = 0.005
 """The part of the requests that fail on a usual day."""

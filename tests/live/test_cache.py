@@ -27,8 +27,8 @@ from raft_config.storage import queries, stored_settings
 from raft_config.storage.local.version_file import version_file_of
 from raft_config.testing import override_config
 
-from ..lone import let_a_second_pass, store, store_elsewhere
 from ..storage.helpers import open_result
+from ..support.single_node import let_a_second_pass, store, store_elsewhere
 
 SETTINGS = {"SITE_NAME": Setting("Shop"), "LIMIT": Setting(10), "NOTHING": Setting(None, type=int)}
 

@@ -15,16 +15,12 @@ from django.test import RequestFactory
 from django.utils import timezone, translation
 from django.utils.functional import SimpleLazyObject
 
-from raft_config import Conditional, config
+from raft_config import Conditional, config, history
 from raft_config.conf import get_config
 from raft_config.exceptions import InvalidImportError
-from raft_config.live import history
+from raft_config.exchange import import_export
 from raft_config.live.cache import may_have_conditions
-from raft_config.live.exchange import import_export
 from raft_config.live.visitors import VISITOR_COOKIE
-from raft_config.live.writing import proposals
-from raft_config.live.writing.command_builder import encoded
-from raft_config.live.writing.plan import plan_revert
 from raft_config.middleware import settings_for_visitor
 from raft_config.models import StoredValue
 from raft_config.node.node import get_node
@@ -33,10 +29,13 @@ from raft_config.schema import Setting, display_text
 from raft_config.signals import config_changed
 from raft_config.storage.local.version_file import version_file_of
 from raft_config.testing import override_config
+from raft_config.writing import proposals
+from raft_config.writing.command_builder import encoded
+from raft_config.writing.plan import plan_revert
 from tests.cli.conftest import run
 
-from ..lone import stop_periodic_check
-from ..peers import put
+from ..support.peers import put
+from ..support.single_node import stop_periodic_check
 
 
 def context(request):

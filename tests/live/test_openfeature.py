@@ -28,7 +28,7 @@ from raft_config.openfeature import FOR_EVERYBODY, RaftConfigProvider
 from raft_config.schema import Setting
 from raft_config.signals import config_changed
 from raft_config.testing import override_config
-from tests.rollouts import Supervisor
+from tests.support.rollouts import Supervisor
 
 SETTINGS = {
     "CHECKOUT": Setting(default=False),

@@ -15,7 +15,7 @@ from raft_config.models import Node, StoredValue
 from raft_config.schema import RESERVED_NAMES, Setting
 from raft_config.storage.local.version_file import version_file_of
 
-from ..lone import stop_periodic_check, store
+from ..support.single_node import stop_periodic_check, store
 
 SETTINGS = {
     "SITE_NAME": Setting("Shop"),

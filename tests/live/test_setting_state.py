@@ -11,13 +11,12 @@ from django.contrib.auth.models import User
 from django.utils import timezone
 
 import raft_config
-from raft_config import Conditional, config, rollouts
+from raft_config import Conditional, config, history, rollouts
 from raft_config.exceptions import AwaitingApprovalError
-from raft_config.live import history
+from raft_config.history.states import current_state, current_states
 from raft_config.live.setting_state import before_and_after
-from raft_config.live.states import current_state, current_states
-from raft_config.live.writing.plan import plan_switch
 from raft_config.schema import Setting
+from raft_config.writing.plan import plan_switch
 
 SETTINGS = {
     "FEE": Setting(5),

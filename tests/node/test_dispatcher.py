@@ -15,7 +15,7 @@ from raft_config.exceptions import PeerRejectedError, PeerUnavailableError
 from raft_config.node import dispatcher as module
 from raft_config.node.dispatcher import MAX_UNDER_WAY, PeerDispatcher
 
-from ..peers import consent, eventually, reply_to
+from ..support.peers import consent, eventually, reply_to
 
 WAIT_SECONDS = 20.0
 

@@ -11,13 +11,13 @@ from raft_config.core.encoding import dump_json
 from raft_config.core.log import Entry
 from raft_config.core.state import FETCH_VERSION
 from raft_config.exceptions import OutcomeUnknownError
-from raft_config.live.writing import proposals
 from raft_config.node.fetching import PATIENCE_SECONDS, Fetcher
 from raft_config.state_machine import decode_command
 from raft_config.transport import wire
 from raft_config.transport.calls import Fetched
+from raft_config.writing import proposals
 
-from ..peers import (
+from ..support.peers import (
     GENERATION,
     URLS,
     adopt,

@@ -9,7 +9,7 @@ from raft_config.core.effects import Accepted, Refusal, Refused
 from raft_config.node import group_commit as group_commits
 from raft_config.node.group_commit import GroupCommit
 
-from ..peers import eventually
+from ..support.peers import eventually
 
 STATE = object()
 FOR_LONG = 20.0

@@ -9,7 +9,7 @@ from raft_config.core import Configuration, new_node
 from raft_config.node import latest_state
 from raft_config.node.latest_state import LatestState
 
-from ..peers import eventually
+from ..support.peers import eventually
 
 FOR_LONG = 1000.0
 

@@ -40,7 +40,6 @@ from raft_config.exceptions import (
     UnknownCommandError,
     UnsupportedCommandError,
 )
-from raft_config.live.writing import leader_client
 from raft_config.models import Event, Sample
 from raft_config.node.node import Node, get_node
 from raft_config.node.notifications import announce
@@ -48,10 +47,11 @@ from raft_config.node.raft import FRESH_SECONDS
 from raft_config.state_machine import Command, digest_of, encode_command
 from raft_config.storage.journal_tables import Rings
 from raft_config.storage.local.version_file import VersionFile, version_file_of
+from raft_config.writing import leader_client
 
-from .. import peers as other_nodes
-from ..lone import stop_periodic_check
-from ..peers import (
+from ..storage.helpers import at_commit, open_result, statements
+from ..support import peers as other_nodes
+from ..support.peers import (
     SECRETS,
     URLS,
     Peers,
@@ -63,7 +63,7 @@ from ..peers import (
     make_node,
     put,
 )
-from ..storage.helpers import at_commit, open_result, statements
+from ..support.single_node import stop_periodic_check
 
 pytestmark = pytest.mark.django_db(transaction=True)
 

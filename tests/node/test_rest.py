@@ -12,7 +12,7 @@ from raft_config.exceptions import NotLeaderError, RaftConfigError, UnavailableE
 from raft_config.schema import Setting
 from raft_config.tasks import leader_only
 
-from ..peers import (
+from ..support.peers import (
     SECRETS,
     URLS,
     Peers,

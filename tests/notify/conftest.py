@@ -9,8 +9,8 @@ import pytest
 
 from raft_config.cluster.report import overview
 from raft_config.conf.targets import KINDS
-from raft_config.live.notify import sender as sending
 from raft_config.node.node import get_node
+from raft_config.notify import sender as sending
 from raft_config.schema import Setting
 
 from .receivers import mail_server, web_server

@@ -17,11 +17,11 @@ from standardwebhooks import Webhook
 
 from raft_config import config, metrics
 from raft_config.conf.targets import KINDS
-from raft_config.live.notify import channels
-from raft_config.live.notify import sender as sending
+from raft_config.notify import channels
+from raft_config.notify import sender as sending
 
 from ..cli.conftest import run
-from ..peers import PATIENCE_SECONDS
+from ..support.peers import PATIENCE_SECONDS
 from .conftest import codes, look, send
 from .receivers import SECRET, TOKEN
 

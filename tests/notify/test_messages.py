@@ -22,7 +22,7 @@ from raft_config.node.node import get_node
 from raft_config.schema import Setting
 
 from ..cli.conftest import run
-from ..rollouts import Supervisor, visit
+from ..support.rollouts import Supervisor, visit
 from .conftest import SETTINGS, send
 from .receivers import SECRET, TOKEN
 

@@ -12,14 +12,14 @@ from django.test import Client
 
 from raft_config import config, metrics, status
 from raft_config.cluster.operate import recovery
-from raft_config.live.notify import muting
 from raft_config.models import Node, StoredValue
 from raft_config.node import copies
 from raft_config.node.node import get_node
+from raft_config.notify import muting
 from raft_config.storage import database, rebuild
 
 from ..cli.conftest import run
-from ..html_forms import read_form
+from ..support.html_forms import read_form
 from .conftest import SETTINGS, codes, look
 
 

@@ -11,7 +11,7 @@ import time_machine
 from django.test import RequestFactory
 
 from raft_config import config
-from raft_config.live.notify.messages import TITLES
+from raft_config.notify.messages import TITLES
 
 from ..cli.test_pages import DOCS, Shell, sessions
 from ..test_docs import blocks, run

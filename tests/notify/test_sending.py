@@ -10,20 +10,20 @@ import pytest
 import time_machine
 
 from raft_config import compat, config
-from raft_config.cluster.driver import drive_or_raise
+from raft_config.background.driver import drive_or_raise
+from raft_config.background.timed_work import TimedWork
 from raft_config.cluster.report import overview
-from raft_config.cluster.timed_work import TimedWork
 from raft_config.conf import loader
-from raft_config.live.notify import channels
-from raft_config.live.notify import sender as sending
-from raft_config.live.notify.messages import next_entries
 from raft_config.models import Change, StoredValue
 from raft_config.node.node import get_node
+from raft_config.notify import channels
+from raft_config.notify import sender as sending
+from raft_config.notify.messages import next_entries
 
-from .. import peers
 from ..cli.conftest import run
-from ..lone import shorten_history, stop_periodic_check
-from ..peers import eventually
+from ..support import peers
+from ..support.peers import eventually
+from ..support.single_node import shorten_history, stop_periodic_check
 from .conftest import SETTINGS, codes, finish, look, send
 from .receivers import web_server
 
@@ -159,7 +159,7 @@ def test_receiver_that_never_answers_has_failed(hook, monkeypatch):
 
 
 def test_web_process_of_a_single_node_sends_without_a_driver(hook, monkeypatch):
-    monkeypatch.setattr("raft_config.cluster.timed_work.DELAYS_SECONDS", (0.01,))
+    monkeypatch.setattr("raft_config.background.timed_work.DELAYS_SECONDS", (0.01,))
     work = TimedWork()
     config.set("LIMIT", 1)
     eventually(lambda: work.do_what_is_due() or hook.values == [1])
@@ -204,7 +204,7 @@ def test_target_is_told_if_the_history_has_forgotten_its_messages(hook, monkeypa
     config.set("FEE", 2, apply_at=datetime.now(timezone.utc) + timedelta(days=1))
     monkeypatch.setattr(sending, "next_entries", lambda after: next_entries(after, 1))
     shorten_history(monkeypatch, 3)
-    monkeypatch.setattr("raft_config.live.notify.messages.HISTORY_ENTRIES", 3)
+    monkeypatch.setattr("raft_config.notify.messages.HISTORY_ENTRIES", 3)
     for value in range(6):
         config.set("LIMIT", value)
     send()

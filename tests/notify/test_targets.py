@@ -9,7 +9,7 @@ from raft_config import config, metrics
 from raft_config.checks import check_declarations
 from raft_config.conf import get_config
 from raft_config.conf.targets import KINDS
-from raft_config.live.notify.channels import CHANNELS
+from raft_config.notify.channels import CHANNELS
 
 from ..cli.conftest import run
 from .conftest import SETTINGS, codes, send

@@ -12,8 +12,8 @@ from django.contrib.auth.models import User
 from raft_config import Setting, config
 from raft_config.conf import get_config
 from raft_config.exceptions import AwaitingApprovalError
-from raft_config.live.notify.messages import Message, messages
-from raft_config.live.notify.wording import changed_value
+from raft_config.notify.messages import Message, messages
+from raft_config.notify.wording import changed_value
 from raft_config.schema import declared
 from raft_config.state_machine import Note
 

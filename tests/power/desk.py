@@ -7,9 +7,9 @@ from collections.abc import Callable, Iterator
 from raft_config.conf import get_config
 from raft_config.core.messages import Envelope
 from raft_config.node.raft import RaftNode
-from raft_config.storage.home import marks_in
+from raft_config.storage.database_identity import marks_in
 
-from ..peers import Clock, consent, reply_to
+from ..support.peers import Clock, consent, reply_to
 
 
 class Desk:

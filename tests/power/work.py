@@ -27,7 +27,7 @@ from raft_config.core.messages import Envelope
 from raft_config.exceptions import NotLeaderError
 from raft_config.memory import MemoryStateMachine
 from raft_config.state_machine import Command, digest_of, encode_command
-from tests.peers import from_peer
+from tests.support.peers import from_peer
 
 from .desk import elect, make_node
 from .mutants import MUTANTS

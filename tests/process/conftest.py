@@ -12,8 +12,8 @@ from raft_config.schema import Setting
 from raft_config.storage import queries
 from raft_config.storage.vendors import SQLite
 
-from ..lone import store
-from ..peers import eventually
+from ..support.peers import eventually
+from ..support.single_node import store
 from .containers import Command
 from .databases import MariaDB, Network, PostgreSQL, as_postgres, free_port, program, run
 from .stand_in import Database, pollers, refresher

@@ -17,8 +17,8 @@ from pathlib import Path
 
 import requests
 
-from ..peers import PATIENCE_SECONDS, eventually
-from ..releases import ROOT
+from ..support.peers import PATIENCE_SECONDS, eventually
+from ..support.releases import ROOT
 from .databases import program
 from .project.tasks import celery_in
 

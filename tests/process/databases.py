@@ -13,7 +13,7 @@ import time
 from contextlib import closing, suppress
 from pathlib import Path
 
-from ..peers import eventually
+from ..support.peers import eventually
 
 
 def free_port():

@@ -11,8 +11,8 @@ from raft_config.process import refresher as module
 from raft_config.process.refresher import refresher_of
 from raft_config.schema import declared
 
-from ..lone import let_a_second_pass
-from ..peers import PATIENCE_SECONDS
+from ..support.peers import PATIENCE_SECONDS
+from ..support.single_node import let_a_second_pass
 
 
 class Database:

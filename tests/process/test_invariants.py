@@ -13,8 +13,8 @@ from raft_config.process import refresher as module
 from raft_config.process.refresher import Refresher
 from raft_config.storage import queries
 
-from ..lone import let_a_second_pass
-from ..peers import PATIENCE_SECONDS, eventually
+from ..support.peers import PATIENCE_SECONDS, eventually
+from ..support.single_node import let_a_second_pass
 from .stand_in import change_in_another_container, pollers, refresher
 
 pytestmark = pytest.mark.django_db(transaction=True)

@@ -9,8 +9,8 @@ from itertools import cycle, product
 
 import pytest
 
-from ..peers import eventually
-from ..releases import code_of
+from ..support.peers import eventually
+from ..support.releases import code_of
 from .containers import KINDS, Command, Serverless, WebServer
 
 pytestmark = pytest.mark.long

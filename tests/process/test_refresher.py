@@ -16,7 +16,7 @@ from django.test import Client
 
 from raft_config import config
 from raft_config.conf import get_config
-from raft_config.live.notify import channels
+from raft_config.notify import channels
 from raft_config.process import forks, poll_connection, poller
 from raft_config.process import refresher as module
 from raft_config.process.connections import new_connection, own_connection, own_connections
@@ -25,8 +25,8 @@ from raft_config.process.threads import start_thread, wait
 from raft_config.storage import queries
 from raft_config.storage.vendors import SQLite
 
-from ..lone import let_a_second_pass
-from ..peers import PATIENCE_SECONDS, eventually
+from ..support.peers import PATIENCE_SECONDS, eventually
+from ..support.single_node import let_a_second_pass
 from .stand_in import change_in_another_container, fall_silent, pollers, refresher
 
 pytestmark = pytest.mark.django_db(transaction=True)

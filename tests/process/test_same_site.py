@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 import pytest
 
-from ..peers import PATIENCE_SECONDS, eventually
+from ..support.peers import PATIENCE_SECONDS, eventually
 from .containers import KINDS, Command, Eventlet, WebServer, celery, gunicorn
 from .databases import run
 

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from ..peers import eventually
+from ..support.peers import eventually
 from .containers import KINDS, Command
 from .databases import run
 

@@ -18,7 +18,7 @@ from django.utils.html import strip_tags
 from benchmarks.nodes import wait_for
 from tests.browser.conftest import BINARIES, QUIET, Person
 from tests.e2e.growing import Cluster
-from tests.html_forms import read_form
+from tests.support.html_forms import read_form
 
 from .diagnosis import await_health
 from .operator import REAL_NODES, change, edit_settings, start, stop

@@ -11,7 +11,7 @@ from tests.e2e.growing import Cluster, growing
 from tests.e2e.test_earlier_releases import code_in, deploy
 from tests.etcd.server import needs_etcd
 from tests.notify.receivers import mail_server, web_server
-from tests.releases import code_of
+from tests.support.releases import code_of
 
 from .operator import (
     REAL_NODES,

@@ -6,7 +6,7 @@ import pytest
 
 from tests.e2e.growing import Cluster
 
-from ..project import HEADER, Project
+from ..support.project import HEADER, Project
 from .machine import check_healthy, deploy, page
 from .operator import REAL_NODES, await_log, edit_settings, file_of
 

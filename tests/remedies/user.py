@@ -18,7 +18,7 @@ import requests
 
 from benchmarks.nodes import wait_for
 from tests.e2e.growing import MANAGE, Cluster
-from tests.html_forms import read_form
+from tests.support.html_forms import read_form
 
 from .operator import edit_settings, refusal
 

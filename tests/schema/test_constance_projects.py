@@ -20,7 +20,7 @@ from django.utils.translation import gettext_lazy
 
 from raft_config.schema import declared, problems
 
-from ..html_forms import read_form
+from ..support.html_forms import read_form
 
 # Of Django 5.2, for URL fields without a scheme: constance brings it too.
 pytestmark = pytest.mark.filterwarnings("ignore:The default scheme will be changed")

@@ -22,13 +22,12 @@ from django.core.exceptions import ValidationError
 from django.test import Client, override_settings
 from django.utils import timezone, translation
 
-from raft_config import config
+from raft_config import config, history
 from raft_config.exceptions import ConfigurationError
-from raft_config.live import history
 from raft_config.schema import Setting, declared
 from tests.cli.conftest import Stdin, run
 
-from ..html_forms import read_form
+from ..support.html_forms import read_form
 
 pytestmark = pytest.mark.long
 

@@ -9,7 +9,7 @@ from collections import Counter
 
 import pytest
 
-from ..selection import one_now
+from ..support.selection import one_now
 from .run import FailedSeedError, run_seed
 
 BATCH = 20

@@ -3,7 +3,7 @@
 import json
 import os
 
-from .. import servers  # noqa: F401 - it chooses the driver
+from ..support import servers  # noqa: F401 - it chooses the driver
 
 DATABASES = {"default": json.loads(os.environ["RAFT_CONFIG_CHILD_DATABASE"])}
 INSTALLED_APPS = ["raft_config"]

@@ -11,13 +11,13 @@ from raft_config.storage import durability
 from raft_config.storage.local import files
 from raft_config.storage.local.version_file import VersionFile
 
-from ..peers import SECRETS, URLS
-from ..project import Project
+from ..support.peers import SECRETS, URLS
+from ..support.project import Project
 
 WRITERS = """
 import multiprocessing
 from raft_config import config, history
-from raft_config.live.writing import proposals
+from raft_config.writing import proposals
 forks = multiprocessing.get_context("fork")
 barrier = forks.Barrier(3)
 def write(first):

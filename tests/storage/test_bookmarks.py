@@ -3,7 +3,6 @@
 import pytest
 
 from raft_config.exceptions import ConflictError, InvalidCommandError
-from raft_config.live.writing.proposals import send
 from raft_config.models import Change
 from raft_config.state_machine import (
     BOOKMARKS,
@@ -14,6 +13,7 @@ from raft_config.state_machine import (
     version_needed,
 )
 from raft_config.storage import check_command
+from raft_config.writing.proposals import send
 
 NAME = f"{BOOKMARKS}audit"
 

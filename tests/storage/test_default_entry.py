@@ -21,8 +21,8 @@ from raft_config.storage.queries import execute, vendor_of
 from raft_config.storage.tallies import COUNTS, GUARD, Progress, Tallies
 from raft_config.storage.vendors import sqlite
 
-from ..lone import let_a_second_pass, store
-from ..servers import KIND
+from ..support.servers import KIND
+from ..support.single_node import let_a_second_pass, store
 
 pytestmark = pytest.mark.skipif(KIND != "sqlite", reason="the others lock rows")
 

@@ -6,7 +6,7 @@ import pytest
 
 from raft_config.core.effects import Apply, Compact, Restore, StoreChunk, must_be_durable
 
-from ..selection import one_now
+from ..support.selection import one_now
 from .helpers import Chaos, assert_equal_storage, storage_of
 
 pytestmark = pytest.mark.django_db(transaction=True)

@@ -11,8 +11,8 @@ from raft_config.models import Change, Node, StoredValue
 from raft_config.schema import Setting, declared
 from raft_config.storage.local.version_file import VersionFile
 
-from ..lone import let_a_second_pass
-from ..peers import elect, put
+from ..support.peers import elect, put
+from ..support.single_node import let_a_second_pass
 
 pytestmark = pytest.mark.django_db(transaction=True)
 

@@ -7,7 +7,7 @@ import pytest
 from django.db import connection
 
 from raft_config.node.node import get_node
-from raft_config.storage import home
+from raft_config.storage import database_identity
 from raft_config.storage.vendors import PostgreSQL, SQLite
 
 
@@ -17,21 +17,21 @@ def row(transactional_db):
 
 
 def test_new_database_is_at_home(row):
-    assert home.home_of("default") == home.place_of("default") != ""
-    home.set_home("default", home.ELSEWHERE)
-    assert home.home_of("default") == home.ELSEWHERE
+    assert database_identity.home_of("default") == database_identity.place_of("default") != ""
+    database_identity.set_home("default", database_identity.ELSEWHERE)
+    assert database_identity.home_of("default") == database_identity.ELSEWHERE
 
 
 def test_only_the_latest_marks_are_kept(row):
-    marks = [home.leave_mark("default") for _ in range(65)]
-    assert home.marks_in("default") == "".join(reversed(marks[1:]))
+    marks = [database_identity.leave_mark("default") for _ in range(65)]
+    assert database_identity.marks_in("default") == "".join(reversed(marks[1:]))
 
 
 def sqlite_at(monkeypatch, name):
     found = SimpleNamespace(vendor="sqlite", settings_dict={"NAME": name})
-    monkeypatch.setattr(home, "vendor_of", lambda _alias: SQLite(found))
-    monkeypatch.setattr(home, "database_file", lambda _alias: name)
-    return home.place_of("default")
+    monkeypatch.setattr(database_identity, "vendor_of", lambda _alias: SQLite(found))
+    monkeypatch.setattr(database_identity, "database_file", lambda _alias: name)
+    return database_identity.place_of("default")
 
 
 def test_file_keeps_its_place_when_it_is_renamed_and_a_copy_has_another(tmp_path, monkeypatch):
@@ -47,5 +47,5 @@ def test_place_in_postgresql_names_the_server_and_the_database(db, monkeypatch):
     if connection.vendor != "postgresql":
         monkeypatch.setattr(connection, "vendor", "postgresql")
         monkeypatch.setattr(PostgreSQL, "select", lambda *_: [(7412, 16384)])
-    server, database = home.place_of("default").split("/")
+    server, database = database_identity.place_of("default").split("/")
     assert int(server) != 0 < int(database)

@@ -1,4 +1,4 @@
-"""State machines of the project that fail. What they are for is in tests/live/test_replicate.py."""
+"""State machines of the project that fail. See also tests/writing/test_replicate.py."""
 
 import json
 import sqlite3

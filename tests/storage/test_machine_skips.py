@@ -11,7 +11,6 @@ from raft_config.cluster.report.finding_types import Level
 from raft_config.cluster.report.verify import verify
 from raft_config.core.events import TakeSnapshot
 from raft_config.exceptions import CommandFailedError, InvalidCommandError, OutcomeUnknownError
-from raft_config.live.writing.proposals import submit
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
 from raft_config.state_machine import (
@@ -24,6 +23,7 @@ from raft_config.state_machine import (
 )
 from raft_config.storage import check_command
 from raft_config.storage.machines.callbacks import wait_for_callbacks
+from raft_config.writing.proposals import submit
 
 from ..cli.conftest import run
 

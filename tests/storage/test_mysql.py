@@ -16,12 +16,12 @@ from raft_config.exceptions import OutcomeUnknownError
 from raft_config.models import Node
 from raft_config.node.node import get_node
 from raft_config.storage import DatabaseStorage
+from raft_config.storage.database_identity import place_of
 from raft_config.storage.durability import node_transaction
-from raft_config.storage.home import place_of
 from raft_config.storage.vendors import WriteFault
 from raft_config.storage.write_faults import fault_of, find_fault, require_readable
 
-from .. import servers
+from ..support import servers
 from .helpers import AT, IS_MYSQL, at_commit, state_of, storage_of
 from .write_faults import execute
 

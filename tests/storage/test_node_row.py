@@ -34,7 +34,7 @@ from raft_config.storage.node_row import (
     encode_state,
 )
 from raft_config.storage.transaction import Transaction
-from tests.pinned import without_later_fields
+from tests.support.pinned import without_later_fields
 
 from .helpers import state_of
 

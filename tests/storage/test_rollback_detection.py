@@ -27,7 +27,7 @@ from raft_config.storage.local.rollback_detection import RollbackDetector, rollb
 from raft_config.transport.auth import Signer
 from raft_config.transport.wire import encode_envelope
 
-from ..peers import SECRETS, Peers, adopt, append, elect, from_peer, make_node, put
+from ..support.peers import SECRETS, Peers, adopt, append, elect, from_peer, make_node, put
 
 pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.usefixtures("raft_settings")]
 

@@ -8,7 +8,7 @@ from django.test import override_settings
 from raft_config.cluster.operate.backup import take_backup
 from raft_config.cluster.operate.recovery import restore_backup
 from raft_config.exceptions import InvalidCommandError
-from raft_config.live.history import changes, scheduled
+from raft_config.history.records import changes, scheduled
 from raft_config.models import LogEntry
 from raft_config.node.latest_state import POLL_SECONDS
 from raft_config.state_machine import (
@@ -22,7 +22,7 @@ from raft_config.state_machine import (
 from raft_config.state_machine.scheduler import ScheduledChanges
 from raft_config.storage import database
 
-from ..peers import SECRETS, URLS, Clock, Peers, elect, eventually, make_node
+from ..support.peers import SECRETS, URLS, Clock, Peers, elect, eventually, make_node
 from .helpers import statements
 
 COMMANDS = [encode_command(FireSchedule.of(schedule_id, 10.0)) for schedule_id in (3, 4, 5)]

@@ -29,7 +29,7 @@ from raft_config.storage import check_command, stored_settings, stored_version
 from raft_config.storage.queries import MAX_KEYS
 from raft_config.storage.state_machine import DatabaseMachine, hash_of
 
-from ..selection import one_now
+from ..support.selection import one_now
 from .helpers import AT, put, random_command, state_of, storage_of
 
 pytestmark = pytest.mark.django_db(transaction=True)

@@ -24,7 +24,7 @@ from raft_config.storage.local.version_file import (
     version_file_of,
 )
 
-from ..peers import SECRETS, URLS
+from ..support.peers import SECRETS, URLS
 
 
 @pytest.fixture(autouse=True)

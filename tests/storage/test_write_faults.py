@@ -29,7 +29,7 @@ from raft_config.storage.write_faults import (
     require_readable,
 )
 
-from ..lone import store
+from ..support.single_node import store
 from .helpers import as_on_postgresql
 from .write_faults import FAULTS, read_only
 

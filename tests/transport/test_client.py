@@ -38,7 +38,7 @@ from raft_config.transport.calls import Position, read_reply
 from raft_config.transport.client import HttpTransport
 from raft_config.transport.wire import MAX_REPLY_BYTES
 
-from ..peers import eventually
+from ..support.peers import eventually
 from .server import REPLY, REQUEST, plain, serving, signed, signer
 
 TIMEOUT = 0.3

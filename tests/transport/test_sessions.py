@@ -21,7 +21,7 @@ from raft_config.transport import sessions, wire
 from raft_config.transport.client import transport_for
 
 from ..installed.site import blocks
-from ..peers import PATIENCE_SECONDS
+from ..support.peers import PATIENCE_SECONDS
 from .certificates import make_certificate, use_tls
 from .server import REPLY, REQUEST, SECRET, plain, serving, signed, signer
 

@@ -14,14 +14,14 @@ from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanE
 
 from raft_config.core.encoding import dump_json
 from raft_config.exceptions import OutcomeUnknownError, PeerUnavailableError
-from raft_config.live.writing import proposals
 from raft_config.schema import Setting
 from raft_config.transport import tracing
 from raft_config.transport.auth import Signer
 from raft_config.transport.client import transport_for
 from raft_config.transport.wire import encode_envelope
+from raft_config.writing import proposals
 
-from ..peers import (
+from ..support.peers import (
     SECRETS,
     URLS,
     Peers,

@@ -17,7 +17,7 @@ from raft_config.core.state import PROTOCOL_VERSION
 from raft_config.exceptions import InvalidMessageError
 from raft_config.transport.validation import MAX_TEXT
 from raft_config.transport.wire import MAX_BODY_BYTES, decode_envelope, encode_envelope
-from tests.pinned import without_later_fields
+from tests.support.pinned import without_later_fields
 
 MEMBERS = Configuration(
     (Member("a", "http://a/raft", incarnation="i"), Member("b", voter=False)), 8, ("c",), "g"

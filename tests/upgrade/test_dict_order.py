@@ -12,7 +12,7 @@ from raft_config.memory import MemoryStateMachine
 from raft_config.schema import Conditional, Setting
 from raft_config.state_machine import Command, encode_command
 
-from ..releases import code_of
+from ..support.releases import code_of
 
 pytestmark = pytest.mark.long
 

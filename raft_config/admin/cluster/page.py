@@ -23,8 +23,8 @@ from ...conf import get_config
 from ...models import AnsweredRequest, LogEntry, Member, Snapshot
 from ...node.node import get_node
 from ..base import PageAdmin
+from ..change_preview import plain_text
 from ..index import CLUSTER_PAGE_NAME
-from ..outlook import plain_text
 from ..problems import PageError, PageProblem
 from ..times import moment
 from . import charts, event_text, headlines

@@ -13,9 +13,9 @@ from django.http import QueryDict
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
-from ...live.rollouts import changes
-from ...live.rollouts.shares import suggested_conditions
 from ...live.setting_state import SettingState
+from ...rollouts import changes
+from ...rollouts.shares import suggested_conditions
 from ...schema import Conditional, Setting
 from ...schema.text import parse_decimal
 from .condition_field import BLANK, IF, ConditionField, row_numbers

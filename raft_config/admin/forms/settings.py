@@ -20,9 +20,9 @@ from django.http import QueryDict
 from django.utils.translation import gettext_lazy as _
 
 from ...live.setting_state import state_of
-from ...live.writing.plan import ChangePlan
 from ...schema import Setting
 from ...state_machine import Value
+from ...writing.plan import ChangePlan
 from .inputs import field_of, is_untouched
 from .shown import Shown, dump_shown, load_shown, shown_of, value_of
 from .why_and_when import WhenForm

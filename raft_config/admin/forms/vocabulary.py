@@ -8,8 +8,8 @@ from typing import Any
 from django.http import HttpRequest
 from django.utils.translation import gettext as _
 
-from ...live.writing.advice import attributes
-from ...schema.conditions.words import COMPARISONS
+from ...schema.conditions.localized import COMPARISONS
+from ...writing.advice import attributes
 
 
 def vocabulary(request: HttpRequest) -> dict[str, Any]:

@@ -16,15 +16,16 @@ from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect
 from django.utils.translation import gettext as _
 
 from ... import permissions
+from ...approvals import requests
 from ...conf import get_config
-from ...live import history, requests
-from ...live.writing import gate
-from ...live.writing.plan import ChangePlan, plan_restore, plan_revert
-from ...live.writing.schedule_changes import plan_cancel
+from ...history import records
 from ...models import ScheduledChange
 from ...permissions import visible_names
 from ...schema.strict_json import MAX_INTEGER
 from ...storage import stored_version
+from ...writing import gate
+from ...writing.plan import ChangePlan, plan_restore, plan_revert
+from ...writing.schedule_changes import plan_cancel
 from ..base import PageAdmin
 from ..changes import ChangeRow, author_of, made_rows, named, planning_rows, request_rows, step_of
 from ..plan_review import PlanReview
@@ -37,10 +38,10 @@ MAX_PLANS = 500
 """The most planned and cancelled changes on one page."""
 
 
-def _changes_at(index: int, visible: Collection[str] | None) -> list[history.Change]:
+def _changes_at(index: int, visible: Collection[str] | None) -> list[records.Change]:
     if index == 0:
         return []
-    return history.changes(names=visible, after_index=index - 1, before_index=index + 1)
+    return records.changes(names=visible, after_index=index - 1, before_index=index + 1)
 
 
 class HistoryPages(PageAdmin):
@@ -50,12 +51,12 @@ class HistoryPages(PageAdmin):
         """The changes that pass the filters, newest first."""
         form = HistoryForm(permissions.viewable(request.user), request.GET)
         names = form.names(visible_names(request.user)) if form.is_valid() else ()
-        found = history.changes(names=names, limit=PAGE_SIZE, **form.asked()) if names != () else []
+        found = records.changes(names=names, limit=PAGE_SIZE, **form.asked()) if names != () else []
         last = found[-1].index if len(found) >= PAGE_SIZE else None
         planned: list[ChangeRow] = []
         if form.is_valid() and names != ():
             after, before = (last or 1) - 1, form.cleaned_data["before"]
-            plans = history.plans(names=names, after_index=after, before_index=before)
+            plans = records.plans(names=names, after_index=after, before_index=before)
             planned = list(planning_rows(islice(plans, MAX_PLANS), request.user))
             if gate.is_in_use():
                 events = requests.events(
@@ -88,7 +89,7 @@ class HistoryPages(PageAdmin):
             entries=sorted(entries, key=lambda each: each.index, reverse=True),
             older=f"?{urlencode({**form.query(), 'before': last})}" if last else "",
             newest=f"?{urlencode(form.query())}" if request.GET.get("before") else "",
-            oldest=history.oldest_index(),
+            oldest=records.oldest_index(),
         )
 
     def diff(self, request: HttpRequest) -> HttpResponseBase:
@@ -104,11 +105,11 @@ class HistoryPages(PageAdmin):
     def _difference(self, request: HttpRequest, asked: Mapping[str, Any]) -> dict[str, Any]:
         then, later, first, last = (asked[name] for name in ("then", "later", "from", "to"))
         if then:
-            first = history.index_at(then)
+            first = records.index_at(then)
         if later:
-            last = history.index_at(later)
+            last = records.index_at(later)
         is_now = last is None
-        found = history.difference(first, stored_version(get_config().database) if is_now else last)
+        found = records.difference(first, stored_version(get_config().database) if is_now else last)
         names = visible_names(request.user)
         return {
             "steps": [

@@ -14,18 +14,18 @@ from django.utils.translation import gettext as _
 from ... import permissions
 from ...conf.translation import localized_message
 from ...exceptions import InvalidCommandError, NotPendingError, RaftConfigError
-from ...live.forecast import timeline_of
-from ...live.states import current_states
-from ...live.timeline_text import gaps_in_words
-from ...live.writing import proposals
-from ...live.writing.consequences import Kind
-from ...live.writing.schedule_changes import Cancellation, find_scheduled, is_end, plan_end
+from ...history.forecast import timeline_of
+from ...history.states import current_states
+from ...history.timeline_text import gaps_in_words
 from ...node.node import get_node
 from ...state_machine import Scheduled
+from ...writing import proposals
+from ...writing.consequences import Kind
+from ...writing.schedule_changes import Cancellation, find_scheduled, is_end, plan_end
 from ..base import PageAdmin
+from ..change_preview import WORDING, missing_driver
 from ..changes import coming_step, named, scheduled_rows, stored_values
 from ..forms.why_and_when import CommentForm
-from ..outlook import WORDING, missing_driver
 from ..plan_review import PlanReview
 from ..problems import PageError, PageProblem, bad_request, not_found
 from ..saving import SavingView

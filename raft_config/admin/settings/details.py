@@ -13,14 +13,15 @@ from django.utils.safestring import SafeString
 from django.utils.translation import gettext as _
 
 from ... import permissions
-from ...live import history, requests
+from ...approvals import requests
+from ...history import records
+from ...history.states import current_states
 from ...live.cache import latest
-from ...live.dismissals import TAKE_BACK_SECONDS, is_dismissed
-from ...live.rollouts.status import RolloutStatus, status
 from ...live.setting_state import SettingState, is_take_back
-from ...live.states import current_states
+from ...rollouts.dismissals import TAKE_BACK_SECONDS, is_dismissed
+from ...rollouts.progress import RolloutStatus, status
 from ...schema import Conditional, Setting, display, display_text, for_everybody
-from ...schema.conditions.words import phrase
+from ...schema.conditions.localized import phrase
 from ...state_machine import ChangeRequest, Value
 from ..changes import Author, author_of, value_display
 from ..differences import truncated
@@ -37,7 +38,7 @@ class SettingDetails:
 
     state: SettingState
     setting: Setting[Any]
-    last: history.Change | None
+    last: records.Change | None
     user: Any
     to_answer: Sequence[ChangeRequest] = ()
     """The setting's open requests that this user could approve now."""
@@ -166,7 +167,7 @@ def details_of(
 ) -> dict[str, SettingDetails]:
     """The details of each setting, in order, with a constant number of queries."""
     states = current_states(settings, stored)
-    last = history.latest(settings.keys() if len(settings) <= MAX_NAMES_IN_QUERY else None)
+    last = records.latest(settings.keys() if len(settings) <= MAX_NAMES_IN_QUERY else None)
     waiting = {each.number: each for state in states.values() for each in state.requests}
     own = {each.number for each in requests.waiting_for(user, waiting.values())}
     return {

@@ -9,7 +9,7 @@ from django.utils.translation import gettext as _
 
 from ...conf.translation import localized_message
 from ...exceptions import ConflictError, RaftConfigError
-from ...live.dismissals import dismiss
+from ...rollouts.dismissals import dismiss
 from ..base import PageAdmin
 from ..changes import stored_values
 from ..csrf import is_confirmation

@@ -20,25 +20,24 @@ from django.core.paginator import Page
 from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect
 from django.utils.translation import gettext as _
 
-from ... import permissions
+from ... import history, permissions
 from ...exceptions import CommandError, ConflictError, NotPendingError, RaftConfigError
-from ...live import history
+from ...history.states import current_states
 from ...live.cache import latest
 from ...live.setting_state import before_and_after, state_in
-from ...live.states import current_states
-from ...live.writing import proposals
-from ...live.writing.differences import text_to_show
-from ...live.writing.files import store_contents
-from ...live.writing.plan import ChangePlan
 from ...schema import Conditional, Setting
 from ...schema.files import StoredFile
+from ...writing import proposals
+from ...writing.differences import text_to_show
+from ...writing.files import store_contents
+from ...writing.plan import ChangePlan
 from ..base import PageAdmin
-from ..carrying import SEALED, fields_of, fits, sealed
+from ..carried_input import SEALED, fields_of, fits, sealed
+from ..change_preview import ASKS_FOR_EFFECT, Outlook, plain_text, quoted
 from ..changes import Step, coming_step, named, stored_values
 from ..forms.settings import CHOICE, VALUE, SettingsForm
 from ..forms.why_and_when import Period
 from ..offers import CHOSEN_OFFER, Offer, offers_for
-from ..outlook import ASKS_FOR_EFFECT, Outlook, plain_text, quoted
 from ..problems import (
     INVALID,
     OUTDATED,

@@ -16,11 +16,11 @@ from ... import permissions
 from ...conf import get_config
 from ...conf.translation import localized_message
 from ...exceptions import CommandError, InvalidCommandError, InvalidImportError
-from ...live.exchange import import_export
-from ...live.exchange.file_formats import settings_in_text
+from ...exchange import import_export
+from ...exchange.file_formats import settings_in_text
 from ...state_machine import Origin
 from ..base import PageAdmin
-from ..carrying import IMPORTED, fits, sealed
+from ..carried_input import IMPORTED, fits, sealed
 from ..plan_review import PlanReview
 from ..problems import PageProblem, not_stored
 

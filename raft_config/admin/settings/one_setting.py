@@ -12,14 +12,14 @@ from django.utils.translation import gettext_lazy
 
 from ...conf.translation import localized_message
 from ...exceptions import InvalidCommandError
-from ...live import history
+from ...history import records
 from ...live.explanation import Explanation, described_visitor, explain, explain_conditions
-from ...live.writing.advice import warnings_about
-from ...live.writing.command_builder import with_conditions
-from ...live.writing.rule_warnings import redundancy_warnings
 from ...schema import Conditional, display
 from ...schema.conditions import parse_condition
-from ...schema.conditions.words import phrase
+from ...schema.conditions.localized import phrase
+from ...writing.advice import warnings_about
+from ...writing.command_builder import with_conditions
+from ...writing.rule_warnings import redundancy_warnings
 from ..base import PageAdmin
 from ..changes import made_rows
 from ..forms.conditions import ConditionsForm
@@ -109,7 +109,7 @@ class SettingPage(Editor):
             row.details.label,
             problem,
             row=row,
-            changes=list(made_rows(history.recent(self.name, PAST_CHANGES), request.user)),
+            changes=list(made_rows(records.recent(self.name, PAST_CHANGES), request.user)),
             **context,
         )
 

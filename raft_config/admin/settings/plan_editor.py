@@ -7,10 +7,10 @@ from typing import Any
 from django.http import HttpRequest, HttpResponseBase
 from django.utils.translation import gettext as _
 
-from ...live.writing.plan import ChangePlan
-from ...live.writing.schedule_changes import plan_edit, planned_states, planned_times
 from ...schema import declared
 from ...state_machine import Scheduled, Value
+from ...writing.plan import ChangePlan
+from ...writing.schedule_changes import plan_edit, planned_states, planned_times
 from ..base import PageAdmin
 from ..changes import named
 from ..forms.why_and_when import Period

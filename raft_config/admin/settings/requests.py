@@ -9,14 +9,14 @@ from typing import Any, Final
 from django.http import HttpRequest, HttpResponseBase
 from django.utils.translation import gettext as _
 
-from ...live import requests
-from ...live.authors import is_author
-from ...live.writing.consequences import Kind
+from ...approvals import requests
 from ...state_machine import CancelSchedule, ChangeRequest, RequestStatus
 from ...state_machine.requests import DECISIONS
+from ...writing.authors import is_author
+from ...writing.consequences import Kind
 from ..base import PageAdmin
+from ..change_preview import WORDING
 from ..changes import author_of, coming_step, request_rows
-from ..outlook import WORDING
 from ..problems import PageProblem, not_found
 from ..saving import SavingView
 from ..times import with_zone

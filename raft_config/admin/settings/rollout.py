@@ -14,17 +14,17 @@ from django.template.response import TemplateResponse
 from django.utils.translation import gettext as _
 
 from ...exceptions import CommandError, RaftConfigError
-from ...live.rollouts import changes
-from ...live.rollouts.status import status
-from ...live.writing.plan import ChangePlan
+from ...rollouts import changes
+from ...rollouts.progress import status
 from ...schema import display
+from ...writing.plan import ChangePlan
 from ..base import PageAdmin
-from ..carrying import fields_of
+from ..carried_input import fields_of
+from ..change_preview import Outlook
 from ..changes import stored_values
 from ..forms.rollouts import ActionForm, StartForm
 from ..forms.vocabulary import vocabulary
 from ..forms.why_and_when import Period
-from ..outlook import Outlook
 from ..problems import INVALID, NOT_SAVED_YET, PageProblem, visible_errors
 from ..saving import SavingView
 from .details import SettingDetails, details_of, named_setting

@@ -10,16 +10,15 @@ from django.utils.text import capfirst
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from ... import permissions
-from ...live import history
-from ...live.forecast import Span, Timeline, timeline_of
-from ...live.rollouts.status import RolloutStatus
+from ... import history, permissions
+from ...history.forecast import Span, Timeline, timeline_of
+from ...history.timeline_text import Segment, Wording, bar_of, changes_in_words, gaps_in_words
 from ...live.setting_state import SettingState, state_in
-from ...live.timeline_text import Segment, Wording, bar_of, changes_in_words, gaps_in_words
 from ...node.node import get_node
+from ...rollouts.progress import RolloutStatus
 from ...schema import Conditional, Setting, display
 from ...schema.conditions import parse_condition
-from ...schema.conditions.words import audience, joined
+from ...schema.conditions.localized import audience, joined
 from ...state_machine import CancelSchedule, ChangeRequest
 from ..differences import isolated, truncated
 from ..times import in_words, moment

@@ -13,8 +13,8 @@ from django.utils.translation import gettext as _
 from ... import permissions
 from ...conf.translation import localized_message
 from ...exceptions import InvalidCommandError
-from ...live.states import current_state
-from ...live.writing.plan import ChangePlan, plan_switch
+from ...history.states import current_state
+from ...writing.plan import ChangePlan, plan_switch
 from ..base import PageAdmin
 from ..plan_review import PlanReview
 from ..problems import PageError, PageProblem, bad_request

@@ -11,12 +11,12 @@ from django.utils.formats import number_format
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from ...live.rollouts.guard import Outcome
-from ...live.rollouts.rollout import Step
-from ...live.rollouts.status import FINISHED, STATES, TAKEN_BACK, RolloutStatus, status
+from ...live.rollout import Step
 from ...live.setting_state import before_and_after
+from ...rollouts.guard import Outcome
+from ...rollouts.progress import FINISHED, STATES, TAKEN_BACK, RolloutStatus, status
 from ...schema.conditions import parse_condition
-from ...schema.conditions.words import phrase
+from ...schema.conditions.localized import phrase
 from ...state_machine import Record
 from ...storage.tallies import Point
 from ..changes import author_of

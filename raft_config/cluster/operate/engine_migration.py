@@ -23,7 +23,6 @@ from ...conf import ETCD, RaftConfig, name_of
 from ...core.configuration import Configuration, Member, initial_configuration
 from ...core.state import NodeState, node_with_snapshot
 from ...exceptions import InvariantViolatedError, MembershipError, UnavailableError, noop
-from ...live.writing.proposals import catch_up, submit
 from ...models import MAX_NAME_CHARACTERS
 from ...node.etcd.log import LogIdentity, LogPage, MovedLog, etcd_log_of
 from ...node.etcd.node import EtcdNode, configuration_of
@@ -32,6 +31,7 @@ from ...process.refresher import refresher_of
 from ...state_machine import SEAL, Command, Note, digest_of, dump_snapshot, load_snapshot
 from ...storage import stored_settings
 from ...storage.rebuild import begin_from_backup
+from ...writing.proposals import catch_up, submit
 
 MoveStep = Literal["move", "follow", "bring back", "done"]
 

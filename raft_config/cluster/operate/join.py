@@ -16,8 +16,8 @@ import logging
 import uuid
 from functools import lru_cache
 
-from ...conf.ongoing import OngoingProblems
 from ...conf.peers import differences, new_peers
+from ...conf.problem_log import OngoingProblems
 from ...core.configuration import Configuration
 from ...core.effects import Accepted
 from ...core.events import AddLearner, ChangeAddress

@@ -12,9 +12,9 @@ from ...exceptions import (
     UnavailableError,
     noop,
 )
-from ...live.writing.leader_client import Attempts
 from ...node.node import Node, get_node
 from ...transport.calls import read_reply
+from ...writing.leader_client import Attempts
 from .executor import answer_here, note_event, view_of
 from .plans import NODE_OPERATIONS, PLANS, Operation, OperationPlan
 

@@ -23,7 +23,7 @@ from ...core.configuration import REMEMBERED_REMOVALS, Configuration, Member
 from ...core.log import Entry
 from ...core.state import NodeState, node_with_snapshot
 from ...exceptions import MembershipError, NotLeaderError, PeerRejectedError, noop
-from ...live.watcher import watcher
+from ...history.watcher import watcher
 from ...models import MAX_COMMENT_CHARACTERS, MAX_NAME_CHARACTERS
 from ...node.copies import Standing
 from ...node.node import Node
@@ -85,7 +85,7 @@ def _mark_after_restore(node: Node) -> str:
     """
     if not node.config.notify:
         return ""
-    from ...live.notify.muting import is_muted  # noqa: PLC0415 - only with targets
+    from ...notify.muting import is_muted  # noqa: PLC0415 - only with targets
 
     sends = node.storage.values(BOOKMARKS + each.name for each in node.config.notify)
     if sends and not is_muted(node):

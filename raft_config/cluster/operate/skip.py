@@ -12,13 +12,13 @@ from dataclasses import replace
 from typing import Any
 
 from ...exceptions import InvalidCommandError, noop
-from ...live.writing.command_builder import note_of
-from ...live.writing.proposals import submit
 from ...node.etcd.node import EtcdNode
 from ...node.node import Node
 from ...node.reachability import SKIP_SECONDS
 from ...state_machine import SKIPPED, MachineCommand, SkipCommand, decode_command
 from ...storage.machines.commands import shortened
+from ...writing.command_builder import note_of
+from ...writing.proposals import submit
 from ..report.facts import Facts
 from ..report.survey import ask_all
 

@@ -20,8 +20,8 @@ from ...conf import ETCD, get_config
 from ...conf.translation import localized_message
 from ...exceptions import PeerRejectedError, RaftConfigError
 from ...health import OVERDUE_SECONDS
-from ...live.rollouts.guard import Outcome
 from ...node.copies import Standing
+from ...rollouts.guard import Outcome
 from . import findings
 from .driver_check import Queue, check_driver
 from .facts import Facts

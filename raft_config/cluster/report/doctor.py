@@ -14,11 +14,10 @@ from contextlib import suppress
 from django.core.checks import WARNING, run_checks
 from django.db import Error as DatabaseFailure
 
-from ... import __version__
+from ... import __version__, history
 from ...conf.translation import localized_message
 from ...core.state import PROTOCOL_VERSION
 from ...exceptions import ConfigurationError, PeerRejectedError, RaftConfigError
-from ...live import history
 from ...live.cache import latest
 from ...node.etcd.node import EtcdNode
 from ...node.etcd.status import endpoints_of

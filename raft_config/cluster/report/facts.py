@@ -7,8 +7,6 @@ from dataclasses import dataclass, field
 
 from ... import __version__
 from ...core.configuration import Configuration
-from ...live.keys import lacks_key
-from ...live.writing.gate import approval_hash
 from ...models import AnsweredRequest
 from ...node.node import Node
 from ...schema.encryption import key_ids
@@ -18,6 +16,8 @@ from ...storage.rebuild import has_changes
 from ...storage.tallies import Tallies
 from ...transport.auth import signer_for
 from ...transport.validation import NodeId
+from ...writing.encryption_keys import lacks_key
+from ...writing.gate import approval_hash
 from . import status
 
 FROM_STATUS = (

@@ -29,9 +29,9 @@ def check_notifications(node: Node) -> Iterator[Finding]:
         yield findings.NOTIFY_WRONG("notifications", problem=problem)
     if not node.config.notify:
         return
-    from ...live.notify.messages import messages, next_entries  # noqa: PLC0415 - only with targets
-    from ...live.notify.muting import is_muted  # noqa: PLC0415
-    from ...live.notify.positions import positions  # noqa: PLC0415
+    from ...notify.messages import messages, next_entries  # noqa: PLC0415 - only with targets
+    from ...notify.muting import is_muted  # noqa: PLC0415
+    from ...notify.positions import positions  # noqa: PLC0415
 
     if is_muted(node):
         yield findings.NOTIFY_MUTED("notifications")
@@ -72,8 +72,8 @@ def notification_gauges(node: Node) -> tuple[bool, dict[str, bool]]:
     failing = {WRONG_ENTRIES: True} if wrong_targets() else {}
     if not node.config.notify:
         return False, failing
-    from ...live.notify.muting import is_muted  # noqa: PLC0415 - only with targets
-    from ...live.notify.positions import positions  # noqa: PLC0415
+    from ...notify.muting import is_muted  # noqa: PLC0415 - only with targets
+    from ...notify.positions import positions  # noqa: PLC0415
 
     known = positions(node)
     for target in node.config.notify:

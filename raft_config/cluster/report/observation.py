@@ -14,9 +14,9 @@ from dataclasses import dataclass, field, replace
 from ...conf import ETCD, RaftConfig
 from ...core.configuration import Configuration
 from ...exceptions import ConfigurationError
-from ...live.rollouts.status import RolloutStatus, under_way
 from ...node.copies import Standing
 from ...node.node import Node
+from ...rollouts.progress import RolloutStatus, under_way
 from . import status
 from .facts import Facts, describe, has_known_database, survivors
 from .machine_comparison import Comparison, groups_of

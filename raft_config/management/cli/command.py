@@ -16,6 +16,7 @@ from django.db import Error as DatabaseFailure
 from django.db import OperationalError, connections
 from django.utils.translation import gettext as _
 
+from ...approvals.requests import consequences_of
 from ...checks.database_online import check_tables_are_our_own
 from ...cluster.report import findings
 from ...conf import did_you_mean, get_config
@@ -34,15 +35,14 @@ from ...exceptions import (
     UnavailableError,
 )
 from ...live import config
-from ...live.loaded import Loaded
-from ...live.requests import consequences_of
 from ...live.tracebacks import hides_secrets
+from ...live.value_set import Loaded
 from ...live.visitors import for_everybody
-from ...live.writing.consequences import Effects
-from ...live.writing.gate import without_approval
 from ...models import Node
 from ...schema import Setting, declared
 from ...storage import stored_version
+from ...writing.consequences import Effects
+from ...writing.gate import without_approval
 from .terminal import Exit, Terminal, json_option, one_line
 
 _EXIT_OF: Mapping[type[Exception], Exit] = {

@@ -13,11 +13,11 @@ from django.utils.translation import gettext as _
 from ...conf import given_keys
 from ...conf.translation import localized_message
 from ...live import config
-from ...live.loaded import Loaded
-from ...live.writing.differences import Difference
-from ...live.writing.plan import ChangePlan
+from ...live.value_set import Loaded
 from ...schema import SchemaError, declared
 from ...state_machine import Origin
+from ...writing.differences import Difference
+from ...writing.plan import ChangePlan
 from .diffs import difference_data, difference_lines, skipped_lines
 from .terminal import Exit, Terminal
 from .write_options import consequence_lines, plan_options, write

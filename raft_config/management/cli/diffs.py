@@ -10,15 +10,15 @@ from typing import Any
 
 from django.utils.translation import gettext as _
 
-from ...live.change_summary import Style, summarize
-from ...live.loaded import Loaded
+from ...history.change_summary import Style, summarize
 from ...live.setting_state import state_in
-from ...live.writing.differences import Difference
-from ...live.writing.plan import ChangePlan
+from ...live.value_set import Loaded
 from ...schema import MASK, Conditional, SchemaError, Setting, setting_of
 from ...schema.files import StoredFile
 from ...schema.formatting import described_text, json_value, written_text
 from ...schema.strict_json import parse_typed
+from ...writing.differences import Difference
+from ...writing.plan import ChangePlan
 from .terminal import one_line
 
 

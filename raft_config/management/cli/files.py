@@ -13,7 +13,7 @@ from django.core.management.base import CommandError
 from django.utils.translation import gettext as _
 
 from ...cluster.operate.backup import encode_backup, take_last_backup
-from ...live.exchange.file_formats import MAX_IMPORT_BYTES, too_large
+from ...exchange.file_formats import MAX_IMPORT_BYTES, too_large
 from ...node.node import Node
 
 WRITTEN_AT_ONCE_BYTES = 1024 * 1024

@@ -9,13 +9,13 @@ from typing import Any
 from django.core.management.base import CommandError
 from django.utils.translation import gettext as _
 
+from ... import history
 from ...cluster.report.status import is_single_site
 from ...exceptions import noop
-from ...live import history
-from ...live.history import Change
-from ...live.writing.differences import Difference
-from ...live.writing.plan import ChangePlan, plan_restore
-from ...live.writing.schedule_changes import Cancellation, plan_undo
+from ...history.records import Change
+from ...writing.differences import Difference
+from ...writing.plan import ChangePlan, plan_restore
+from ...writing.schedule_changes import Cancellation, plan_undo
 from .command import Action, require_setting
 from .diffs import difference_lines, pair_data
 from .schedules import write_cancellation

@@ -9,12 +9,13 @@ from django.core.management.base import CommandError
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
+from ... import history
 from ...exceptions import noop
-from ...live import config, history
-from ...live.exchange import import_export
-from ...live.writing.differences import Difference
+from ...exchange import import_export
+from ...live import config
 from ...schema import declared
 from ...state_machine import Origin
+from ...writing.differences import Difference
 from .command import Action, one_version, require_setting
 from .diffs import difference_data, difference_lines
 from .files import read_input, write_text

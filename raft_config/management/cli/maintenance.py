@@ -12,17 +12,12 @@ from django.utils.translation import ngettext
 from ...conf import get_config
 from ...conf.translation import localized_message
 from ...exceptions import noop
-from ...live.writing.command_builder import note_of
-from ...live.writing.large_changes import rewrites_of
-from ...live.writing.maintenance import (
-    Stale,
-    find_reencryption,
-    find_stale,
-    history_with_older_keys,
-)
-from ...live.writing.proposals import submit
 from ...schema import declared, stubs
 from ...state_machine import Origin, Rewrite
+from ...writing.command_builder import note_of
+from ...writing.large_changes import rewrites_of
+from ...writing.maintenance import Stale, find_reencryption, find_stale, history_with_older_keys
+from ...writing.proposals import submit
 from .command import Action
 from .diffs import text_line
 from .files import write_text

@@ -15,9 +15,9 @@ from ...conf import did_you_mean
 from ...conf.loader import wrong_targets
 from ...conf.options import Target
 from ...exceptions import noop
-from ...live.writing.proposals import catch_up
 from ...node.node import Node, get_node
 from ...state_machine import HISTORY_ENTRIES, Note
+from ...writing.proposals import catch_up
 from .command import Action
 from .terminal import Exit, Terminal, json_option
 from .write_options import login_name
@@ -41,7 +41,7 @@ def _arguments(parser: ArgumentParser) -> None:
 
 
 def _notify(terminal: Terminal, options: Namespace) -> Exit:
-    from ...live.notify.muting import is_muted, unmute
+    from ...notify.muting import is_muted, unmute
 
     node = get_node()
     targets, skips = _chosen(node, options.targets), options.skip or options.skip_one
@@ -77,9 +77,9 @@ def _chosen(node: Node, names: list[str]) -> list[Target]:
 
 
 def _test(terminal: Terminal, node: Node, targets: list[Target]) -> Exit:
-    from ...live.notify.channels import deliver
-    from ...live.notify.messages import Message
-    from ...live.notify.muting import is_muted
+    from ...notify.channels import deliver
+    from ...notify.messages import Message
+    from ...notify.muting import is_muted
 
     found = [findings.NOTIFY_WRONG("notifications", problem=each) for each in wrong_targets()]
     if is_muted(node):  # staging must not write to the chat of production, even for a test
@@ -100,9 +100,9 @@ def _test(terminal: Terminal, node: Node, targets: list[Target]) -> Exit:
 
 def _move_on(node: Node, target: Target, options: Namespace) -> list[str]:
     """Send or skip. Return the subject of the message that `--skip-one` has dropped, if any."""
-    from ...live.notify.messages import waiting_messages
-    from ...live.notify.positions import Position, begin, positions, store
-    from ...live.notify.sender import send_waiting
+    from ...notify.messages import waiting_messages
+    from ...notify.positions import Position, begin, positions, store
+    from ...notify.sender import send_waiting
 
     begin(node)
     position = positions(node).get(target.name)
@@ -117,8 +117,8 @@ def _move_on(node: Node, target: Target, options: Namespace) -> list[str]:
 
 
 def _state(node: Node, target: Target) -> dict[str, Any]:
-    from ...live.notify.messages import next_entries
-    from ...live.notify.positions import positions
+    from ...notify.messages import next_entries
+    from ...notify.positions import positions
 
     position = positions(node).get(target.name)
     waiting = len(next_entries(position.index, 2 * HISTORY_ENTRIES)) if position else 0

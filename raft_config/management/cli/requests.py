@@ -8,11 +8,11 @@ from typing import Any
 
 from django.utils.translation import gettext as _
 
+from ...approvals import requests
 from ...exceptions import noop
-from ...live import requests
-from ...live.writing.consequences import Effects, if_muted
-from ...live.writing.trial import Present
 from ...state_machine import ChangeRequest, RequestStatus
+from ...writing.consequences import Effects, if_muted
+from ...writing.trial import Present
 from .command import Action
 from .diffs import difference_data, difference_lines
 from .terminal import Exit, Terminal, json_option, local_time, one_line

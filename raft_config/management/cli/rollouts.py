@@ -11,9 +11,9 @@ from django.utils.translation import gettext as _
 
 from ...exceptions import noop
 from ...live.cache import latest
-from ...live.rollouts import changes
-from ...live.rollouts.status import RolloutStatus, status, under_way
-from ...live.writing.plan import ChangePlan
+from ...rollouts import changes
+from ...rollouts.progress import RolloutStatus, status, under_way
+from ...writing.plan import ChangePlan
 from .command import Action, one_version, require_setting
 from .diffs import present_line
 from .terminal import Exit, Terminal, local_time, one_line

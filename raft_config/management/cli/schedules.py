@@ -9,21 +9,15 @@ from typing import Any
 from django.core.management.base import CommandError
 from django.utils.translation import gettext as _
 
+from ... import history
 from ...exceptions import noop
-from ...live import history
-from ...live.forecast import Timeline, timeline_of
-from ...live.states import current_states
-from ...live.timeline_text import timeline_data, timeline_in_words
-from ...live.writing.proposals import earlier_answer
-from ...live.writing.schedule_changes import (
-    Cancellation,
-    plan_cancel,
-    plan_edit,
-    plan_end,
-    plan_keep,
-)
+from ...history.forecast import Timeline, timeline_of
+from ...history.states import current_states
+from ...history.timeline_text import timeline_data, timeline_in_words
 from ...node.node import get_node
 from ...state_machine import Scheduled, TemporaryEnd, read_scheduled
+from ...writing.proposals import earlier_answer
+from ...writing.schedule_changes import Cancellation, plan_cancel, plan_edit, plan_end, plan_keep
 from .command import Action, require_setting
 from .diffs import text_data, text_line
 from .terminal import Exit, Terminal, json_option, local_time, one_line, utc_time

@@ -21,10 +21,10 @@ from django.template import engines
 from django.template.autoreload import get_template_directories
 from django.utils.translation import gettext as _
 
+from ... import history
 from ...conf import get_config
 from ...exceptions import noop
-from ...live import history
-from ...live.loaded import Loaded
+from ...live.value_set import Loaded
 from ...models import Change
 from ...schema import declared, display
 from ...schema.declarative import attributes, registry

@@ -18,15 +18,15 @@ from django.utils.translation import gettext as _
 
 from ...cluster.report.status import is_single_site
 from ...exceptions import noop
+from ...exchange.file_formats import decode_text
 from ...live import config
 from ...live.cache import latest
-from ...live.exchange.file_formats import decode_text
 from ...live.explanation import described_visitor, explain
-from ...live.loaded import Loaded
-from ...live.writing.plan import ChangePlan, plan_switch
+from ...live.value_set import Loaded
 from ...schema import MASK, Conditional, Setting, declared, groups
 from ...schema.files import as_data_url
 from ...schema.formatting import json_value
+from ...writing.plan import ChangePlan, plan_switch
 from .command import Action, one_version, require_setting
 from .diffs import present_line, value_line
 from .files import read_input, read_standard_input

@@ -15,11 +15,11 @@ from django.utils.dateparse import parse_date, parse_datetime
 from django.utils.timezone import is_naive, make_aware
 from django.utils.translation import gettext as _
 
-from ...live.writing.consequences import Kind
-from ...live.writing.plan import ChangePlan
-from ...live.writing.proposals import earlier_answer
-from ...live.writing.schedule_changes import Cancellation
 from ...state_machine import Origin
+from ...writing.consequences import Kind
+from ...writing.plan import ChangePlan
+from ...writing.proposals import earlier_answer
+from ...writing.schedule_changes import Cancellation
 from .diffs import difference_data, difference_lines, skipped_lines
 from .terminal import Exit, Terminal, json_option, one_line
 

@@ -12,8 +12,8 @@ from django.utils.translation import ngettext
 from ...cluster.operate.backup import encode_backup, take_backup
 from ...conf.translation import localized_message
 from ...exceptions import NotLeaderError, PeerError, UnavailableError, noop
-from ...live.writing.proposals import catch_up
 from ...node.node import get_node
+from ...writing.proposals import catch_up
 from ..cli.command import TerminalCommand
 from ..cli.files import write_new
 from ..cli.terminal import Exit, Terminal

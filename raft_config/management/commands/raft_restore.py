@@ -15,9 +15,9 @@ from ...cluster.operate.backup import Backup, decode_backup
 from ...cluster.operate.recovery import is_empty, restore_backup
 from ...cluster.report.notify_check import check_notifications
 from ...exceptions import noop
-from ...live.keys import undecryptable
 from ...node.node import get_node
 from ...state_machine import load_snapshot
+from ...writing.encryption_keys import undecryptable
 from ..cli.command import TerminalCommand
 from ..cli.files import write_last_backup
 from ..cli.operator_command import confirm, confirm_by_typing, yes_option

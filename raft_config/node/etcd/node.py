@@ -20,7 +20,7 @@ from typing import Any, Final, cast
 
 from ... import __version__
 from ...conf import ETCD, RaftConfig
-from ...conf.ongoing import OngoingProblems
+from ...conf.problem_log import OngoingProblems
 from ...core.configuration import Configuration, Member
 from ...core.effects import Accepted, Refusal, Refused, error_for
 from ...core.events import Tick, Wake

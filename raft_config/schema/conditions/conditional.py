@@ -10,7 +10,7 @@
 People type this text, programs send it, and the log stores it. An operand with a comma or one of
 the words "and" and "or" in it is written in quotes, as in JSON. A text that a release could read
 must keep its meaning, so `orders is more than 10` compares with the text "more than 10".
-`live.writing.advice` warns of that.
+`writing.advice` warns of that.
 
 A share is stable. A salt that is stored with the value (at first the name of the setting) and the
 id of the visitor give each visitor a fixed place between 0 and 100.
@@ -36,7 +36,7 @@ from django.utils.translation import gettext as _
 
 from ...exceptions import SchemaError, noop
 from .comparisons import ORDERS, TEXTS, has_tag, is_true, matches, text_of
-from .words import all_of, clause_phrase
+from .localized import all_of, clause_phrase
 
 SHARE: Final = "%"
 ALL: Final = 100

@@ -1,0 +1,135 @@
+"""Describes for the pages what an unsaved change will do, and when."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Final
+
+from django.http import HttpResponse
+from django.utils.translation import gettext as _
+from django.utils.translation import ngettext
+
+from ..cluster.report import status
+from ..conf import get_config
+from ..core.state import Leader
+from ..history.change_summary import Style, summarize
+from ..history.timeline_text import MAX_QUOTED, Wording
+from ..live.setting_state import state_in
+from ..schema import declared, display
+from ..schema.differences import SAME
+from ..state_machine import Value
+from ..writing.consequences import Consequence, Kind
+from ..writing.plan import ChangePlan
+from ..writing.trial import Present
+from .changes import Step, coming_step
+from .differences import isolated, truncated
+from .forms.why_and_when import Period
+from .times import in_words, moment
+
+ASKS_FOR_EFFECT: Final = "_effect"
+"""The field that admin.js posts while the user types, to get the sentence beside Save."""
+
+MAX_LINES: Final = 10
+
+
+def _short(text: str) -> str:
+    return isolated(truncated(text, MAX_QUOTED).replace("\n", " ↵ "))
+
+
+class _LineStyle(Style):
+    def value(self, text: str, kind: str = SAME) -> str:
+        return _short(text)
+
+
+WORDING: Final = Wording(time=lambda at: in_words(moment(at)), value=_short)
+
+
+class Outlook:
+    """The effects of a plan with its start and end, given what is already scheduled."""
+
+    def __init__(
+        self, plan: ChangePlan, period: Period, stored: Mapping[str, Value], user: object
+    ) -> None:
+        self.plan, self.period = replace(plan, **period._asdict()), period
+        differences, self.consequences = self.plan.effects(user, WORDING, Present(stored))
+        if any(period) and (problem := missing_driver()):
+            self.consequences.append(Consequence(Kind.NOT_ON_TIME, "", problem))
+        self.texts = {each.name: each.new for each in differences}
+        """The new stored texts by name, None for a reset."""
+        self.replaced = {
+            name: old if old and declared()[name].can_decode(old) else None
+            for name, old, _new in differences
+        }
+        """The stored texts that the change will replace; None where the default applies."""
+
+    @property
+    def warnings(self) -> list[str]:
+        """The warnings, except the one about a muted node: `SavingView.save` adds that."""
+        return self.warnings_except()
+
+    def warnings_except(self, *kinds: Kind) -> list[str]:
+        found = (said for said in self.consequences if said.kind not in (Kind.MUTED, *kinds))
+        return [said.text for said in found if said.is_warning]
+
+    def steps(self) -> list[Step]:
+        return [
+            coming_step(name, self.replaced[name], self.texts[name]) for name in self.plan.names
+        ]
+
+    def lines(self) -> list[str]:
+        """The first changes, such as "FEE 4.90 → 5.90"; secrets are masked."""
+        names = sorted(self.texts)
+        lines = [_line(name, self.replaced[name], self.texts[name]) for name in names[:MAX_LINES]]
+        if more := len(names[MAX_LINES:]):
+            lines.append(ngettext("and %(more)s more", "and %(more)s more", more) % {"more": more})
+        return lines
+
+    def sentence(self) -> str:
+        """The consequences other than warnings; "" for a permanent change that applies at once."""
+        # Unless another plan interferes, the period and the returning value are the whole timeline.
+        is_involved = any(said.clash or said.kind is Kind.OVERWRITTEN for said in self.consequences)
+        left_out = Kind.RETURNS if is_involved else Kind.TIMELINE
+        found = (said for said in self.consequences if said.kind is not left_out)
+        return " ".join(said.text for said in found if not said.is_warning)
+
+
+def _line(name: str, old_text: str | None, new_text: str | None) -> str:
+    old, new = state_in(name, old_text), state_in(name, new_text)
+    before, after = old.in_words, new.in_words
+    if new.is_off and not old.is_off:
+        if declared()[name].is_flag:
+            return _("%s is switched off for everybody") % name
+        facts = {"name": name, "value": _short(display(declared()[name], new.in_force))}
+        return _("%(name)s is %(value)s for everybody, and its conditions are switched off") % facts
+    if old.is_off and not new.is_off:
+        return _("%(name)s is resumed: %(value)s") % {"name": name, "value": _short(after)}
+    if before == after:
+        return f"{name} {_short(after)}"
+    style = _LineStyle(width=MAX_QUOTED, marks_defaults=False)
+    separator = ": " if old.conditional or new.conditional else " "
+    return f"{name}{separator}{summarize(name, old.value_text, new.value_text, style)}"
+
+
+def quoted(name: str, text: str | None) -> str:
+    """A stored text, formatted for use in a sentence. None stands for the default."""
+    return WORDING.quoted(state_in(name, text))
+
+
+def missing_driver() -> str:
+    """A warning if nothing would apply a scheduled change on time, else ""."""
+    if get_config().is_single_and_web_driven:
+        return ""
+    here = status.read()
+    applies_them = here.role == Leader.name or len(here.members) == 1
+    if here.is_driven or not applies_them:
+        return ""
+    return _(
+        "No driver is running for this node, so scheduled changes wait for the next change by "
+        "hand. Start raft_node to apply them on time."
+    )
+
+
+def plain_text(text: str) -> HttpResponse:
+    """The answer to a script that asks for one sentence."""
+    return HttpResponse(text, content_type="text/plain; charset=utf-8")

@@ -1,0 +1,286 @@
+"""Requests for approval: reading them, who may answer one, and the answers.
+
+`gate` files a request, and `state_machine.requests` keeps it. `authors` says who has filed it.
+A person has the permissions of the node where they answer.
+"""
+
+from __future__ import annotations
+
+import time
+import uuid
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from dataclasses import replace
+from typing import Any
+
+from django.utils.translation import gettext as _
+
+from .. import permissions
+from ..exceptions import (
+    ApprovalRefusedError,
+    ConflictError,
+    StaleRequestError,
+    noop,
+)
+from ..history import records
+from ..history.states import pending
+from ..history.timeline_text import PLAIN, Wording, asked_period_in_words
+from ..live.cache import latest
+from ..live.tracebacks import hides_secrets
+from ..models import MAX_COMMENT_CHARACTERS, Change
+from ..schema import declared
+from ..state_machine import (
+    REQUEST,
+    CancelSchedule,
+    ChangeRequest,
+    CloseRequest,
+    Origin,
+    RequestStatus,
+)
+from ..writing import proposals
+from ..writing.authors import is_author
+from ..writing.command_builder import expectations, move_needed, note_of, username_of
+from ..writing.consequences import Consequence, Effects, if_muted
+from ..writing.gate import account_of, needing_approval
+from ..writing.schedule_changes import plan_request
+from ..writing.stale_requests import outdated_among
+from ..writing.trial import Present
+
+_CLOSED = {
+    RequestStatus.APPROVED: noop("Request %(number)d was approved by %(user)s already."),
+    RequestStatus.DECLINED: noop(
+        "Request %(number)d was declined by %(user)s. Request the change again."
+    ),
+    RequestStatus.WITHDRAWN: noop(
+        "Request %(number)d was withdrawn by %(user)s. Request the change again."
+    ),
+    RequestStatus.EXPIRED: noop("Request %(number)d has expired. Request the change again."),
+}
+
+
+# -- reading
+
+
+def open_requests() -> list[ChangeRequest]:
+    """The requests that wait for an answer, oldest first."""
+    waiting = (each for each in pending() if isinstance(each, ChangeRequest))
+    return sorted(waiting, key=lambda each: each.number)
+
+
+def find_request(number: int) -> ChangeRequest | None:
+    """The request with this number, also a closed one while the history has it."""
+    for request in open_requests():
+        if request.number == number:
+            return request
+    for _index, request in events(new_text__startswith=f"[{number},"):
+        # It expires on time, even if no driver is there to record that.
+        is_over = request.status == RequestStatus.OPEN and request.deadline <= time.time()
+        return replace(request, status=RequestStatus.EXPIRED) if is_over else request
+    return None
+
+
+def events(limit: int = 1, **filters: Any) -> Iterator[tuple[int, ChangeRequest]]:
+    """The filings and closings of requests in the history, newest first, with their indexes."""
+    rows = Change.objects.using(records.database()).filter(name=REQUEST, **filters)
+    for index, text in rows.values_list("index", "new_text")[:limit]:
+        yield index, _renamed(ChangeRequest.from_text(str(text)))
+
+
+def _renamed(request: ChangeRequest) -> ChangeRequest:
+    return replace(request, texts=dict(sorted(records.under_present_names(request.texts).items())))
+
+
+def why_outdated(request: ChangeRequest, reader: Any = None) -> str:
+    """Why an open request can no longer be approved; "" if it can.
+
+    The text does not name a setting that the user `reader` may not see.
+    """
+    return why_each_outdated([request], reader)[request.number]
+
+
+def why_each_outdated(among: Sequence[ChangeRequest], reader: Any = None) -> dict[int, str]:
+    """`why_outdated` by number, for a list: more requests take no more queries."""
+    reasons = outdated_among(among)
+    for request in among if reader is not None else ():
+        if reasons[request.number] and visible_names(reader, request) != request.names:
+            reasons[request.number] = _("Something that it depends on was changed since.")
+    return reasons
+
+
+def effects_of_request(
+    request: ChangeRequest,
+    reader: Any = None,
+    wording: Wording = PLAIN,
+    present: Present | None = None,
+) -> Effects:
+    """What an approval would do now, as far as the user `reader` may see it; None sees all.
+
+    These are the consequences that the author was shown, and those that have come up since.
+    """
+    names = request.names if reader is None else visible_names(reader, request)
+    return plan_request(request).only(names).effects(reader, wording, present)
+
+
+def consequences_of(number: int, reader: Any = None, wording: Wording = PLAIN) -> list[Consequence]:
+    """The consequences of approving this request; none if it can no longer be approved."""
+    request = next((each for each in open_requests() if each.number == number), None)
+    if request is None or why_outdated(request):
+        return []
+    return effects_of_request(request, reader, wording).consequences
+
+
+def status_in_words(request: ChangeRequest) -> str:
+    """What became of a request, with both people."""
+    text = {
+        RequestStatus.OPEN: _("Request %(number)d of %(author)s"),
+        RequestStatus.APPROVED: _("Request %(number)d of %(author)s was approved by %(user)s."),
+        RequestStatus.DECLINED: _("Request %(number)d of %(author)s was declined by %(user)s."),
+        RequestStatus.WITHDRAWN: _("Request %(number)d of %(author)s was withdrawn."),
+        RequestStatus.EXPIRED: _("Request %(number)d of %(author)s has expired."),
+    }[request.status]
+    user = request.answer.user if request.answer else ""
+    return text % {"number": request.number, "author": request.note.user, "user": user}
+
+
+def effect_in_words(
+    request: ChangeRequest, names: Collection[str], write_time: Callable[[float], str]
+) -> str:
+    """Describe what a request does besides setting values: times, switches or a cancellation."""
+    command = request.command
+    if isinstance(command, CancelSchedule):
+        return _("Cancels scheduled change %d: it will not set these values.") % command.schedule_id
+    switches = {True: _("Switches %s off."), False: _("Resumes %s.")}
+    parts = [switches[off] % name for name, off in request.switch.items() if name in names]
+    parts += [_("Replaces scheduled change %d.") % number for number in command.replaces]
+    if command.makes_schedule:
+        wording = Wording(time=write_time)
+        parts.append(asked_period_in_words(command.apply_at, command.expires_at, wording))
+    return " ".join(parts)
+
+
+# -- who may do what
+
+
+def may_approve(user: Any, request: ChangeRequest) -> bool:
+    """Whether the user is not the author, sees all the settings, and may approve them."""
+    settings = declared()
+    # If none of them needs approval on this node, require the permission for all of them.
+    names = needing_approval(request.names) or request.names
+    return (
+        not is_author(user, request)
+        and all(permissions.may_approve(user, settings.get(name)) for name in names)
+        and visible_names(user, request) == request.names
+    )
+
+
+def visible_names(user: Any, request: ChangeRequest) -> list[str]:
+    """The settings of the request that this user may see; there may be none."""
+    visible = permissions.visible_names(user)
+    return [name for name in request.names if visible is None or name in visible]
+
+
+def waiting_for(user: Any, among: Iterable[ChangeRequest]) -> list[ChangeRequest]:
+    """The requests that this user could approve now."""
+    mine = [each for each in among if each.status == RequestStatus.OPEN and may_approve(user, each)]
+    reasons = outdated_among(mine)
+    return [each for each in mine if not reasons[each.number]]
+
+
+# -- closing
+
+
+def approve(number: int, *, user: object, **options: Any) -> int:
+    """Validate the request again, and make its change; return the index of that entry.
+
+    It takes `comment`, `request_id` and `timeout_seconds`. Raises ApprovalRefusedError if this user
+    may not, StaleRequestError if the request is closed or out of date, and as `config.set`.
+    """
+    return close(number, RequestStatus.APPROVED, user=user, **options)
+
+
+def decline(number: int, *, user: object, **options: Any) -> int:
+    """Close somebody else's request without a change. Like `approve`."""
+    return close(number, RequestStatus.DECLINED, user=user, **options)
+
+
+def withdraw(number: int, *, user: object, **options: Any) -> int:
+    """Close one's own request without a change. Like `approve`."""
+    return close(number, RequestStatus.WITHDRAWN, user=user, **options)
+
+
+@hides_secrets
+def close(
+    number: int,
+    status: RequestStatus,
+    *,
+    user: object,
+    comment: str = "",
+    origin: str = Origin.PYTHON,
+    request_id: str | None = None,
+    timeout_seconds: float | None = None,
+) -> int:
+    """Close a request with this status. Of two people at once, the first in the log counts."""
+    proposals.catch_up(timeout_seconds)
+    request = find_request(number)
+    is_retry = request and request.status == status and proposals.earlier_answer(request_id)
+    if is_retry:
+        return is_retry.index
+    request = _require_open(number, request)
+    user = _require_allowed(user, request, status)
+    note = note_of(user, comment, origin)
+    command = CloseRequest(str(request_id or uuid.uuid4().hex), number, status, note)
+    if status == RequestStatus.APPROVED:
+        summary = f"Approved by {note.user} (request {number}): {request.note.comment}"
+        expected = _validate(request, user, timeout_seconds)
+        command = replace(command, expected=expected, comment=summary[:MAX_COMMENT_CHARACTERS])
+    try:
+        with proposals.logged(if_muted() if origin == Origin.PYTHON else ()):
+            return proposals.send(command, timeout_seconds).index
+    except ConflictError:
+        _require_current(_require_open(number, find_request(number)))
+        raise
+
+
+def _require_open(number: int, request: ChangeRequest | None) -> ChangeRequest:
+    if request is None:
+        problem = noop("There is no request %(number)d. Look for it in the list of requests.")
+        raise StaleRequestError(problem, number=number)
+    if request.status != RequestStatus.OPEN:
+        user = request.answer.user if request.answer else ""
+        raise StaleRequestError(_CLOSED[request.status], number=number, user=user)
+    return request
+
+
+def _require_allowed(user: object, request: ChangeRequest, status: str) -> object:
+    facts = {"number": request.number, "user": username_of(user), "author": request.note.user}
+    if status == RequestStatus.WITHDRAWN:
+        if is_author(user, request):
+            return user
+        problem = noop("Only %(author)s can withdraw request %(number)d. Decline it instead.")
+    elif is_author(user, request):
+        problem = noop("Request %(number)d is your own. Ask somebody else, or withdraw it.")
+    elif may_approve(account := account_of(user), request):
+        return account
+    else:
+        problem = noop(
+            "%(user)s may not answer request %(number)d. That takes the permissions to approve "
+            "and to view its settings."
+        )
+    raise ApprovalRefusedError(problem, **facts)
+
+
+def _require_current(request: ChangeRequest) -> None:
+    if reason := why_outdated(request):
+        problem = noop("Request %(number)d is out of date. %(reason)s Request the change again.")
+        raise StaleRequestError(problem, number=request.number, reason=reason)
+
+
+def _validate(request: ChangeRequest, user: object, seconds: float | None) -> dict[str, int]:
+    """Raise unless the change could be made now. Return the indexes for its compare-and-set."""
+    names = [name for name in request.names if name in declared()]
+    if move := move_needed(names, user, request.switch.keys() & names):
+        proposals.submit(move, seconds)
+    # Read first: a change in between is then found below, or refused by the log.
+    expected = expectations({name: latest().index_of(name) for name in names})
+    _require_current(request)
+    plan_request(request).validate()
+    return expected

@@ -1,0 +1,191 @@
+"""Drives a node: does the timed work that no request triggers, such as heartbeats.
+
+The driver is Celery, `raft_node` or `raft_tick`. While it is busy with a project's own tasks, has
+stopped, or was set up wrongly, web processes drive the node: a leader without heartbeats loses its
+leadership, and a follower without a driver begins no election. Two drivers do no harm, so they need
+no agreement. Each notes in shared memory when it will tick next. When that time has passed, a web
+process takes over for a second at a time. With `DRIVER = "web"` it is the driver, and goes on.
+
+A single node has no heartbeats, so it needs no driver: `timed_work` calls `drive_briefly` in its
+web processes whenever there is work.
+"""
+
+from __future__ import annotations
+
+import logging
+import os
+import threading
+import time
+from functools import lru_cache
+
+from django.db import Error as DatabaseFailure
+from django.db import connections
+
+from ..cluster.operate.join import join_cluster
+from ..cluster.operate.leadership import resume, resume_after_other_driver, resume_if_missed
+from ..cluster.report.consistency_check import comparison
+from ..compat import has_failed, is_under_test
+from ..conf import ETCD, get_config
+from ..conf.problem_log import OngoingProblems
+from ..exceptions import CopiedDatabaseError, RolledBackError
+from ..node.node import Node, get_node
+from ..process.connections import own_connections
+from ..process.poll_connection import RENEW_SECONDS
+from ..process.queries import query_committed
+from ..process.refresher import refresher_of
+from ..process.threads import start_thread
+from ..storage.local.version_file import version_file_of
+from ..storage.write_faults import is_fault_of_database
+from .jobs import send_notifications, supervise_rollouts
+
+logger = logging.getLogger("raft_config")
+
+TAKEOVER_SECONDS = 1.0
+"""How long a web process drives before it checks whether the driver is back."""
+
+BRIEF_SECONDS = 0.05
+"""How long a web process drives a single node that has work."""
+
+LEADERLESS_SECONDS = 5.0
+"""How long a drained node waits without a leader before a web process ends the drain."""
+
+
+def drive(node: Node, seconds: float, *, as_standby: bool = False) -> None:
+    """Drive the node for `seconds`, or wait if its database fails. Drivers call this in a loop."""
+    problems = _problems_of(node)
+    try:
+        drive_or_raise(node, seconds, as_standby=as_standby)
+    except CopiedDatabaseError as error:
+        if problems.begins("this database may be a copy"):
+            logger.warning("%s", error)
+        time.sleep(max(0.0, seconds))
+    except (DatabaseFailure, RolledBackError) as error:
+        is_copy = isinstance(error, RolledBackError)
+        if problems.begins("the older copy" if is_copy else "this node is not driven"):
+            is_known = is_copy or is_fault_of_database(error)
+            text = "This node is not driven while its database fails: %s"
+            logger.warning(text, error, exc_info=None if is_known else error)
+        time.sleep(max(0.0, seconds))
+    else:
+        problems.note_success()
+
+
+def drive_briefly() -> None:
+    """Do what is due, in a web process of a single node."""
+    drive(get_node(), BRIEF_SECONDS, as_standby=True)
+
+
+@lru_cache(maxsize=1)
+def _problems_of(node: Node) -> OngoingProblems:
+    return OngoingProblems(node.monotonic)
+
+
+def drive_or_raise(node: Node, seconds: float, *, as_standby: bool = False) -> None:
+    """Drive the node for this time. Raises if its database fails, or is a copy of any kind."""
+    node.copies.require_original()
+    resume_if_missed(node)
+    if not as_standby:
+        resume_after_other_driver(node)
+    # Only the driver asks JOIN to add a new node. Until it runs, an operator can add the node by
+    # hand, and decide whether it gets a vote.
+    if not (as_standby and node.config.join and not node.state.configuration.members):
+        join_cluster()
+    comparison.run_if_due()
+    if node.config.notify and node.does_work_of_leader():
+        send_notifications()
+    if refresher_of(node.config).outlook(waits=False).has_rollout:
+        supervise_rollouts()
+    node.run_for(seconds, as_standby=as_standby)
+
+
+class StandbyDriver:
+    """The thread of a web process that drives the node while its driver does not."""
+
+    def __init__(self) -> None:
+        self._pid = 0
+        self._thread: threading.Thread | None = None
+        self._leaderless_since: float | None = None
+        self._is_driver = False
+        """With `DRIVER = "web"`: this process has driven the last second, and goes on at once."""
+
+    def start(self) -> None:
+        """Start the thread, also after a fork; called with each request.
+
+        Requests from peers are not enough: after a full restart, there may be no driver at all.
+        """
+        config = get_config()
+        is_wanted = config.standby_driver and config.engine != ETCD
+        if is_wanted and self._pid != os.getpid() and not is_under_test():
+            self._pid = os.getpid()
+            self._thread = start_thread("raft-standby", self._run)
+
+    def _run(self) -> None:
+        while True:
+            seconds = TAKEOVER_SECONDS
+            try:
+                seconds = self._drive_while_needed(get_node())
+            except Exception as error:  # noqa: BLE001 - the thread has to outlive any failure
+                logger.debug("This web process cannot drive its node: %s", error)
+            time.sleep(seconds)
+
+    def _drive_while_needed(self, node: Node) -> float:
+        """Drive while no other driver does; return the seconds until the next check.
+
+        It opens a connection only if it drives, and keeps it for about RENEW_SECONDS at most.
+        """
+        if seconds := self._time_left_to_driver(node):
+            return seconds
+        renew_at = time.monotonic() + RENEW_SECONDS
+        with own_connections(node.config.database):
+            while not (seconds := self.drive_if_overdue(node)):
+                if time.monotonic() > renew_at or has_failed(connections[node.config.database]):
+                    break
+        return seconds
+
+    def _time_left_to_driver(self, node: Node) -> float:
+        """How long to leave the node to a local driver; 0 if none is on time. Makes no query."""
+        grace = _grace_seconds(node)
+        # After a restart of the machine, the instant may lie far in the future.
+        next_tick_in = version_file_of(node.config).planned() - node.monotonic()
+        # If this process drove last, its own planned tick is due by now. So a tick that is planned
+        # for the future means that another process has taken over.
+        if (0.0 if self._is_driver else -grace) < next_tick_in <= node.longest_sleep_seconds:
+            self._is_driver = False
+            return next_tick_in + grace
+        return 0.0
+
+    def drive_if_overdue(self, node: Node) -> float:
+        """Drive the node if its driver does not; return the seconds until the next check."""
+        if seconds := self._time_left_to_driver(node):
+            return seconds
+        grace, self._is_driver = _grace_seconds(node), False
+        if node.config.driver == "web":
+            drive(node, TAKEOVER_SECONDS)
+            self._end_drain_if_leaderless(node)
+            self._is_driver = True
+            return 0.0
+        # The driver may run on another machine: then only the node's row shows that it works.
+        due_in = node.due_in(query_committed(node.config, node.storage.load) or node.state)
+        if due_in > -grace:
+            return min(due_in, node.longest_sleep_seconds) + grace
+        drive_or_raise(node, TAKEOVER_SECONDS, as_standby=True)
+        self._end_drain_if_leaderless(node)
+        return grace
+
+    def _end_drain_if_leaderless(self, node: Node) -> None:
+        """End the drain that a stopping driver began, if no other node has become leader."""
+        state = node.state
+        if not state.drained or state.leader_id is not None:
+            self._leaderless_since = None
+        elif self._leaderless_since is None:
+            self._leaderless_since = node.monotonic()
+        elif node.monotonic() - self._leaderless_since > LEADERLESS_SECONDS:
+            resume(node)
+
+
+def _grace_seconds(node: Node) -> float:
+    """How late a driver may be. Random, so that the web processes do not all take over at once."""
+    return node.config.timing.heartbeat_interval_seconds * (1 + node.jitter()) / 2
+
+
+standby_driver = StandbyDriver()

@@ -1,0 +1,127 @@
+"""Lets the web processes of a single node do its driver's work, at no cost while there is none.
+
+Each process looks at the node's row once a second anyway, and the same query says when work is due
+next (`queries.Outlook`). Only then is the driver imported, and run for a moment. Any number of
+processes may do so at once: the row's lock puts them in order, and each change is made once.
+
+So any new kind of timed work must add its due time to that query, and work that a deployment causes
+must be added to `_has_upkeep`. The query also says whether a roll-out is under way.
+
+Every web process imports this module, so it imports what a node needs only when there is work.
+"""
+
+from __future__ import annotations
+
+import time
+from contextlib import suppress
+from random import SystemRandom
+from typing import Final
+
+from ..compat import is_under_test
+from ..conf import RaftConfig, get_config
+from ..exceptions import ConfigurationError
+from ..history.watcher import watcher
+from ..process.connections import own_connections
+from ..process.forks import on_fork, warn_without_threads
+from ..process.refresher import POLL_SECONDS, refresher_of
+from ..process.worker import TURN_SECONDS, Worker
+from ..schema import present_names
+from .jobs import send_notifications, supervise_rollouts
+
+DELAYS_SECONDS: Final = (0.0, 0.6, 0.8, 1.0)
+"""Each process delays its work by one of these, at random, so that most find it already done."""
+
+
+class TimedWork:
+    """A job for the worker of a web process."""
+
+    def __init__(self) -> None:
+        self._worker: Worker | None = None
+        self._has_served = False
+        self._begin_process()
+
+    def _begin_process(self) -> None:
+        self._delay_seconds = SystemRandom().choice(DELAYS_SECONDS)
+        self._has_driven = False
+        self._retry_at = 0.0
+
+    def start(self, *, has_request: bool = False) -> None:
+        """Drive a single node from now on: this is a web process. Never in a test.
+
+        Before its first request it may be a server's main process, which only forks the workers.
+        So the work waits a second, and moves to the children if the process forks.
+        """
+        if self._has_served or is_under_test():
+            return
+        self._has_served = has_request
+        with suppress(ConfigurationError):  # the checks report it
+            config = get_config()
+            worker = refresher_of(config).worker
+            if has_request:
+                warn_without_threads()
+                worker.restart()  # gevent may have patched this process since
+            if config.is_single_and_web_driven:
+                self._worker = worker
+                worker.add(self.do_what_is_due, TURN_SECONDS if has_request else POLL_SECONDS)
+
+    def stop(self) -> None:
+        if self._worker is not None:
+            self._worker.remove(self.do_what_is_due)
+        self._worker, self._has_served = None, False
+
+    def leave_to_child(self) -> None:
+        """After a fork: a process that forks before its first request will never get one."""
+        if self._worker is not None and not self._has_served:
+            self._worker.remove(self.do_what_is_due)
+
+    def go_on_in_child(self) -> None:
+        """After a fork: a server's worker does the work, but not a child of that worker."""
+        if self._has_served:
+            self.stop()
+        self._begin_process()
+        if self._worker is not None:
+            self.start()
+
+    def do_what_is_due(self) -> None:
+        """Look at the node's row if that is due, and drive the node if it has work."""
+        config = get_config()
+        refresher = refresher_of(config)
+        watcher.listen()  # in a web process that has had no request
+        outlook = refresher.outlook()
+        if refresher.problem is not None:
+            return
+        version = refresher.file.version()
+        if config.notify and version:  # not before `migrate`
+            send_notifications(self._delay_seconds)
+        if outlook.has_rollout:
+            supervise_rollouts()
+        if time.monotonic() < self._retry_at:
+            return
+        due_in = outlook.work_at - time.time()
+        if due_in < -self._delay_seconds:
+            refresher.expire()  # another process may have done it since the last look
+            if refresher.outlook().work_at > time.time():
+                return
+        elif self._has_driven or not (version and _has_upkeep(config)):
+            return
+        self._drive(config)
+
+    def _drive(self, config: RaftConfig) -> None:
+        from .driver import drive_briefly  # noqa: PLC0415 - see above
+
+        file = refresher_of(config).file
+        self._retry_at, version = time.monotonic() + POLL_SECONDS, file.version()
+        with own_connections(config.database):
+            drive_briefly()
+        self._has_driven = True
+        if file.version() != version:  # it works, and more may be due
+            self._retry_at = 0.0
+
+
+def _has_upkeep(config: RaftConfig) -> bool:
+    """Whether `node.upkeep` may find something to correct."""
+    return bool(config.state_machines or present_names())
+
+
+timed_work: Final = TimedWork()
+on_fork(in_parent=timed_work.leave_to_child, in_child=timed_work.go_on_in_child)

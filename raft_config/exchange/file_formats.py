@@ -1,0 +1,332 @@
+"""Reads files of settings as people, Windows and spreadsheets save them: JSON, YAML, .env and CSV.
+
+`decode_text` is the one place where the bytes of a file or a pipe become text. What the content of
+a file means is in `settings_file`.
+"""
+
+from __future__ import annotations
+
+import codecs
+import csv
+import io
+import json
+import re
+import threading
+from collections.abc import Iterator
+from dataclasses import replace
+from itertools import islice
+from pathlib import PurePath
+from typing import Any, Final
+
+from django.utils.translation import gettext as _
+
+from ..conf.translation import localized_message
+from ..exceptions import InvalidCommandError, InvalidImportError, noop
+from ..live.tracebacks import hides_secrets
+from ..schema import SchemaError
+from ..schema.strict_json import parse_json
+from .settings_file import GivenValue, SettingsFile, settings_in, syntax_error, without_repetition
+
+MAX_IMPORT_BYTES: Final = 256 * 1024 * 1024
+"""A larger file is refused unread. It holds hundreds of thousands of settings."""
+MAX_TYPED_CHARACTERS: Final = 4_000_000
+"""For YAML and .env files, whose parsers are much slower than that of JSON."""
+
+_ENCODINGS: Final = {
+    codecs.BOM_UTF8: "utf-8-sig",
+    codecs.BOM_UTF32_LE: "utf-32",  # before UTF-16, whose mark it begins with
+    codecs.BOM_UTF32_BE: "utf-32",
+    codecs.BOM_UTF16_LE: "utf-16",
+    codecs.BOM_UTF16_BE: "utf-16",
+}
+
+
+def decode_text(data: bytes) -> str:
+    """The text of a file or a pipe, without byte order mark and carriage returns.
+
+    Raises InvalidCommandError for what is neither UTF-8 nor UTF-16.
+    """
+    encoding = next((name for mark, name in _ENCODINGS.items() if data.startswith(mark)), "utf-8")
+    if encoding == "utf-8" and b"\0" in data[:2]:  # UTF-16 without its mark
+        encoding = "utf-16-be" if data.startswith(b"\0") else "utf-16-le"
+    try:
+        text = data.decode(encoding)
+    except UnicodeDecodeError as error:
+        raise InvalidCommandError(
+            noop(
+                "Line %(line)d has a character that is not %(encoding)s. If the text was saved in "
+                "an older encoding (ANSI, Windows-1252), save it as UTF-8, or convert it with: "
+                "iconv -f WINDOWS-1252 -t UTF-8"
+            ),
+            line=data[: error.start].count(b"\n") + 1,
+            encoding=encoding.upper(),
+        ) from error
+    return text.replace("\r\n", "\n").replace("\r", "\n")
+
+
+@hides_secrets
+def read_settings(data: bytes, name: str = "") -> SettingsFile:
+    """The settings in a file; its name helps to recognise the format. Raises InvalidImportError."""
+    if len(data) > MAX_IMPORT_BYTES:
+        raise too_large(len(data))
+    if data.startswith(b"PK\x03\x04"):
+        problem = _("the file is a workbook or an archive; save the sheet as CSV (UTF-8)")
+        raise InvalidImportError(problem)
+    try:
+        return settings_in_text(decode_text(data), name)
+    except InvalidCommandError as error:
+        raise InvalidImportError(localized_message(error)) from error
+
+
+def too_large(size: int) -> InvalidImportError:
+    """The error for a file of this size, which can be refused without reading it."""
+    problem = _("the file has %(size)s bytes; the limit is %(limit)s")
+    facts = {"size": f"{size:,}", "limit": f"{MAX_IMPORT_BYTES:,}"}
+    return InvalidImportError(problem % facts)
+
+
+def settings_in_text(text: str, name: str = "") -> SettingsFile:
+    """Like `read_settings`, for text that is already decoded."""
+    if not text.strip():  # what a failed export leaves; with --prune it would reset everything
+        raise InvalidImportError(_("the file is empty"))
+    form = _format_of(text, name)
+    if form in {"yaml", "env"} and len(text) > MAX_TYPED_CHARACTERS:
+        problem = _("a YAML or .env file may have %s characters; save a larger one as JSON")
+        raise InvalidImportError(problem % f"{MAX_TYPED_CHARACTERS:,}")
+    return _READERS[form](text)
+
+
+# -- which format it is
+
+_BY_SUFFIX: Final = {
+    ".json": "json",
+    ".yaml": "yaml",
+    ".yml": "yaml",
+    ".csv": "csv",
+    ".tsv": "csv",
+    ".env": "env",
+}
+_BY_FIRST_LINE: Final = (
+    ("json", re.compile(r"{|\[(?![\w. -]+\]$)")),  # not the [section] of an INI file
+    ("csv", re.compile(r"sep=.$")),
+    ("env", re.compile(r"(export\s+)?[\w.]+\s*=")),
+    ("yaml", re.compile(r"---|(\w+|'[^']*'|\"[^\"]*\")\s*:(\s|$)")),
+    ("csv", re.compile(r"(\"[^\"]*\"|[^\",;\t]*)[,;\t]")),
+)
+
+
+def _format_of(text: str, name: str) -> str:
+    path = PurePath(name.lower())
+    by_name = "env" if path.name.startswith(".env") else _BY_SUFFIX.get(path.suffix)
+    if by_name:
+        return by_name
+    lines = (line[0].strip() for line in re.finditer(".+", text))
+    first = next((line for line in lines if line and not line.startswith("#")), "")
+    found = next((form for form, pattern in _BY_FIRST_LINE if pattern.match(first)), None)
+    if found is None and not _header_of(text):  # a table may have a title
+        problem = _("the file is neither JSON, YAML, a .env file nor a table of names and values")
+        raise InvalidImportError(problem)
+    return found or "csv"
+
+
+# -- the formats
+
+
+@hides_secrets
+def from_text(text: str) -> Any:
+    """The content of a JSON file, for `plan_import`. Raises InvalidImportError, with the place."""
+    try:
+        return parse_json(text)
+    except SchemaError as error:
+        if isinstance(cause := error.__cause__, json.JSONDecodeError):
+            raise syntax_error("JSON", cause.lineno, cause.colno, cause.msg) from error
+        raise InvalidImportError(_("the file %s") % localized_message(error)) from error
+
+
+def _read_json(text: str) -> SettingsFile:
+    content = from_text(text)
+    file = settings_in(content)
+    if not isinstance(content, dict):
+        return file
+    keys = _keys_in(text, text.index("{"))
+    if any(given.is_stored_form for given in file.values.values()):  # an export
+        keys = _keys_in(text, keys["settings"][1])
+    values = {name: replace(given, line=keys[name][0]) for name, given in file.values.items()}
+    return replace(file, values=values)
+
+
+def _keys_in(text: str, at: int) -> dict[str, tuple[int, int]]:
+    """The line of each key of the JSON object at `at`, and where its value begins."""
+    found: dict[str, tuple[int, int]] = {}
+    decoder = json.JSONDecoder()
+    line, counted = 1, 0
+    at = _next_token(text, at + 1)
+    while text[at] != "}":
+        line += text.count("\n", counted, at)
+        counted = at
+        key, end = decoder.raw_decode(text, at)
+        value_at = _next_token(text, end)
+        found[key] = (line, value_at)
+        at = _next_token(text, decoder.raw_decode(text, value_at)[1])
+    return found
+
+
+def _next_token(text: str, at: int) -> int:
+    while text[at] in " \t\n\r,:":
+        at += 1
+    return at
+
+
+def _read_yaml(text: str) -> SettingsFile:
+    try:
+        from .yaml_files import read_yaml  # noqa: PLC0415 - optional
+    except ImportError as error:
+        raise _needs("YAML", "PyYAML") from error
+    return read_yaml(text)
+
+
+def _read_env(text: str) -> SettingsFile:
+    try:
+        from dotenv.parser import parse_stream  # noqa: PLC0415 - optional
+    except ImportError as error:
+        raise _needs(".env", "python-dotenv") from error
+
+    # The library takes quadratic time for a run of blanks.
+    if blanks := re.search(r"(?<![^\S\n])[^\S\n]{1000}", text):
+        line = text.count("\n", 0, blanks.start()) + 1
+        raise InvalidImportError(_("line %d is not of the form NAME=value") % line)
+    variables = _Variables()
+
+    def values() -> Iterator[tuple[str, GivenValue]]:
+        for found in parse_stream(io.StringIO(text)):
+            source = found.original.string
+            blank = source[: len(source) - len(source.lstrip())]
+            line = found.original.line + blank.count("\n")
+            if found.error or (found.key is not None and found.value is None):
+                raise InvalidImportError(_("line %d is not of the form NAME=value") % line)
+            if found.key is not None:
+                is_literal = source.partition("=")[2].lstrip().startswith("'")
+                given = GivenValue(found.value, line, is_text=True)
+                yield found.key, variables.define(found.key, given, is_literal=is_literal)
+
+    return without_repetition(values())
+
+
+class _Variables:
+    """Expands ${NAME} and ${NAME:-default} from the lines above.
+
+    Never from the environment: a user who imports a file could read the server's secrets.
+    """
+
+    _USE: Final = re.compile(r"\$\{(?:(\w+)(?::-([^${}]*))?\})?|\$(\w+)")
+
+    def __init__(self) -> None:
+        self._values: dict[str, str | None] = {}
+        self._room = MAX_TYPED_CHARACTERS  # each line can double the length
+
+    def define(self, name: str, given: GivenValue, *, is_literal: bool) -> GivenValue:
+        if not is_literal:
+            try:
+                given = replace(given, value=self._USE.sub(self._expand, given.value))
+            except SchemaError as error:
+                given = replace(given, value=None, problem=error)
+        self._values[name] = given.value
+        return given
+
+    def _expand(self, use: re.Match[str]) -> str:
+        name, default, bare = use.groups()
+        # A shell expands $NAME, and python-dotenv does not; a password may look like that.
+        if bare and bare not in self._values:
+            return use[0]
+        value = self._values.get(name, default)
+        if value == "" and default:
+            value = default
+        self._room -= len(value or "")
+        if value is None or self._room < 0:
+            problem = noop(
+                "has a variable that cannot be expanded. Write it as ${NAME} and define it above, "
+                "or put the value in single quotes to keep it as it is"
+            )
+            raise SchemaError(problem)
+        return value
+
+
+_csv_limit_lock: Final = threading.Lock()
+_MAX_TITLE_LINES: Final = 20
+
+
+def _read_csv(text: str) -> SettingsFile:
+    """Read names and values. With more than two columns, a header must say which they are."""
+    stated = re.match(r"sep=(.)\n", text)  # as Excel writes and reads it
+    header = _header_of(text, stated[1] if stated else ",;\t")
+    if header:
+        skipped, separator, name_at, value_at = header
+    else:
+        found = stated or re.search(r'^(?!#)(?:"[^"\n]*"|[^",;\t\n]*)([,;\t])', text, re.MULTILINE)
+        skipped, separator, name_at, value_at = bool(stated), found[1] if found else ",", 0, 1
+
+    def values() -> Iterator[tuple[str, GivenValue]]:
+        for line, row in _rows(text, separator, skipped):
+            if row[0].startswith("#") and (name_at == 0 or len(row) == 1):  # a comment
+                continue
+            if len(row) <= max(name_at, value_at) or (not header and any(map(str.strip, row[2:]))):
+                problem = _(
+                    "line %d does not have two columns, a name and a value; with more columns, "
+                    "the first line must name them: name, value"
+                )
+                raise InvalidImportError(problem % line)
+            if not (name := row[name_at].strip()):
+                raise InvalidImportError(_("line %d has a value without a name") % line)
+            yield name, GivenValue(row[value_at], line, is_text=True)
+
+    return without_repetition(values())
+
+
+def _header_of(text: str, separators: str = ",;\t") -> tuple[int, str, int, int] | None:
+    """The line that names the columns, its separator, and the columns of names and values."""
+    for number, line in enumerate(islice(io.StringIO(text[:100_000]), _MAX_TITLE_LINES), 1):
+        for separator in separators:
+            titles = [cell.strip().strip('"').lower() for cell in line.split(separator)]
+            name = next((each for each in ("name", "key", "setting") if each in titles), None)
+            if name and "value" in titles:
+                return number, separator, titles.index(name), titles.index("value")
+        if re.match(r'\s*"?\w+"?\s*[,;\t]\s*[^,;\s]', line):  # a setting, so there is no header
+            break
+    return None
+
+
+def _rows(text: str, separator: str, skipped: int) -> list[tuple[int, list[str]]]:
+    """The rows after `skipped` lines, each with its line; without empty ones."""
+    reader = csv.reader(
+        islice(io.StringIO(text), skipped, None),
+        delimiter=separator,
+        skipinitialspace=True,  # as people type "NAME, value"
+        strict=True,
+    )
+    rows: list[tuple[int, list[str]]] = []
+    line = skipped + 1
+    # The limit is that of the whole process, and by default lower than the limit for a value.
+    with _csv_limit_lock:
+        limit = csv.field_size_limit(max(csv.field_size_limit(), len(text)))
+        try:
+            for row in reader:
+                if any(map(str.strip, row)):
+                    rows.append((line, row))
+                line = skipped + reader.line_num + 1
+        except csv.Error as error:
+            problem = _("line %(line)d cannot be read: %(problem)s")
+            facts = {"line": skipped + reader.line_num, "problem": error}
+            raise InvalidImportError(problem % facts) from error
+        finally:
+            csv.field_size_limit(limit)
+    return rows
+
+
+_READERS: Final = {"json": _read_json, "yaml": _read_yaml, "env": _read_env, "csv": _read_csv}
+
+
+def _needs(form: str, package: str) -> InvalidImportError:
+    facts = {"form": form, "package": package}
+    return InvalidImportError(
+        {"": _("a %(form)s file can be read once %(package)s is installed") % facts}
+    )

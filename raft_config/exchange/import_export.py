@@ -1,0 +1,207 @@
+"""The export, and the plan of an import.
+
+    {"format": 1, "cluster_id": "shop", "index": 42, "secrets": false,
+     "settings": {"MAX_ITEMS": {"type": "int", "value": 30}}}
+
+Each value has the type that it is stored with. Settings with their default are not in the file.
+Secrets are left out by default. On request they are written as they are stored, encrypted: only a
+cluster with the same ENCRYPTION_KEYS can read them.
+
+A setting that is switched off has `"switched_off": true` beside what it keeps. A file without that
+key resumes nothing, so the import of a deployment does not end an emergency stop.
+
+An import is planned before anything is proposed, and then it is one change. If one value is not
+valid, the whole file is refused. `file_formats` also reads files that other programs wrote.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+from typing import Any
+
+from django.core.exceptions import ValidationError
+from django.utils.text import Truncator
+from django.utils.translation import gettext as _
+
+from .. import permissions
+from ..conf import get_config
+from ..conf.translation import localized_message
+from ..exceptions import InvalidCommandError, InvalidImportError, noop
+from ..live.cache import latest
+from ..live.setting_state import state_of
+from ..live.tracebacks import hides_secrets
+from ..live.visitors import check_attributes
+from ..schema import SchemaError, Setting, declared, resolve
+from ..schema.encryption import STORED as ENCRYPTED
+from ..schema.resolution import declared_salt
+from ..schema.strict_json import salt_in, sorted_keys, without_rollout
+from ..storage import stored_settings
+from ..storage.rebuild import ProgressListener, ignore_progress
+from ..writing.command_builder import check_together
+from ..writing.files import with_contents
+from ..writing.plan import ChangePlan
+from .file_formats import decode_text, from_text, read_settings
+from .settings_file import EXPORT_FORMAT, SWITCHED_OFF, SettingsFile, settings_in
+
+__all__ = [
+    "decode_text",
+    "export",
+    "from_text",
+    "plan_import",
+    "read_settings",
+    "settings_in",
+    "to_text",
+]
+
+
+@hides_secrets
+def export(
+    names: Iterable[str] | None = None, *, with_secrets: bool = False, user: Any = None
+) -> dict[str, Any]:
+    """What is set on this node, of all settings or of `names`. Raises InvalidCommandError.
+
+    With a `user`, a value behind a PasswordInput is left out unless they may change it.
+    """
+    settings = declared()
+    chosen = set(settings if names is None else names)
+    for name in sorted(chosen - settings.keys()):
+        raise InvalidCommandError(
+            noop("There is no setting %(name)s, so it cannot be exported."), name=name
+        )
+    if user is not None:
+        masked = {name for name in chosen if settings[name].is_secret}
+        chosen -= masked - permissions.changeable(user).keys()
+    identity, found = stored_settings(get_config().database)
+    states = (state_of(name, found) for name in sorted(chosen & resolve(found).keys()))
+    texts = {
+        state.name: without_rollout(with_contents(state.value_text or "{}"))
+        | ({SWITCHED_OFF: True} if state.is_off else {})
+        for state in states
+    }
+    return {
+        "format": EXPORT_FORMAT,
+        "cluster_id": get_config().cluster_id,
+        "index": identity.version,
+        "secrets": with_secrets,
+        "settings": {
+            name: text
+            for name, text in texts.items()
+            if with_secrets or not (settings[name].secret or text.get("type") == ENCRYPTED)
+        },
+    }
+
+
+@hides_secrets
+def to_text(data: Mapping[str, Any], *, ascii_only: bool = False) -> str:
+    """The file: the same settings give the same text, a few lines each, so that a diff is readable.
+
+    `ascii_only` helps when another program may change the encoding.
+    """
+    # Sorted: the file's keys, the names, and the keys around each value. A value keeps its order.
+    return json.dumps(sorted_keys(data, levels=3), indent=2, ensure_ascii=ascii_only) + "\n"
+
+
+@hides_secrets
+def plan_import(
+    data: object,
+    *,
+    prune: bool = False,
+    user: Any = None,
+    on_progress: ProgressListener = ignore_progress,
+    heard: ProgressListener | None = None,
+) -> ChangePlan:
+    """What importing `data` would change here. Raises InvalidImportError, for all that is wrong.
+
+    `data` is what `read_settings` returned, or the content of a JSON file. `prune` resets what is
+    set here and not in the file; secrets only if the file has secrets. With a `user`, the plan has
+    only what they may change, and a setting that they may not see is unknown. `on_progress` is
+    called with the number of values checked so far, and the total. `heard` is its former name.
+    """
+    file = data if isinstance(data, SettingsFile) else settings_in(data)
+    settings = declared() if user is None else permissions.viewable(user)
+    changeable = settings if user is None else permissions.changeable(user)
+    given, unknown = file.values_for(settings)
+    if prune and unknown and not given:
+        problem = _("no name in the file is a setting (%s), so every setting would be reset")
+        raise InvalidImportError(problem % Truncator(", ".join(unknown)).chars(100))
+    stored = stored_settings(get_config().database)[1]
+    states = {name: state_of(name, stored) for name in settings}
+    switch = {
+        name: bool(each.is_off)
+        for name, each in given.items()
+        if each.is_off not in (None, states[name].is_off) and not settings[name].secret
+    }
+    given = {name: each for name, each in given.items() if not each.is_only_switch}
+    values: dict[str, Any] = {}
+    unchanged: list[str] = []
+    problems: dict[str, str] = {}
+    for count, (name, each) in enumerate(given.items()):
+        (heard or on_progress)(count, len(given))
+        values[name] = None  # a placeholder, for settings that `limited_to` leaves out
+        setting = settings[name]
+        # A secret is not compared for other users: that would tell them whether a guess is right.
+        if setting.is_from_environment or (setting.is_secret and name not in changeable):
+            continue
+        try:
+            value = each.read_as(setting)
+        except (SchemaError, ValidationError) as error:
+            if name in changeable:
+                problems[name] = _problem(error, setting, each.line)
+            continue
+        values[name] = latest().exactly(name, value)
+        if _is_stored(name, setting, value, states[name].value_text):
+            unchanged += [] if name in switch else [name]
+            del values[name]
+    if problems:
+        raise InvalidImportError(problems)
+    reset = tuple(
+        name
+        for name, setting in settings.items()
+        if prune
+        and not states[name].is_default
+        and name not in given
+        and not setting.is_from_environment
+        and (file.has_secrets or not setting.is_secret)
+    )
+    expected = {name: states[name].index for name in (*values, *reset)}
+    plan = ChangePlan(values, reset, tuple(sorted(unchanged)), expected=expected, switch=switch)
+    plan = plan.limited_to(user)
+    _check_together(plan)
+    return replace(plan, unknown=unknown)  # the user knows the names in the file
+
+
+def _problem(error: SchemaError | ValidationError, setting: Setting, line: int | None) -> str:
+    problem = localized_message(error)
+    if setting.is_secret and not isinstance(error, SchemaError):
+        problem = _("is not valid")  # a validator's message may repeat the value
+    if line is None:
+        return problem
+    return _("%(problem)s (line %(line)d)") % {"problem": problem.rstrip("."), "line": line}
+
+
+def _is_stored(name: str, setting: Setting, value: Any, text: str | None) -> bool:
+    if text is None:
+        return False
+    try:
+        # By repr, because [1] == [True] in Python. The texts of one secret are never equal.
+        present = setting.decode_given(text)
+        salt = salt_in(text) or declared_salt(name)
+        return repr(present) == repr(value) and getattr(value, "salt", "") in ("", salt)
+    except SchemaError:
+        return False
+
+
+def _check_together(plan: ChangePlan) -> None:
+    """Check what `propose` will check too, so that a preview shows it already."""
+    try:
+        check_attributes(plan.values)
+        check_together(plan.values, plan.reset, plan.switch)
+    except ValidationError as error:
+        raise InvalidImportError(
+            {
+                name if name in declared() else "": " ".join(messages)
+                for name, messages in error.message_dict.items()
+            }
+        ) from error

@@ -1,0 +1,228 @@
+"""What a file of settings says, in any format.
+
+It is what `export` writes, an object of names and values, or the `dumpdata` of another settings
+app. What a value means is up to its setting.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from decimal import Decimal
+from typing import Any, Final
+
+from django.core.exceptions import ValidationError
+from django.utils.translation import gettext as _
+
+from ..conf.translation import localized_message
+from ..exceptions import InvalidImportError
+from ..schema import SchemaError, Setting, present_names, resolve
+from ..schema.strict_json import require_json, too_deep
+
+EXPORT_FORMAT: Final = 1
+
+SWITCHED_OFF: Final = "switched_off"
+"""A key beside those of a stored value; without them, the setting has its default."""
+
+Names = tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class GivenValue:
+    """What a file says about one setting."""
+
+    value: Any
+    line: int | None = None
+    is_text: bool = False
+    """Whether it is text for any type of setting, as in a form."""
+    is_stored_form: bool = False
+    """Whether it is written as in the log, with its type."""
+    is_exact: bool = False
+    """Whether a program wrote it: then 1.250 is not a thousand and more."""
+    short_name: str = ""
+    """The name without its section, if no other section has the same."""
+    is_off: bool | None = None
+    """Whether it is to be switched off for everybody; None leaves that as it is."""
+    problem: SchemaError | ValidationError | None = None
+    """Why it cannot be read. That matters only if its name is a setting."""
+
+    @property
+    def is_only_switch(self) -> bool:
+        return self.is_off is not None and not self.value
+
+    def read_as(self, setting: Setting) -> Any:
+        """The value for this setting. Raises SchemaError, ValidationError."""
+        if self.problem:
+            raise self.problem
+        is_number = setting.kind.stored in {"float", "decimal"}
+        if self.is_exact and is_number and re.fullmatch(r"-?\d+\.\d+", str(self.value)):
+            return setting.clean(Decimal(str(self.value)))
+        if not self.is_stored_form:
+            # In JSON, "[1]" is a text for a setting that may be any JSON, and a list for a list.
+            if isinstance(self.value, str) and (self.is_text or setting.kind_name != "json"):
+                return setting.parse(self.value)
+            return setting.clean(self.value)
+        try:
+            # The same text on every Python; what cannot be one is refused by `decode_given`.
+            return setting.clean(setting.decode_given(json.dumps(self.value)))
+        except SchemaError:
+            # Somebody edited the file, and wrote a value of the right type as people do.
+            if isinstance(self.value, dict) and self.value.keys() == {"type", "value"}:
+                text = self.value["value"]
+                if self.value["type"] == setting.kind.stored and isinstance(text, str):
+                    return setting.parse(text)
+            raise
+
+
+@dataclass(frozen=True, slots=True)
+class SettingsFile:
+    """The content of a file in any of the formats."""
+
+    values: Mapping[str, GivenValue] = field(repr=False)  # some may be secret
+    has_secrets: bool = False
+    """Whether a secret that is missing is missing on purpose."""
+
+    def values_for(self, settings: Mapping[str, Setting]) -> tuple[dict[str, GivenValue], Names]:
+        """The values by the present names of these settings, and the file's other names.
+
+        A file may have a former name, or write a name in another case.
+        """
+        present = {former: name for former, name in present_names().items() if name in settings}
+        present |= {name: name for name in settings}
+        spellings = defaultdict(list)
+        for name in present:
+            spellings[name.casefold()].append(name)
+        given = {name: each for name, each in self.values.items() if name in present}
+        taken = {present[name] for name in given}
+        unknown, others = [], []
+        for written, each in self.values.items():
+            if written in present:
+                continue
+            found = spellings.get(written.casefold()) or spellings.get(
+                each.short_name.casefold(), []
+            )
+            if each.is_stored_form or len(found) != 1 or present[found[0]] in taken:
+                unknown.append(written)
+            else:
+                others.append((found[0], each))
+        given = resolve({**given, **(without_repetition(others).values if others else {})})
+        return {name: given[name] for name in settings if name in given}, tuple(sorted(unknown))
+
+
+def without_repetition(values: Iterable[tuple[str, GivenValue]]) -> SettingsFile:
+    """Raises InvalidImportError if a name appears twice, or none at all."""
+    found: dict[str, GivenValue] = {}
+    for name, given in values:
+        if name in found:
+            facts = {"line": found[name].line, "again": given.line}
+            problem = _("appears on line %(line)s and again on line %(again)s") % facts
+            raise InvalidImportError({name: problem if given.line else _("appears more than once")})
+        found[name] = given
+    if not found:
+        raise InvalidImportError(_("the file holds no settings"))
+    return SettingsFile(found)
+
+
+def syntax_error(form: str, line: int, column: int, problem: str | None) -> InvalidImportError:
+    text = _("the file is not valid %(form)s: line %(line)d, column %(column)d: %(problem)s")
+    facts = {"form": form, "line": line, "column": column, "problem": problem}
+    return InvalidImportError(text % facts)
+
+
+def settings_in(content: object) -> SettingsFile:
+    """The settings in an export, an object of names and values, or a dump, as JSON holds them.
+
+    Raises InvalidImportError.
+    """
+    try:
+        require_json(content)
+    except SchemaError as error:
+        raise InvalidImportError(_("the file %s") % localized_message(error)) from error
+    if isinstance(content, list) and content and all(map(_is_dumped_row, content)):
+        return without_repetition(_read_dump(content))
+    if not isinstance(content, dict) or not content:
+        raise InvalidImportError(_("the file holds no settings"))
+    if not content.keys() & {"format", "settings"}:
+        return SettingsFile({name: GivenValue(value) for name, value in content.items()})
+    if not content.keys() >= {"format", "settings"}:
+        raise InvalidImportError(_("the file is not one that raft_config exports"))
+    # True is 1 to Python.
+    if type(content["format"]) is not int or content["format"] != EXPORT_FORMAT:
+        problem = _("the file has the format %(found)r, and this release reads %(known)d")
+        facts = {"found": content["format"], "known": EXPORT_FORMAT}
+        raise InvalidImportError(problem % facts)
+    if unknown := content.keys() - {"format", "cluster_id", "index", "secrets", "settings"}:
+        raise InvalidImportError(_("the file has an unknown key %r") % min(unknown))
+    if not isinstance(content["settings"], dict):
+        raise InvalidImportError(_("the file's settings must be an object"))
+    values = {name: _exported(value) for name, value in content["settings"].items()}
+    return SettingsFile(values, has_secrets=content.get("secrets") is True)
+
+
+def _exported(value: Any) -> GivenValue:
+    if not (isinstance(value, dict) and isinstance(value.get(SWITCHED_OFF), bool)):
+        return GivenValue(value, is_stored_form=True)
+    held = {key: each for key, each in value.items() if key != SWITCHED_OFF}
+    return GivenValue(held, is_stored_form=True, is_off=value[SWITCHED_OFF])
+
+
+# -- dumps of other settings apps
+
+
+def _is_dumped_row(row: object) -> bool:
+    return (
+        isinstance(row, dict)
+        and isinstance(row.get("fields"), dict)
+        and isinstance(row.get("model"), str)
+    )
+
+
+def _read_dump(rows: list[dict[str, Any]]) -> Iterator[tuple[str, GivenValue]]:
+    """The names and values in what `manage.py dumpdata` writes."""
+    # The row of one user or object is no setting of the site. Its model is listed as skipped.
+    owned = [
+        any(row["fields"].get(key) is not None for key in ("instance", "user")) for row in rows
+    ]
+    for model in {row["model"] for row, is_owned in zip(rows, owned, strict=True) if is_owned}:
+        yield model, GivenValue(None)
+    found = [_read_row(row) for row, is_owned in zip(rows, owned, strict=True) if not is_owned]
+    counts = Counter(name for _section, name, _given in found)
+    for section, name, given in found:
+        # As django-dynamic-preferences calls it.
+        whole_name = f"{section}__{name}" if section else name
+        yield whole_name, replace(given, short_name=name if counts[name] == 1 else "")
+
+
+def _read_row(row: dict[str, Any]) -> tuple[object, str, GivenValue]:
+    """The section, the name and the value."""
+    fields = row["fields"]
+    name = fields.get("key", fields.get("name"))
+    if row["model"] in {"constance.constance", "database.constance"}:
+        value = _constance_value(str(name), fields.get("value"))
+        return None, str(name), GivenValue(value, is_exact=True)
+    keys = ("value", "raw_value", f"value_{fields.get('value_type')}")
+    key = next((each for each in keys if each in fields), None)
+    if name is None or key is None:
+        problem = _("the dump has rows of %s, which have no name and value")
+        raise InvalidImportError(problem % row["model"])
+    given = GivenValue(fields[key], is_text=isinstance(fields[key], str), is_exact=True)
+    return fields.get("section"), str(name), given
+
+
+def _constance_value(name: str, text: object) -> Any:
+    def plain(found: dict[str, Any]) -> Any:
+        return found["__value__"] if found.keys() == {"__type__", "__value__"} else found
+
+    try:
+        return None if text is None else json.loads(str(text), object_hook=plain)
+    except RecursionError as error:
+        raise InvalidImportError({name: localized_message(too_deep())}) from error
+    except ValueError as error:
+        problem = _(
+            "was stored by constance 3 or older; run `manage.py import_constance` where constance "
+            "is installed"
+        )
+        raise InvalidImportError({name: problem}) from error

@@ -1,0 +1,148 @@
+"""YAML, with its values as they were typed.
+
+To YAML 1.1, NO is false, 18:30 is 1110 and 01234 is 668. So only its structure is taken from the
+library. The value of a setting is text, which the setting reads. Within a list or a mapping nothing
+says the type: numbers, true, false and null are read as in JSON, and the rest is text.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any, Final
+
+import yaml
+from django.core.exceptions import ValidationError
+from django.utils.translation import gettext as _
+
+from ..conf.translation import localized_message
+from ..exceptions import InvalidImportError
+from ..schema.strict_json import MAX_JSON_DEPTH, too_deep
+from .settings_file import GivenValue, SettingsFile, settings_in, syntax_error, without_repetition
+
+_WORDS: Final = {"true": True, "false": False, "null": None, "~": None, "": None}
+_NUMBER: Final = re.compile(
+    r"-?((?P<whole>0|[1-9][0-9]{0,18})"
+    r"|(0|[1-9][0-9]*)?\.[0-9]+([eE][-+]?[0-9]+)?|[1-9][eE][-+][0-9]+)"
+)
+_DOUBTFUL: Final = re.compile(
+    r"yes|no|on|off|[-+]?(\.inf|\.nan|0[xob][0-9a-f]+|[0-9]+(_[0-9]+)+|[1-9][0-9]{19,})",
+    re.IGNORECASE,
+)
+"""Some people mean a text by these, and others do not."""
+
+_STANDARD: Final = "tag:yaml.org,2002:"
+_TAGS: Final = {
+    None,
+    *(_STANDARD + each for each in ("str", "int", "float", "bool", "null", "seq", "map")),
+}
+
+
+class _Unquoted(str):
+    """A scalar that may be something else than a text."""
+
+    __slots__ = ()
+
+
+def read_yaml(text: str) -> SettingsFile:
+    """Raises InvalidImportError."""
+    if found := yaml.reader.Reader.NON_PRINTABLE.search(text):
+        line = text.count("\n", 0, found.start()) + 1
+        raise InvalidImportError(_("line %d has a character that YAML does not allow") % line)
+    lines: dict[str, int] = {}
+    try:
+        root = _document(text, lines)
+        if not isinstance(root, dict) or root.keys() >= {"format", "settings"}:
+            return settings_in(_typed(root))
+    except yaml.MarkedYAMLError as error:
+        mark: Any = error.problem_mark
+        raise syntax_error("YAML", mark.line + 1, mark.column + 1, error.problem) from error
+    except (ValidationError, ValueError, OverflowError) as error:  # the last two: "\UFFFFFFFF"
+        raise InvalidImportError(localized_message(error)) from error
+    return without_repetition((name, _given(each, lines[name])) for name, each in root.items())
+
+
+def _document(text: str, lines: dict[str, int]) -> Any:
+    """Lists, dicts and texts. `lines` gets the line of each key at the top."""
+    # Events come one by one, so that the parser stops at the first level that is too deep.
+    events: Iterator[Any] = yaml.parse(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
+
+    def build(event: Any, depth: int) -> Any:
+        _check(event, depth)
+        if isinstance(event, yaml.ScalarEvent):
+            is_text = event.tag == f"{_STANDARD}str" or (event.style and not event.tag)
+            return event.value if is_text else _Unquoted(event.value)
+        if isinstance(event, yaml.SequenceStartEvent):
+            return [build(each, depth + 1) for each in children()]
+        pairs: dict[str, Any] = {}
+        for each in children():
+            key = build(each, depth + 1)
+            if not isinstance(key, str) or key in pairs:
+                raise _refused(each, _("a name must be a text, and appear only once"))
+            pairs[str(key)] = build(next(events), depth + 1)
+            if depth == 0:
+                lines[key] = each.start_mark.line + 1
+        return pairs
+
+    def children() -> Iterator[Any]:
+        while not isinstance(event := next(events), yaml.CollectionEndEvent):
+            yield event
+
+    root = None
+    for event in events:
+        if isinstance(event, yaml.NodeEvent) and (found := build(event, 0)) != "":
+            if root is not None:
+                raise _refused(event, _("a second document begins here: import them one by one"))
+            root = found
+    return root
+
+
+def _check(event: Any, depth: int) -> None:
+    if isinstance(event, yaml.AliasEvent):  # a few lines of them can expand to gigabytes
+        raise _refused(event, _("aliases (*name) are not read: write the value itself"))
+    if event.tag not in _TAGS:
+        raise _refused(event, _("tags (!name) are not read: write the value itself"))
+    if depth > MAX_JSON_DEPTH:
+        raise _refused(event, _("the file %s") % localized_message(too_deep()))
+
+
+def _refused(event: Any, problem: str) -> yaml.MarkedYAMLError:
+    return yaml.MarkedYAMLError(problem=problem, problem_mark=event.start_mark)
+
+
+def _given(value: Any, line: int) -> GivenValue:
+    if isinstance(value, str):
+        is_null = isinstance(value, _Unquoted) and value in {"~", "null", "Null", "NULL"}
+        return GivenValue(None if is_null else str(value), line, is_text=True)
+    try:
+        return GivenValue(_typed(value), line)
+    except ValidationError as error:
+        return GivenValue(None, line, problem=error)
+
+
+def _typed(value: Any, *, is_among_texts: bool = False) -> Any:
+    """The value as JSON holds it. Raises ValidationError."""
+    if isinstance(value, dict):
+        return {key: _typed(each) for key, each in value.items()}
+    if isinstance(value, list):  # beside SE, NO is Norway
+        has_text = any(map(_is_text, value))
+        return [_typed(each, is_among_texts=has_text) for each in value]
+    if not isinstance(value, _Unquoted):
+        return value
+    if value.lower() in _WORDS:
+        return _WORDS[value.lower()]
+    if found := _NUMBER.fullmatch(value):
+        return int(value) if found["whole"] else float(value)
+    if _DOUBTFUL.fullmatch(value) and not is_among_texts:
+        problem = _(
+            "“%(text)s” has two meanings in YAML. Put a text in quotes; otherwise write true, "
+            "false or a plain number."
+        )
+        raise ValidationError(problem, code="ambiguous", params={"text": value})
+    return str(value)
+
+
+def _is_text(value: Any) -> bool:
+    if not isinstance(value, _Unquoted):
+        return isinstance(value, str)
+    return not _DOUBTFUL.fullmatch(value) and isinstance(_typed(value), str)

@@ -1,0 +1,56 @@
+"""What was changed, by whom and when, and what is planned.
+
+The history is part of the replicated state, so any node can say what a past entry changed
+(`records`), in a sentence (`change_summary`). Going back is a new write. The future is played by
+the state machine that will make it happen (`forecast`). `watcher` calls the listeners of changes.
+"""
+
+from typing import TYPE_CHECKING
+
+from .._lazy import exports
+
+if TYPE_CHECKING:
+    from .records import (
+        changes,
+        difference,
+        latest,
+        oldest_index,
+        plans,
+        restoring,
+        scheduled,
+        texts_at,
+        undoing,
+    )
+    from .states import timeline
+
+__all__ = [
+    "changes",
+    "difference",
+    "latest",
+    "oldest_index",
+    "plans",
+    "restoring",
+    "scheduled",
+    "texts_at",
+    "timeline",
+    "undoing",
+]
+
+# Lazy, because each web process imports `watcher`, and most of them only read.
+__getattr__ = exports(
+    __name__,
+    {
+        ".records": (
+            "changes",
+            "difference",
+            "latest",
+            "oldest_index",
+            "plans",
+            "restoring",
+            "scheduled",
+            "texts_at",
+            "undoing",
+        ),
+        ".states": ("timeline",),
+    },
+)

@@ -1,0 +1,317 @@
+"""What happened to a setting, in a sentence: the history, notifications and commands all use it.
+
+    Switched off
+    4.90 (default) → 0.00
+    Share 25 % → 50 %; removed Wholesale
+
+`summarize` finds the clauses. A `Style` writes them as plain text or as HTML. Every value passes
+through `written_text` and the style's `write`, which mask what must not be shown.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from itertools import groupby
+from typing import Any, Final, NamedTuple
+
+from django.utils.safestring import SafeString
+from django.utils.text import capfirst
+from django.utils.translation import gettext as _
+from django.utils.translation import ngettext
+
+from ..live.setting_state import SettingState, state_in
+from ..schema import MASK, Conditional, SchemaError, Setting, display, for_everybody
+from ..schema.conditions import Condition
+from ..schema.conditions.localized import audience, phrase
+from ..schema.differences import NEW, OLD, SAME, Part, difference, shortened
+from ..schema.formatting import written_text
+
+MAX_SHORT: Final = 60
+"""Two values up to this many characters are shown in full. Longer ones show only what differs."""
+SAME_BEGINNING_CHARACTERS: Final = 10
+"""What is kept of the beginning that two long values share."""
+
+
+@dataclass(frozen=True)
+class Style:
+    """How an interface writes a summary. This class writes plain text; the admin has one for HTML.
+
+    The text may contain control characters from a value, which the interface has to escape.
+    """
+
+    write: Callable[[Setting[Any], Any], str] = display
+    width: int = 300
+    """The most characters of one value."""
+    max_clauses: int = 10
+    arrow: str = "→"
+    marks_defaults: bool = True
+
+    def fill(self, template: str, **facts: str) -> str:
+        return template % facts
+
+    def value(self, text: str, kind: str = SAME) -> str:  # noqa: ARG002 - HTML marks each kind
+        """A value or a condition within the sentence."""
+        line = text[: self.width].replace("\n", "↵")
+        return line if len(text) <= self.width else f"{line}…"
+
+    def pair(self, old: str, new: str) -> tuple[str, str]:
+        """Both values, cut so that their first difference stays visible."""
+        differing = (i for i, (a, b) in enumerate(zip(old, new, strict=False)) if a != b)
+        shared = next(differing, min(len(old), len(new)))
+        is_cut = max(len(old), len(new)) > self.width and not isinstance(old, SafeString)
+        if is_cut and old != new and shared > self.width // 2:
+            start = max(0, shared - SAME_BEGINNING_CHARACTERS)
+            old, new = (f"…{text[start:]}" if start else text for text in (old, new))
+        return self.value(old, OLD), self.value(new, NEW)
+
+    def between(self, old: str, new: str) -> str:
+        """Two values that are written already, with the arrow between them."""
+        return f"{old} {self.arrow} {new}"
+
+    def by_word(self, parts: list[Part]) -> str:
+        """Each difference in brackets, between a few of the words that have stayed."""
+        short = zip(parts, shortened(parts), strict=True)
+        parts = [cut if cut.kind == SAME else part for part, cut in short]
+        pieces = []
+        for is_same, group in groupby(parts, lambda part: part.kind == SAME):
+            if is_same:
+                pieces += ["; " if part.text == "\n" else part.text for part in group]
+                continue
+            texts = {part.kind: part.text for part in group}
+            if len(texts) == 1:
+                ((kind, text),) = texts.items()
+                pieces.append(f"[{'+' if kind == NEW else '-'} {self.value(text)}]")
+            else:
+                pieces.append(f"[{self.between(*self.pair(texts[OLD], texts[NEW]))}]")
+        return "".join(pieces).replace("\n", "↵")
+
+
+PLAIN: Final = Style()
+
+
+def summarize(name: str, old: str | None, new: str | None, style: Style = PLAIN) -> str:
+    """What happened between two stored strings of a setting. None stands for the default."""
+    before, after = state_in(name, old), state_in(name, new)
+    clauses = list(_Change(before, after, style).clauses())
+    if more := len(clauses[style.max_clauses :]):
+        text = ngettext("and %(more)s more", "and %(more)s more", more)
+        clauses[style.max_clauses :] = [_Clause(text, {"more": str(more)})]
+    # Only our own words get a capital letter, never a value.
+    (template, facts), *others = clauses
+    sentence = style.fill(capfirst(template), **facts)
+    for template, facts in others:
+        sentence = style.fill("%(all)s; %(next)s", all=sentence, next=style.fill(template, **facts))
+    return sentence
+
+
+class _Clause(NamedTuple):
+    template: str
+    facts: dict[str, str] = {}  # noqa: RUF012 - never changed
+
+
+class _Shown(NamedTuple):
+    """A value. `key` tells whether two are the same, because `text` may be masked."""
+
+    text: str
+    key: str
+    is_default: bool = False
+
+
+class _Side(NamedTuple):
+    """The setting before or after the change."""
+
+    base: _Shown
+    rules: dict[Condition, _Shown]
+    salt: str = ""
+
+
+@dataclass(frozen=True)
+class _Change:
+    before: SettingState
+    after: SettingState
+    style: Style
+
+    def clauses(self) -> Iterator[_Clause]:
+        """At least one clause."""
+        before, after = self.before, self.after
+        old, new = self._side(before.value_text), self._side(after.value_text)
+        if before.is_off and after.is_off and before.value_text == after.value_text:
+            # A temporary value has ended. What applies while the setting is off has no rules.
+            old, new = (_Side(self._side(s.meanwhile_text).base, {}) for s in (before, after))
+        found = [*self._switch(), *self._rollout(), *self._rules(old, new), *self._base(old, new)]
+        # A preview has only the mask of a secret, so two secrets may differ in spite of their keys.
+        if not found and (old.base.is_default != new.base.is_default or new.base.text == MASK):
+            found = list(self._replaced(old.base, new.base))
+        elif new.base.is_default and old.rules and old.base.key == new.base.key:
+            found += self._back_to_default()
+        if found:
+            yield from found
+        elif new.rules:
+            yield _Clause(_("the same rules as before"))
+        else:
+            value = self._marked(new.base, self.style.value(new.base.text))
+            yield _Clause(_("%(value)s, as before"), {"value": value})
+        if before.is_off and after.is_off:
+            yield _Clause(_("still switched off"))
+
+    def _side(self, text: str | None) -> _Side:
+        setting = self.after.setting
+        if text is not None:
+            found = written_text(self.after.name, text, self._decoded)
+            # A string is the mask, or a value that no declaration can read.
+            return _Side(_Shown(found, text), {}) if isinstance(found, str) else found
+        if setting is None or setting.is_secret:
+            return _Side(_Shown(_("default"), ""), {})
+        default = self._decoded(setting, setting.default).base
+        return _Side(default._replace(is_default=True), {})
+
+    def _decoded(self, setting: Setting[Any], whole: Any) -> _Side:
+        def shown(value: Any) -> _Shown:
+            key = repr(value)  # because True == 1
+            with suppress(SchemaError):  # a default need not be storable
+                key = repr(setting.to_json(value))
+            return _Shown(self.style.write(setting, value), key)
+
+        if not isinstance(whole, Conditional):
+            return _Side(shown(whole), {})
+        rules = {condition: shown(value) for _text, condition, value in whole.rules}
+        return _Side(shown(for_everybody(whole)), rules, whole.salt if whole.has_shares else "")
+
+    def _switch(self) -> Iterator[_Clause]:
+        if self.before.is_off != self.after.is_off:
+            yield _Clause(_("switched off") if self.after.is_off else _("resumed"))
+
+    def _rollout(self) -> Iterator[_Clause]:
+        old, new, text = self.before.rollout, self.after.rollout, self.after.value_text
+        if new and new.is_paused and not (old and old.is_paused):
+            yield _Clause(_("roll-out paused"))
+        elif new and not old:
+            yield _Clause(_("roll-out started"))
+        elif new and old and old.is_paused and not new.is_paused:
+            yield _Clause(_("roll-out continued"))
+        elif old and not new and text == old.before:
+            yield _Clause(_("roll-out taken back"))
+        elif old and not new:
+            finished = old.is_finished_by(text)
+            yield _Clause(_("roll-out finished") if finished else _("roll-out ended"))
+
+    def _rules(self, old: _Side, new: _Side) -> Iterator[_Clause]:
+        """The rules from top to bottom, then those that were removed."""
+        removed = {rule: value for rule, value in old.rules.items() if rule not in new.rules}
+        edited: dict[tuple[object, str], list[Condition]] = {}
+        for rule, value in removed.items():
+            edited.setdefault((_shape(rule), value.key), []).append(rule)
+        kept = []
+        for rule, value in new.rules.items():
+            if rule in old.rules:
+                kept.append(rule)
+                if value.key != old.rules[rule].key:
+                    who = self._who(rule)
+                    for change in self._changes(old.rules[rule], value):
+                        yield _Clause(_("for %(who)s: %(change)s"), {"who": who, "change": change})
+            elif candidates := edited.get((_shape(rule), value.key)):
+                kept.append(earlier := candidates.pop(0))
+                del removed[earlier]
+                yield self._edited(earlier, rule)
+            else:
+                facts = {"who": self._who(rule), "value": self.style.value(value.text, NEW)}
+                yield _Clause(_("added %(who)s: %(value)s"), facts)
+        for rule in removed:
+            yield _Clause(_("removed %(what)s"), {"what": self._who(rule)})
+        if kept != [rule for rule in old.rules if rule not in removed]:
+            yield _Clause(_("rules reordered"))
+        if old.salt and new.salt and old.salt != new.salt:
+            yield _Clause(_("other visitors are in the shares"))
+
+    def _edited(self, old: Condition, new: Condition) -> _Clause:
+        """A rule that keeps its value, and has another share or compares with something else."""
+        if old.comparisons != new.comparisons or old.share_of != new.share_of:
+            return _Clause(
+                _("rule %(change)s"), {"change": self._compared(phrase(old), phrase(new))}
+            )
+        old_share, new_share = (
+            phrase(Condition(tuple(clause for clause in rule.clauses if clause.is_share)))
+            for rule in (old, new)
+        )
+        facts = {"change": self._compared(old_share, new_share)}
+        if not new.comparisons:
+            return _Clause(_("share %(change)s"), facts)
+        facts["who"] = self._who(Condition(new.comparisons))
+        return _Clause(_("share %(change)s for %(who)s"), facts)
+
+    def _base(self, old: _Side, new: _Side) -> Iterator[_Clause]:
+        if old.base.key == new.base.key:
+            return
+        if not new.rules:
+            yield from self._replaced(old.base, new.base)
+            return
+        for change in self._changes(old.base, new.base):
+            yield _Clause(_("for everybody else: %(change)s"), {"change": change})
+
+    def _changes(self, old: _Shown, new: _Shown) -> list[str]:
+        return [self.style.fill(template, **facts) for template, facts in self._replaced(old, new)]
+
+    def _replaced(self, old: _Shown, new: _Shown) -> Iterator[_Clause]:
+        """One value in place of another: both in full if they are short, or else what differs."""
+        parts = _long_difference(old.text, new.text)
+        is_long = max(len(old.text), len(new.text)) > MAX_SHORT
+        if is_long and (by_item := list(self._items(old.text, new.text))):
+            yield from by_item
+        elif parts:
+            yield _Clause("%(change)s", {"change": self.style.by_word(parts)})
+        else:
+            first, second = self.style.pair(old.text, new.text)
+            change = self.style.between(self._marked(old, first), self._marked(new, second))
+            yield _Clause("%(change)s", {"change": change})
+            return
+        if new.is_default:
+            yield from self._back_to_default()
+
+    def _items(self, old: str, new: str) -> Iterator[_Clause]:
+        """What two lists do not share; nothing for other values, or if only the order differs."""
+        before, after = _counted(old), _counted(new)
+        if before is None or after is None:
+            return
+        if added := ", ".join((after - before).elements()):
+            yield _Clause(_("added %(what)s"), {"what": self.style.value(added, NEW)})
+        if removed := ", ".join((before - after).elements()):
+            yield _Clause(_("removed %(what)s"), {"what": self.style.value(removed, OLD)})
+
+    def _compared(self, old: str, new: str) -> str:
+        parts = _long_difference(old, new)
+        return (
+            self.style.by_word(parts) if parts else self.style.between(*self.style.pair(old, new))
+        )
+
+    def _marked(self, value: _Shown, written: str) -> str:
+        if not (value.is_default and self.style.marks_defaults):
+            return written
+        return self.style.fill(_("%(value)s (default)"), value=written)
+
+    def _back_to_default(self) -> list[_Clause]:
+        return [_Clause(_("back to the default"))] if self.style.marks_defaults else []
+
+    def _who(self, rule: Condition) -> str:
+        return self.style.value(audience(rule))
+
+
+def _shape(rule: Condition) -> Sequence[tuple[str, str]]:
+    """What stays of a rule when only its share, or what it compares with, is edited."""
+    return tuple((part.attribute, part.operator.removesuffix(" one of")) for part in rule.clauses)
+
+
+def _long_difference(old: str, new: str) -> list[Part]:
+    """The parts of two long values that have much in common; otherwise none."""
+    parts = difference(old, new) if max(len(old), len(new)) > MAX_SHORT else []
+    return parts if any(part.kind == SAME for part in parts) else []
+
+
+def _counted(text: str) -> Counter[str] | None:
+    with suppress(ValueError):
+        if text.startswith("["):
+            return Counter(json.dumps(item, ensure_ascii=False) for item in json.loads(text))
+    return None

@@ -1,0 +1,194 @@
+"""What the scheduled changes will do, as far as it can be known now.
+
+Values may differ by the time of a scheduled change: an earlier one may come first, and the end of
+a temporary change does not touch a setting that was changed since. So the state machine itself
+applies them, one after the other, to a copy of the current values.
+
+`timeline_of` turns that into a `Timeline` of one setting. Every sentence about the future is made
+from a timeline (`timeline_text`). A roll-out is one span of it: its guard decides when the steps
+are taken, so their times are not known.
+"""
+
+from __future__ import annotations
+
+import heapq
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from functools import cached_property
+
+from ..live.setting_state import SettingState, state_in
+from ..node.upkeep import ends_while_off
+from ..state_machine import (
+    AnyCommand,
+    FireSchedule,
+    Pending,
+    Scheduled,
+    State,
+    TemporaryEnd,
+    Value,
+    apply,
+    read_scheduled,
+)
+
+Texts = tuple[str | None, str | None]
+"""Stored texts before and after, None for what is not set."""
+
+
+@dataclass(frozen=True, slots=True)
+class Forecast:
+    """What will happen when a scheduled change is made."""
+
+    scheduled: Scheduled
+    texts: Mapping[str, Texts]
+    """Old and new text for each name. They are equal if the setting will not change."""
+    is_pending: bool
+    """False for the end of a temporary change that has not begun: it cannot be cancelled yet."""
+    decided: frozenset[str]
+    """The names that it will set. An expiry skips the settings that are changed before it."""
+
+    @property
+    def change(self) -> Pending:
+        return read_scheduled(self.scheduled)
+
+    @property
+    def is_end(self) -> bool:
+        return isinstance(self.change, TemporaryEnd)
+
+
+def forecast(
+    values: Mapping[str, Value], scheduled: Iterable[Scheduled], now: float
+) -> Iterator[Forecast]:
+    """The effect of each scheduled change, and of each end of a temporary one, in order."""
+    pending = {each.schedule_id: each for each in scheduled}
+    state = State(dict(values), {}, dict(pending))
+    index = max([*pending, *(value.index for value in values.values())], default=0)
+    queue = sorted((each.apply_at, each.schedule_id) for each in pending.values())
+    while queue:
+        at, schedule_id = heapq.heappop(queue)
+        planned, at = state.scheduled[schedule_id], max(at, now)
+        before = {name: state.text_of(name) for name in planned.values}
+        decided = frozenset(state.still_wanted(planned))
+        commands: list[AnyCommand] = [*ends_while_off(state, [planned], at)]
+        for command in (*commands, FireSchedule.of(schedule_id, at)):
+            index += 1
+            state.apply_changes(command.request_id, index, apply(state, command, index))
+        if end := state.scheduled.get(index):
+            heapq.heappush(queue, (end.apply_at, index))
+        texts = {name: (old, state.text_of(name)) for name, old in before.items()}
+        yield Forecast(planned, texts, schedule_id in pending, decided)
+
+
+@dataclass(frozen=True, slots=True)
+class Span:
+    """A time during which a setting has one state. Times are seconds since 1970."""
+
+    start: float | None
+    """None if it is in force now."""
+    end: float | None
+    """None if nothing is scheduled to end it."""
+    state: SettingState
+    schedule_id: int = 0
+    """The scheduled change that sets it or, for a running temporary value, its end; else 0."""
+    until: float | None = None
+    """The end that was asked for. Another change may come first."""
+
+    @property
+    def is_return(self) -> bool:
+        """Whether it begins because a temporary value ends."""
+        return self.start is not None and not self.schedule_id
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether another change replaces it at the instant of its start."""
+        return self.start is not None and self.start == self.end
+
+    def during(self, start: float | None, end: float | None) -> Span | None:
+        """The part of it between these times, if there is one."""
+        first = max(filter(None, (self.start, start)), default=None)
+        last = min(filter(None, (self.end, end)), default=None)
+        is_over = first is not None and last is not None and last <= first
+        return None if is_over else replace(self, start=first, end=last)
+
+
+@dataclass(frozen=True)
+class Timeline:
+    """From when until when one setting has which state, if nobody changes anything."""
+
+    name: str
+    changes: tuple[Span, ...]
+    """The present state, and then a span for each scheduled change and each end."""
+
+    @cached_property
+    def spans(self) -> list[Span]:
+        """What visitors get. A change that none of them would notice begins no new span."""
+        spans: list[Span] = []
+        for span in self.changes:
+            if spans and _is_same_for_visitors(spans[-1].state, span.state):
+                spans[-1] = replace(spans[-1], end=span.end)
+            elif not span.is_empty:
+                spans.append(span)
+        return spans
+
+    @property
+    def plans(self) -> list[Span]:
+        """The running temporary value, and the scheduled changes."""
+        return [span for span in self.changes if span.schedule_id]
+
+    def after(self, span: Span) -> Span | None:
+        """What follows one of `changes`."""
+        place = next(place for place, other in enumerate(self.changes) if other is span)
+        return next((later for later in self.changes[place + 1 :] if not later.is_empty), None)
+
+    def gaps(self, plan: Span) -> list[Span]:
+        """The parts of a plan's time in which the setting has another value.
+
+        A permanent value asks only for its start. `plan` may be from another timeline.
+        """
+        parts = [part for span in self.changes if (part := span.during(plan.start, plan.until))]
+        asked = parts if plan.until else parts[:1]
+        return [part for part in asked if not part.state.has_value_of(plan.state)]
+
+
+def timeline_of(state: SettingState, now: float) -> Timeline:
+    """The timeline of a setting. It takes no query: the state has the setting's schedule."""
+    return timeline_in(machine_state_of(state), state.name, now)
+
+
+def machine_state_of(state: SettingState) -> State:
+    """One setting and its schedule as the state machine has them, under its present name."""
+    name, end = state.name, state.end
+    scheduled = [
+        Scheduled(plan.schedule_id, plan.at, {name: plan.sets.text}, plan.note, plan.until)
+        for plan in state.planned
+    ]
+    if end:
+        returning = {name: end.returns.text}
+        scheduled.append(Scheduled(end.schedule_id, end.at, returning, end.note, None, state.index))
+    values = {} if state.text is None else {name: Value(state.text, state.index)}
+    return State(values, {}, {row.schedule_id: row for row in scheduled})
+
+
+def timeline_in(state: State, name: str, now: float) -> Timeline:
+    """The timeline of a setting in this state of the state machine."""
+    present = Span(None, None, state_in(name, state.text_of(name)))
+    end = state.scheduled.get(state.index_of(name))
+    if end and isinstance(read_scheduled(end), TemporaryEnd) and name in end.values:
+        present = replace(present, schedule_id=end.schedule_id, until=end.apply_at)
+    spans = [present]
+    for event in forecast(state.values, state.scheduled.values(), now):
+        row = event.scheduled
+        is_missed = row.expires_at is not None and row.expires_at <= now
+        if name in event.decided and not is_missed:
+            spans[-1] = replace(spans[-1], end=row.apply_at)
+            then = state_in(name, event.texts[name][1])
+            schedule_id = 0 if event.is_end else row.schedule_id
+            spans.append(Span(row.apply_at, None, then, schedule_id, row.expires_at))
+    return Timeline(name, tuple(spans))
+
+
+def _is_same_for_visitors(first: SettingState, second: SettingState) -> bool:
+    if first.setting and first.setting.is_from_environment:
+        return True
+    if first.is_off and second.is_off:
+        return repr(first.in_force) == repr(second.in_force)
+    return first.has_value_of(second) and first.rollout == second.rollout

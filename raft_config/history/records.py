@@ -1,0 +1,376 @@
+"""The history: what was changed, by whom and when, what is scheduled, and how to go back.
+
+It is part of the replicated state, so all nodes have the same one, also after the log is compacted.
+It has the last `HISTORY_ENTRIES` changes of settings, and as many that were planned or cancelled.
+Values are texts as they are stored: `declared()[name].decode_given(text)` gives the value. Each
+function takes a few queries, which use an index.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import replace
+from datetime import datetime
+from typing import Any
+
+from django.db.models import Exists, Max, Min, OuterRef, Q, QuerySet, TextField, Value
+from django.db.models.functions import Coalesce, Concat, Lower, StrIndex, Substr
+from django.db.models.lookups import IContains, IStartsWith
+
+from ..conf import get_config
+from ..conf.isolation import refuse_real_database
+from ..exceptions import HistoryUnavailableError
+from ..live.setting_state import SettingState, before_and_after, state_in
+from ..models import Change as ChangeRow
+from ..models import PlanRecord, StoredValue
+from ..schema import declared, present_names
+from ..state_machine import (
+    AUDIT_NAME,
+    HISTORY_ENTRIES,
+    INTERNAL,
+    ChangeRequest,
+    Origin,
+    Plan,
+    Record,
+    Rewrite,
+    Scheduled,
+    State,
+    TemporaryEnd,
+    is_internal,
+    read_scheduled,
+    rewritten,
+)
+from ..state_machine import Value as ValueRecord
+from ..storage import stored_settings, stored_version
+from ..storage.rows import last_records, plans_of, records_of, whole_schedule
+
+Change = Record
+"""One setting changed by one entry: index, name, old, new (texts, None: not set), note."""
+
+SEARCHED_TEMPORARY_CHANGES, SEARCHED_CHANGES = 200, 100
+"""How far `were_temporary` looks back: among all settings, and in the changes of one."""
+
+Texts = dict[str, str]
+Reversal = tuple[Texts, tuple[str, ...], dict[str, int]]
+"""Texts to set, names to reset, and the indexes that set them last: what `propose` expects."""
+
+NameState = tuple[str | None, str | None, int]
+"""A setting's text at some index, its current text, and the index that set the current one."""
+NameStates = Mapping[str, NameState]
+
+
+def changes(
+    *,
+    names: Collection[str] | None = None,
+    user: str = "",
+    origin: str = "",
+    since: datetime | None = None,
+    until: datetime | None = None,
+    text: str = "",
+    user_prefix: str = "",
+    searched_values: Collection[str] = (),
+    before_index: int | None = None,
+    after_index: int | None = None,
+    limit: int = 50,
+) -> list[Change]:
+    """The newest changes that match, newest first.
+
+    `text` is searched for in names and comments, and in the values of the settings in
+    `searched_values`, which must not be secret. `user_prefix` ignores case. The changes of `names`
+    include those made under a former name, and show that name.
+
+    There may be more than `limit` changes, because those of one entry are kept together. The next
+    page is that before the index of the last one.
+    """
+    if names is not None:
+        names = {*names, *(old for old, name in present_names().items() if name in names)}
+    filters: dict[str, Any] = {
+        "name__in": names,
+        "user": user or None,
+        "origin": origin or None,
+        "changed_at__gte": since and since.timestamp(),
+        "changed_at__lt": until and until.timestamp(),
+        "index__lt": before_index,
+        "index__gt": after_index,
+    }
+    rows = _rows().filter(**{key: value for key, value in filters.items() if value is not None})
+    if user_prefix:
+        rows = rows.filter(IStartsWith(Lower("user"), Lower(Value(user_prefix))))
+    if text:
+        stored = json.dumps(text, ensure_ascii=False)[1:-1]  # as it is written in a stored value
+        old, new = (_contains(_without_type(each), stored) for each in ("old_text", "new_text"))
+        rows = rows.filter(
+            _contains("name", text)
+            | _contains("comment", text)
+            | Q(old | new, name__in=searched_values)
+        )
+    last_index = rows.order_by("-index").values("index")[limit - 1 : limit]
+    return _found(rows.filter(index__gte=Coalesce(last_index, 0)))
+
+
+def _contains(column: str | Concat, text: str) -> Q:
+    """In MySQL, `icontains` alone would follow our collation, which does not ignore case."""
+    return Q(IContains(Lower(column), Lower(Value(text))))
+
+
+def _without_type(column: str) -> Concat:
+    """A stored text without `"type":"text","value":`, which a search would find in every one."""
+    begin, end = (StrIndex(column, Value(each)) for each in ('"type":', '"value":'))
+    return Concat(
+        Substr(column, 1, begin), Substr(column, end + len('"value":')), output_field=TextField()
+    )
+
+
+def recent(name: str, limit: int) -> list[Change]:
+    """The last changes of one setting, also under its former names; newest first."""
+    former = (old for old, present in present_names().items() if present == name)
+    return last_records(database(), (name, *former), limit)
+
+
+def latest(names: Collection[str] | None = None) -> dict[str, Change]:
+    """The last change of each name, as far as the history goes back.
+
+    It includes changes under the former names of a setting. Maintenance is not a change.
+    """
+    if names is not None and len(names) == 1:  # without a look at each of its older changes
+        return {name: change for name in names for change in recent(name, 1)}
+    present = {old: name for old, name in present_names().items() if names is None or name in names}
+    made = _rows().exclude(origin=Origin.MAINTENANCE)
+    rows = made.filter(~Exists(made.filter(name=OuterRef("name"), index__gt=OuterRef("index"))))
+    if names is not None:
+        rows = rows.filter(name__in={*names, *present})
+    found: dict[str, Change] = {}
+    for change in _found(rows):  # the newest first
+        found.setdefault(present.get(change.name, change.name), change)
+    return found
+
+
+def plans(
+    *,
+    names: Collection[str] | None = None,
+    after_index: int | None = None,
+    before_index: int | None = None,
+) -> Iterator[Plan]:
+    """What was planned and cancelled, newest first, with only the values of `names`."""
+    rows = PlanRecord.objects.using(database()).filter(index__gt=after_index or 0)
+    if before_index is not None:
+        rows = rows.filter(index__lt=before_index)
+    for plan in plans_of(rows):
+        texts = under_present_names(plan.values).items()
+        if values := {name: text for name, text in texts if names is None or name in names}:
+            yield replace(plan, values=values)
+
+
+def temporary_changes() -> list[Plan]:
+    """Where the latest temporary values were planned, or made to last; newest first."""
+    rows = PlanRecord.objects.using(database()).filter(expires_at__isnull=False)
+    return list(plans_of(rows[:SEARCHED_TEMPORARY_CHANGES]))
+
+
+def were_temporary(texts: Mapping[str, str], among: Iterable[Plan]) -> set[str]:
+    """The settings whose given text was temporary the last time that they had it."""
+    made_lasting, candidates = set(), defaultdict(list)
+    for plan in among:
+        if plan.is_cancelled:
+            made_lasting.add(plan.schedule_id)
+            continue
+        for name, text in under_present_names(plan.values).items():
+            if name in texts and state_in(name, text).has_value_of(state_in(name, texts[name])):
+                candidates[name].append(plan)
+    found = set()
+    for name, planned in candidates.items():
+        last = _last_change_to(state_in(name, texts[name]))
+        if last and last.index not in made_lasting and any(_has_made(p, last) for p in planned):
+            found.add(name)
+    return found
+
+
+def _last_change_to(wanted: SettingState) -> Change | None:
+    """The last change that set this value. Switching off and resuming do not count."""
+    for change in recent(wanted.name, SEARCHED_CHANGES):
+        old, new = before_and_after(change)
+        if new.has_value_of(wanted) and old.is_off == new.is_off:
+            return change
+    return None
+
+
+def _has_made(plan: Plan, change: Change) -> bool:
+    if plan.apply_at is None or plan.expires_at is None:
+        return change.index == plan.index
+    is_then = plan.apply_at <= change.note.changed_at < plan.expires_at
+    return is_then and change.note.origin == Origin.SCHEDULE
+
+
+def under_present_names(texts: Mapping[str, str | None]) -> dict[str, str | None]:
+    """The texts of one change, by current name. A value wins over the reset of a former name."""
+    present = present_names()
+    found: dict[str, str | None] = {}
+    for stored_name, text in texts.items():
+        name = present.get(stored_name, stored_name)
+        found[name] = found.get(name) or text
+    return found
+
+
+def index_at(moment: datetime) -> int:
+    """The index of the last change up to that time; 0 before the first one that is known."""
+    found = _rows().filter(changed_at__lte=moment.timestamp()).aggregate(last=Max("index"))
+    return found["last"] or 0
+
+
+def oldest_index() -> int:
+    """The first index for which the history knows what was set."""
+    return _known_indexes()[0]
+
+
+def _known_indexes() -> tuple[int, int]:
+    """`oldest_index`, and the last index that is applied."""
+    latest = stored_version(database())
+    # Only the oldest changes are ever forgotten, and none of the last HISTORY_ENTRIES entries.
+    certain = latest - HISTORY_ENTRIES
+    if certain <= 0:
+        return 0, latest
+    first = ChangeRow.objects.using(database()).aggregate(first=Min("index"))["first"]
+    return certain if first is None else min(certain, int(first) - 1), latest
+
+
+def texts_at(index: int) -> Texts:
+    """What was set after the entry at `index`. Raises HistoryUnavailableError."""
+    return {name: text for name, (text, _, _) in _states_at(index).items() if text is not None}
+
+
+def difference(from_index: int, to_index: int) -> dict[str, tuple[str | None, str | None]]:
+    """The names that differ between two indexes, with both texts."""
+    before, after = texts_at(from_index), texts_at(to_index)
+    return {
+        name: (before.get(name), after.get(name))
+        for name in sorted(before.keys() | after.keys())
+        if before.get(name) != after.get(name)
+    }
+
+
+def undoing(index: int) -> Reversal:
+    """What undoes the changes of the entry at `index`.
+
+    If the expected index of a name is not `index`, this would override a later change.
+    """
+    oldest, latest = _known_indexes()
+    if not oldest < index <= latest:
+        raise _unavailable(index)
+    present = present_names()
+    names = {
+        present.get(change.name, change.name) for change in _found(_rows().filter(index=index))
+    }
+    states = _states_at(index - 1).items()
+    return _reversal(
+        {key: each for key, each in states if present.get(key, key) in names}, index - 1
+    )
+
+
+def restoring(index: int) -> Reversal:
+    """What brings everything back to how it was after the entry at `index`."""
+    return _reversal(_states_at(index), index)
+
+
+def scheduled() -> list[Scheduled]:
+    """What is going to change, the next one first, under the present names of the settings.
+
+    The end of a temporary change leaves out the settings that were changed again since.
+    """
+    return schedule_of(None)
+
+
+def schedule_of(stored: Mapping[str, ValueRecord] | None) -> list[Scheduled]:
+    """Like `scheduled`. It saves a query if the stored values are loaded already."""
+    rows = [(each, read_scheduled(each)) for each in whole_schedule(database())]
+    pending = [each for each, kind in rows if not isinstance(kind, ChangeRequest)]
+    has_ends = any(isinstance(kind, TemporaryEnd) for _each, kind in rows)
+    present = present_names()
+    if not (has_ends or any(each.values.keys() & present.keys() for each in pending)):
+        return pending
+    if stored is None or present:  # a caller may have listed renamed settings under both names
+        stored = stored_settings(database())[1]
+    state = State(dict(stored), {}, {row.schedule_id: row for row in pending})
+    renamed = {name: declared()[name].renamed_from for name in present.values()}
+    state = rewritten(state, Rewrite("", renamed=renamed))
+    found = [replace(each, values=state.still_wanted(each)) for each in state.scheduled.values()]
+    return [each for each in found if each.values]
+
+
+def _reversal(states: NameStates, index: int) -> Reversal:
+    """The changes that give each name the text that it had at `index`."""
+    found = sorted(_by_present_name(states).items())
+    differing = [(name, text, at) for name, (text, present, at) in found if text != present]
+    if older := [name for name, _, at in differing if 0 < at <= index]:
+        # These were last set before `index`, so only maintenance has changed their text. Leave them
+        # alone, unless the history shows a later change: a temporary value may have hidden them.
+        changed = {name for name, change in latest(older).items() if change.index > index}
+        differing = [each for each in differing if each[0] not in older or each[0] in changed]
+    texts = {name: text for name, text, _ in differing if text is not None}
+    reset = tuple(name for name, text, _ in differing if text is None)
+    return texts, reset, {name: at for name, _, at in differing}
+
+
+def _by_present_name(states: NameStates) -> NameStates:
+    """The states by current name. For a renamed setting, the name with a value counts."""
+    found = dict(states)
+    for name, setting in declared().items():
+        known = [found.pop(each) for each in (name, *setting.renamed_from) if each in found]
+        if known:
+            then = next((text for text, _, _ in known if text is not None), None)
+            present = next(((text, at) for _, text, at in known if text is not None), (None, 0))
+            found[name] = (then, *present)
+    return found
+
+
+def _states_at(index: int) -> NameStates:
+    """The state of each name after the entry at `index`.
+
+    One query reads the current values and the first later change of each name, so no entry can be
+    applied in between.
+    """
+    later = _rows().filter(index__gt=index)
+    earlier = later.filter(name=OuterRef("name"), index__lt=OuterRef("index"))
+    first = later.filter(~Exists(earlier)).order_by()
+    values = StoredValue.objects.using(database()).order_by()
+    found = values.values_list("name", "text", "index", Value(value=False)).union(
+        first.values_list("name", "old_text", "index", Value(value=True)), all=True
+    )
+    then: dict[str, str | None] = {}
+    present: dict[str, tuple[str | None, int]] = {}
+    for name, text, at, is_old in found:
+        if is_old:
+            then[name] = text
+        else:
+            present[name] = (text, at)
+    # Checked last: entries that are applied meanwhile can only remove history.
+    oldest, latest = _known_indexes()
+    if not oldest <= index <= latest:
+        raise _unavailable(index)
+    return {
+        name: (then.get(name, present.get(name, (None, 0))[0]), *present.get(name, (None, 0)))
+        for name in then.keys() | present.keys()
+        if not is_internal(name)
+    }
+
+
+def _unavailable(index: int) -> HistoryUnavailableError:
+    return HistoryUnavailableError(index, *_known_indexes())
+
+
+def _found(rows: QuerySet[ChangeRow]) -> list[Change]:
+    return list(records_of(rows))
+
+
+def _rows() -> QuerySet[ChangeRow]:
+    """The changes of settings, and restores of the cluster."""
+    is_shown = ~Q(name__startswith=INTERNAL) | Q(name=AUDIT_NAME)
+    return ChangeRow.objects.using(database()).filter(is_shown)
+
+
+def database() -> str:
+    """The alias of the node's database. Raises NoTestDatabaseError."""
+    alias = get_config().database
+    refuse_real_database(alias)
+    return alias

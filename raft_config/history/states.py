@@ -1,0 +1,76 @@
+"""The current `SettingState` of this node's settings, with one query for any number of them."""
+
+from __future__ import annotations
+
+import time
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import replace
+
+from ..conf import get_config
+from ..live.cache import latest
+from ..live.setting_state import SettingState, state_of
+from ..node.node import get_node
+from ..process.refresher import refresher_of
+from ..schema import declared, present_names
+from ..state_machine import ChangeRequest, Pending, Value, read_scheduled
+from ..storage.local.version_file import VERSION
+from ..storage.rows import whole_schedule
+from . import records
+from .forecast import Timeline, timeline_of
+
+
+def current_states(
+    names: Iterable[str] | None = None, stored: Mapping[str, Value] | None = None
+) -> dict[str, SettingState]:
+    """The states of `names`, or of all settings. `stored` replaces the current values."""
+    stored = latest().stored if stored is None else stored
+    present, about = present_names(), defaultdict(list)
+    for each in pending():
+        touched = each.names if isinstance(each, ChangeRequest) else each.texts
+        for name in {present.get(name, name) for name in touched}:
+            about[name].append(each)
+    wanted = declared() if names is None else names
+    return {name: state_of(name, stored, about.get(name, ())) for name in wanted}
+
+
+def current_state(name: str) -> SettingState:
+    return current_states([name])[name]
+
+
+def timeline(name: str) -> Timeline:
+    """From when until when visitors get which value of a setting. Raises KeyError.
+
+    Each of its `spans` has a `start` (None for now), an `end` (None for never), and the value in
+    `state.in_force`.
+    """
+    if name not in declared():
+        raise KeyError(name)
+    return timeline_of(current_state(name), get_node().clock())
+
+
+def may_be_scheduled(names: Collection[str]) -> bool:
+    """False if nothing is scheduled for these settings. Cached across a series of writes."""
+    recent, refresher = get_node().storage.recent, refresher_of(get_config())
+    token, version = refresher.token(), refresher.file.words[VERSION]
+    known_token, known_version, scheduled = recent.scheduled_names
+    is_later = 0 < known_version < version
+    if token != known_token and not (
+        is_later and recent.has_same_schedules(known_version, version)
+    ):
+        present, rows = present_names(), whole_schedule(records.database())
+        scheduled = frozenset(present.get(name, name) for each in rows for name in each.values)
+    recent.scheduled_names = token, version, scheduled
+    return not scheduled.isdisjoint(names)
+
+
+def pending() -> list[Pending]:
+    """The schedule, the next one first. A request expires on time, even if no driver runs."""
+    found: list[Pending] = []
+    for each in map(read_scheduled, whole_schedule(records.database())):
+        if not isinstance(each, ChangeRequest):
+            found.append(each)
+        elif each.deadline > time.time():
+            texts = records.under_present_names(each.texts)
+            found.append(replace(each, texts=dict(sorted(texts.items()))))
+    return found

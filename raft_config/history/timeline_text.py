@@ -1,0 +1,183 @@
+"""A timeline in sentences, and as JSON. All interfaces say these, each in its own `Wording`."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Sequence
+from datetime import datetime, timezone
+from itertools import pairwise
+from typing import Any, Final, NamedTuple
+
+from django.utils.text import Truncator
+from django.utils.timezone import get_current_timezone
+from django.utils.translation import gettext as _
+
+from ..live.setting_state import SettingState, state_in
+from ..schema import Conditional, display
+from ..schema.formatting import json_value
+from .forecast import Span, Timeline
+
+MAX_QUOTED: Final = 120
+MAX_SPANS: Final = 12
+"""The most spans in a sentence; a thousand changes may be scheduled."""
+
+
+def _local_time(at: float) -> str:
+    return datetime.fromtimestamp(at, get_current_timezone()).isoformat(timespec="seconds")
+
+
+def _one_line(text: str) -> str:
+    return Truncator(" ".join(text.split())).chars(MAX_QUOTED)
+
+
+class Wording(NamedTuple):
+    """How an interface formats a time, and a value within a sentence."""
+
+    time: Callable[[float], str] = _local_time
+    value: Callable[[str], str] = _one_line
+    lists_conditions: bool = True
+
+    def quoted(self, state: SettingState) -> str:
+        """The value with its conditions, as it is when the setting is on. Secrets are masked."""
+        if state.setting and state.conditional and not self.lists_conditions:
+            return _("%s with conditions") % self._quote(display(state.setting, state.value))
+        return self._quote(state.in_words)
+
+    def served(self, state: SettingState) -> str:
+        """What visitors get in this state."""
+        if state.setting and (state.is_off or state.setting.is_from_environment):
+            value = self._quote(display(state.setting, state.in_force))
+            return _("%s (switched off)") % value if state.is_off else value
+        if state.rollout:
+            return _("the roll-out of %s") % self.quoted(state_in(state.name, state.rollout.value))
+        return self.quoted(state)
+
+    def period(self, start: float | None, end: float | None) -> dict[str, str]:
+        """Both times, for a sentence with `start` and `end`."""
+        return {"start": self.time(start) if start else "", "end": self.time(end) if end else ""}
+
+    def _quote(self, text: str) -> str:
+        shown = self.value(text)
+        return _("“%s”") % shown if " " in shown else shown
+
+
+PLAIN: Final = Wording()
+
+
+def timeline_in_words(timeline: Timeline, wording: Wording = PLAIN) -> str:
+    """Such as "FEE is 5 until Friday, then 0 until Monday, then 5."."""
+    parts = [
+        _("%(value)s until %(end)s") % {"value": value, "end": wording.time(span.end)}
+        if span.end
+        else value
+        for span in timeline.spans[:MAX_SPANS]
+        for value in [wording.served(span.state)]
+    ]
+    parts += ["…"] if timeline.spans[MAX_SPANS:] else []
+    text = _("%(name)s is %(spans)s.") if parts[1:] else _("%(name)s stays %(spans)s.")
+    return text % {"name": timeline.name, "spans": _(", then ").join(parts)}
+
+
+def changes_in_words(timeline: Timeline, wording: Wording, limit: int = 3) -> str:
+    """What follows the present value, such as "20 from Friday until Monday"; "" if nothing does."""
+    spans, parts = timeline.spans, []
+    for before, span in pairwise(spans):
+        facts = {"value": wording.served(span.state), "at": wording.time(span.start or 0)}
+        if not span.is_return:
+            parts.append(_("%(value)s from %(at)s") % facts)
+        elif before is spans[0]:
+            parts.append(_("until %(at)s, then %(value)s") % facts)
+        elif span.state.has_value_of(spans[0].state):
+            parts[-1] = _("%(plan)s until %(at)s") % {**facts, "plan": parts[-1]}
+        else:
+            parts.append(_("%(value)s from %(at)s") % facts)
+    return "; ".join([*parts[:limit], *(["…"] if parts[limit:] else [])])
+
+
+class Segment(NamedTuple):
+    """A span, as a bar draws it."""
+
+    value: str
+    start: str
+    width: int
+    """From 1 to 3: a flash sale must stay readable beside a month."""
+    is_planned: bool
+
+
+def bar_of(timeline: Timeline, wording: Wording) -> list[Segment]:
+    """The segments of a bar; none if visitors get the same all the time."""
+    spans, brief = timeline.spans[:MAX_SPANS], wording._replace(lists_conditions=False)
+    lengths = [span.end - (span.start or time.time()) if span.end else 0 for span in spans]
+    return [
+        Segment(
+            brief.served(span.state),
+            _("from %s") % wording.time(span.start) if span.start else _("now"),
+            1 + round(2 * max(length, 0) / max(*lengths, 1)),
+            bool(span.schedule_id),
+        )
+        for span, length in zip(spans, lengths, strict=True)
+        if spans[1:]
+    ]
+
+
+def gaps_in_words(plan: Span, gaps: Sequence[Span], wording: Wording) -> str:
+    """Why a value does not hold for the whole time that was asked for; "" if it does."""
+    if not gaps:
+        return ""
+    lost_from = gaps[-1].start
+    for gap in reversed(gaps):  # the beginning of the last run of gaps
+        lost_from = gap.start if gap.end == lost_from else lost_from
+    facts = {"name": plan.state.name, "value": wording.quoted(plan.state)}
+    if plan.until and gaps[-1].end != plan.until:
+        text = _("The value %(value)s of %(name)s is interrupted from %(start)s until %(end)s.")
+        facts |= wording.period(gaps[0].start or plan.start, gaps[-1].end)
+    elif lost_from is None:
+        text = _("The value %(value)s of %(name)s was to last until %(end)s, but ends now.")
+        facts |= wording.period(None, plan.until)
+    elif lost_from == plan.start:
+        text = _("The value %(value)s of %(name)s, planned for %(start)s, never takes effect.")
+        facts |= wording.period(plan.start, None)
+    else:
+        text = _("The value %(value)s of %(name)s was to last until %(end)s, but ends %(start)s.")
+        facts |= wording.period(lost_from, plan.until)
+    return without_double_stop(text % facts)
+
+
+def asked_period_in_words(start: float | None, end: float | None, wording: Wording) -> str:
+    """The times of a change. This does not promise that its value holds."""
+    if not end:
+        text = _("Planned from %(start)s.")
+    else:
+        text = _("Planned from %(start)s until %(end)s.") if start else _("Planned until %(end)s.")
+    return without_double_stop(text % wording.period(start, end))
+
+
+def without_double_stop(sentence: str) -> str:
+    """For a sentence that ends with a time such as "8 p.m."."""
+    return sentence[:-1] if sentence.endswith("..") else sentence
+
+
+def timeline_data(timeline: Timeline) -> list[dict[str, Any]]:
+    """The spans for the API and --json. Secrets are masked."""
+    return [
+        {"start": _utc(span.start), "end": _utc(span.end), **_served_data(span.state)}
+        for span in timeline.spans
+    ]
+
+
+def _served_data(state: SettingState) -> dict[str, Any]:
+    if state.setting is None:
+        return {"value": None}
+    value = json_value(state.setting, state.in_force)
+    has_conditions = isinstance(state.in_force, Conditional) and not state.setting.is_secret
+    data: dict[str, Any] = dict(value) if has_conditions else {"value": value}
+    if state.is_off:
+        data["switched_off"] = True
+    elif state.rollout:
+        new = state_in(state.name, state.rollout.value)
+        data["rolls_out"] = json_value(state.setting, new.value)
+    return data
+
+
+def _utc(at: float | None) -> str | None:
+    return None if at is None else datetime.fromtimestamp(at, timezone.utc).isoformat()

@@ -1,0 +1,180 @@
+"""Calls the listeners of changes in this process: `config_changed`, and each setting's `on_change`.
+
+In the process that makes a change, they are called before the write returns. In every other
+process, the refresher's worker calls them. Watching starts with the first request or read, and
+earlier changes are not reported. A forked child goes on from what its parent has announced.
+"""
+
+from __future__ import annotations
+
+import logging
+import threading
+from collections.abc import Mapping
+from typing import Any, Final
+
+from ..compat import has_receivers
+from ..conf import get_config
+from ..exceptions import ConfigurationError
+from ..live.cache import latest
+from ..live.tracebacks import hides_secrets
+from ..live.value_set import Loaded
+from ..live.visitors import visiting
+from ..process.connections import own_connections
+from ..process.forks import on_fork
+from ..process.queries import query_committed
+from ..process.refresher import Refresher, refresher_of
+from ..process.worker import TURN_SECONDS
+from ..schema import declared, for_everybody, listeners, own, present_names
+from ..schema.declarations import has_on_change
+from ..schema.resolution import is_same_given
+from ..signals import config_changed
+
+logger = logging.getLogger("raft_config")
+
+MAX_RECORDS: Final = 10_000
+"""How many changes of the history are searched for who made them."""
+
+
+class Watcher:
+    """One per process."""
+
+    def __init__(self) -> None:
+        self._lock = threading.RLock()
+        self._refresher: Refresher | None = None
+        """The refresher whose worker calls the listeners; None while not listening."""
+        self._announced: Loaded | None = None
+        """The values that were last announced to the listeners."""
+        self._failures = 0
+
+    def listen(self, **_: Any) -> None:
+        """Watch from now on, if there are listeners. Calling it again does nothing."""
+        try:
+            if self._refresher or not (has_on_change() or has_receivers(config_changed)):
+                return
+            refresher = refresher_of(get_config())
+        except ConfigurationError:  # the checks report it; no page should fail
+            return
+        # Set `_refresher` before loading, which calls `listen` again. Clear `_announced`, so that
+        # other threads do not compare with old values.
+        self._announced, self._refresher = None, refresher
+        self._announced = latest()
+        refresher.worker.add(self._announce_news, TURN_SECONDS)
+
+    def forget_parent(self) -> None:
+        """After a fork: the thread that held the lock may not exist in this process."""
+        self._lock = threading.RLock()
+
+    def stop(self) -> None:
+        """Stop watching, until `listen` is called again."""
+        if self._refresher:
+            self._refresher.worker.remove(self._announce_news)
+        self._refresher = None
+
+    def announce(self) -> None:
+        """Call the listeners for every change since the last call, if this process listens.
+
+        It raises nothing: the change is made, and a listener's failure must not affect the writer.
+        """
+        if not (refresher := self._refresher):
+            return
+        try:
+            self._announce_all()
+        except ConfigurationError:
+            return  # the checks report it
+        except Exception:
+            self._failures += 1
+            refresher.expire()  # if the database has failed, the next poll says so
+            if self._failures == 2:  # noqa: PLR2004 - the first may be a connection that was cut
+                logger.exception(
+                    "Listeners of changed settings could not be called; this is tried again"
+                )
+        else:
+            self._failures = 0
+
+    @hides_secrets
+    def _announce_all(self) -> None:
+        with self._lock, visiting(None):  # in the order of the log, and alike in each process
+            before, now = self._announced, latest()
+            if now is before or not now.is_complete:
+                return
+            changed = _changes(before, now) if before else []
+            self._announced = now
+            for facts in changed:
+                _call_listeners(facts)
+
+    def _announce_news(self) -> None:
+        now = latest()
+        if now is not self._announced and now.is_complete and now.refresher.problem is None:
+            with own_connections(get_config().database):
+                self.announce()
+
+
+def _changes(before: Loaded, now: Loaded) -> list[dict[str, Any]]:
+    """The arguments for listeners, for each setting with another value or other conditions.
+
+    Changes are found by comparing values, because a restored backup or a loaded dump replaces the
+    history too. The history is used only to say who made each change.
+    """
+    from .records import changes  # noqa: PLC0415 - only needed for listeners
+
+    pairs = {
+        name: (_given(before, name), _given(now, name))
+        for name in now.declared
+        if before.stored_value(name) != now.stored_value(name)
+    }
+    pairs = {name: pair for name, pair in pairs.items() if not is_same_given(*pair)}
+    if not pairs:
+        return []
+    records = query_committed(
+        get_config(),
+        lambda: changes(
+            after_index=before.version, before_index=now.version + 1, limit=MAX_RECORDS
+        ),
+    )
+    present = present_names()
+    last = {present.get(each.name, each.name): each for each in reversed(records)}
+    found = []
+    for name, (old, new) in pairs.items():
+        change = last.get(name)
+        found.append(
+            {
+                "name": name,
+                "old_value": for_everybody(old),
+                "new_value": for_everybody(new),
+                "index": change.index if change else now.version,
+                "user": change.note.user if change else "",
+                "comment": change.note.comment if change else "",
+                "origin": change.note.origin if change else "restore",
+            }
+        )
+    return sorted(found, key=lambda each: each["index"])
+
+
+def _given(loaded: Loaded, name: str) -> Any:
+    """The value with its conditions. A test may have declared or renamed the setting since."""
+    setting = declared()[name]
+    known = next((each for each in (name, *setting.renamed_from) if each in loaded.values), None)
+    return setting.default if known is None else loaded.conditional.get(known, loaded.values[known])
+
+
+def _call_listeners(facts: Mapping[str, Any]) -> None:
+    def own_facts() -> dict[str, Any]:
+        return {name: own(fact) for name, fact in facts.items()}
+
+    config_changed.send_robust(Watcher, **own_facts())
+    name = facts["name"]
+    try:
+        calls = listeners(name)
+    except ConfigurationError as error:
+        logger.error("The on_change of %s cannot be called: %s", name, error)  # noqa: TRY400 - no bug
+        return
+    for call in calls:
+        try:
+            call(**own_facts())
+        except Exception:  # noqa: PERF203 - the others are called all the same
+            logger.exception("A listener of %s failed; the change stands", name)
+
+
+watcher: Final = Watcher()
+"""The watcher of this process."""
+on_fork(in_child=watcher.forget_parent)

@@ -1,8 +1,0 @@
-"""Settings as a file: to keep, to compare, or to bring to another cluster.
-
-    bytes  -- file_formats -->  names and values as given  -- import_export -->  a plan
-                                (settings_file)
-
-A file never decides what a value means: its setting does. What could be read in two ways is refused
-with its line, and if one value is not valid, nothing is imported.
-"""

@@ -1,0 +1,119 @@
+"""A roll-out as it is stored, and the conditions of its steps."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass, replace
+from typing import Any, Final
+
+from django.utils.translation import gettext as _
+
+from ..core.encoding import dump_json
+from ..exceptions import InvalidCommandError, noop
+from ..schema import Conditional
+from ..schema.conditions.conditional import ALL, Condition, parse_condition
+from ..schema.strict_json import is_same_value, parse_typed, with_rollout
+
+MIN_REQUESTS: Final = 100
+
+_UNITS: Final = {"d": 86400, "h": 3600, "m": 60, "s": 1}
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """Who gets the new value next, and for how long at least."""
+
+    condition: str
+    seconds: int
+
+    @property
+    def duration(self) -> str:
+        """As it is typed: 90m, 1d."""
+        unit = next(unit for unit, seconds in _UNITS.items() if self.seconds % seconds == 0)
+        return f"{self.seconds // _UNITS[unit]}{unit}"
+
+
+@dataclass(frozen=True, slots=True)
+class Rollout:
+    """What is rolled out, in which steps, and how far it is."""
+
+    id: str
+    value: str
+    """The stored text of the new value."""
+    before: str | None
+    """The stored text that a take-back restores; None if the setting was not set."""
+    steps: tuple[Step, ...]
+    step: int = 0
+    """The index of the current step, from 0."""
+    is_paused: bool = False
+    has_guard: bool = True
+    min_requests: int = MIN_REQUESTS
+    """How many requests each of the two values needs before a guarded step may pass."""
+    defers_evidence: bool = False
+    """Whether a step may leave the evidence to the next one; see `shares.can_defer`.
+
+    Release 0.1.0 ignores this field and the next, and drops them if it changes the roll-out. Each
+    step then needs evidence, which is the stricter rule.
+    """
+    deferred_steps: tuple[int, ...] = ()
+    """The indexes of the steps that have ended with too few requests to judge."""
+
+    def added_to(self, text: str) -> str:
+        return with_rollout(text, json.loads(dump_json(self)))
+
+    @property
+    def is_at_last_step(self) -> bool:
+        return self.step == len(self.steps) - 1
+
+    def is_finished_by(self, text: str | None) -> bool:
+        """Whether this stored text follows its last step: everybody has the new value."""
+        has_value = text is not None and is_same_value(parse_typed(text), parse_typed(self.value))
+        return self.is_at_last_step and has_value
+
+    @property
+    def step_in_words(self) -> str:
+        return _("Step %(number)d of %(count)d: %(condition)s") % {
+            "number": self.step + 1,
+            "count": len(self.steps),
+            "condition": self.steps[self.step].condition,
+        }
+
+
+def widened(present: Conditional, condition: str, value: Any) -> Conditional:
+    """Give the value to the visitors of this condition too. Raises InvalidCommandError.
+
+    Conditions for other values stay, and come first. Nobody who has the new value loses it.
+    """
+    kept, new = finished(present, value).cases, parse_condition(condition)
+    reached = [parse_condition(text) for text, _value in present.cases[len(kept) :]]
+    covered = [each for each in reached if covers(new, each)]
+    if new.share not in (None, ALL) and sum(each.share or 0 for each in covered) > (new.share or 0):
+        # Shares add up, so a visitor who matches several may lie beyond the new share. Replace only
+        # the shares with the same comparisons, or that visitor would lose the new value.
+        covered = [each for each in covered if {*each.comparisons} == {*new.comparisons}]
+    reached = [each for each in reached if each not in covered]
+    for each in reached:
+        if covers(each, new):
+            raise InvalidCommandError(
+                noop("The step “%(step)s” reaches nobody new after “%(before)s”. Leave it out."),
+                step=new,
+                before=each,
+            )
+    # Shares come last: those whom another condition chooses are in neither group of the guard.
+    ordered = sorted([*reached, new], key=lambda each: each.share is not None)
+    return replace(present, when=[*kept, *((str(each), value) for each in ordered)])
+
+
+def finished(present: Conditional, value: Any) -> Conditional:
+    """The value for everybody else, without the conditions that no longer make a difference."""
+    cases = list(present.cases)
+    while cases and repr(cases[-1][1]) == repr(value):  # as text, because True == 1
+        cases.pop()
+    return replace(present, value=value, when=cases)
+
+
+def covers(wide: Condition, narrow: Condition) -> bool:
+    """Whether `wide` holds for every visitor for whom `narrow` does."""
+    is_larger = (wide.share or ALL) >= (narrow.share or ALL)
+    is_alike = wide.share in (None, ALL) or wide.share_of == narrow.share_of
+    return is_larger and is_alike and {*wide.comparisons} <= {*narrow.comparisons}

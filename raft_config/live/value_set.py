@@ -1,0 +1,113 @@
+"""The values of all settings at one version. They never change: `cache` replaces them whole."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from django.utils.translation import gettext as _
+
+from ..conf.translation import localized_message
+from ..process.refresher import Refresher
+from ..schema import Conditional, SchemaError, Setting, stored_name_of
+from ..schema.resolution import declared_salt
+from ..schema.strict_json import ROLLOUT
+from ..state_machine import Value
+from .visitors import current_visitor, value_for_visitor
+
+
+class ValuesForVisitor(dict[str, Any]):
+    """The current values. Conditional ones are left out, and resolved per visitor on each read."""
+
+    def __init__(self, values: Mapping[str, Any], conditional: Mapping[str, Conditional]) -> None:
+        super().__init__((name, each) for name, each in values.items() if name not in conditional)
+        self._conditional = conditional
+
+    def __missing__(self, name: str) -> Any:
+        conditional, visitor = self._conditional[name], current_visitor.get()
+        return (value_for_visitor if visitor is None else visitor.value_of)(name, conditional)
+
+
+@dataclass(frozen=True, slots=True, eq=False, repr=False)
+class Loaded:
+    """The values in force at one version. Its repr shows none, because some may be secret."""
+
+    refresher: Refresher
+    words: Any
+    """The shared memory that had the token when this was loaded."""
+    token: int
+    version: int
+    """last_applied of these values."""
+    declared: Mapping[str, Setting]
+    stored: Mapping[str, Value]
+    """All stored values, also under names that are not declared."""
+    values: Mapping[str, Any]
+    """The value of every declared setting, for everybody."""
+    is_complete: bool = True
+    """False if the database did not answer, and these are the declared defaults."""
+    conditional: Mapping[str, Conditional] = field(default_factory=dict)
+    """The settings that have other values for some visitors."""
+    unreadable: Mapping[str, SchemaError] = field(default_factory=dict)
+    """The settings that have their default because their stored value cannot be read, and why."""
+    off: Mapping[str, Any] = field(default_factory=dict)
+    """The settings that are switched off, each with what resuming brings back."""
+    for_visitor: Mapping[str, Any] = field(init=False)
+    """`values`, but with those of the current visitor where there are conditions."""
+
+    def __post_init__(self) -> None:
+        read = {name: self.as_read(name, each) for name, each in self.conditional.items()}
+        found = ValuesForVisitor(self.values, read) if read else self.values
+        object.__setattr__(self, "for_visitor", found)
+
+    @property
+    def age_seconds(self) -> float:
+        """The time since the database last confirmed the values; infinite for the defaults."""
+        return self.refresher.age_seconds if self.is_complete else math.inf
+
+    def as_read(self, name: str, conditional: Conditional) -> Conditional:
+        """The conditions as requests read them: wrapped for counting, if a roll-out is watched."""
+        stored = self.stored_value(name)
+        if stored is None or f'"{ROLLOUT}":' not in stored.text:
+            return conditional
+        from ..rollouts.counting import counted  # noqa: PLC0415 - only during a roll-out
+
+        return counted(name, conditional, stored.text)
+
+    def stored_value(self, name: str) -> Value | None:
+        """The stored value of a declared setting, even if it is under a former name."""
+        under = stored_name_of(name, self.stored)
+        return None if under is None else self.stored[under]
+
+    def conditions_of(self, name: str) -> Conditional | None:
+        """The value with its conditions, whether they are in force or switched off."""
+        found = self.off.get(name, self.conditional.get(name))
+        return found if isinstance(found, Conditional) else None
+
+    def salt_for(self, name: str, value: Conditional) -> str:
+        """The salt for these conditions. Reusing the current one keeps visitors in their shares."""
+        present = self.conditions_of(name)
+        return value.salt or (present and present.salt) or declared_salt(name)
+
+    def has_switch(self, name: str) -> bool:
+        """Whether there is something to switch off: it is a flag, or has conditions."""
+        is_flag = name in self.declared and self.declared[name].is_flag
+        return is_flag or name in self.conditional or name in self.off
+
+    def exactly(self, name: str, value: Any) -> Any:
+        """What to set so that everybody gets `value`: present conditions are removed."""
+        is_plain = self.conditions_of(name) and not isinstance(value, Conditional)
+        return Conditional(value) if is_plain else value
+
+    def problem_of(self, name: str) -> str:
+        """A sentence about the stored value if it cannot be read, else an empty text."""
+        if name not in self.unreadable:
+            return ""
+        problem = localized_message(self.unreadable[name])
+        return _("The default applies, because the value %s.") % problem
+
+    def index_of(self, name: str) -> int:
+        """The index of the entry that set it last; 0 if it is not set."""
+        stored = self.stored_value(name)
+        return 0 if stored is None else stored.index

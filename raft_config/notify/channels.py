@@ -1,0 +1,241 @@
+"""Delivers a message to each kind of receiver, and interprets the answer."""
+
+from __future__ import annotations
+
+import hmac
+import html
+import json
+import logging
+import re
+import time
+import urllib.request
+from base64 import b64encode
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from email.utils import parseaddr, parsedate_to_datetime
+from http import HTTPStatus
+from inspect import iscoroutinefunction
+from smtplib import SMTPRecipientsRefused, SMTPResponseException
+from typing import Final
+from urllib.error import HTTPError, URLError
+
+from asgiref.sync import async_to_sync
+from django.core.mail import EmailMessage
+from django.utils.encoding import punycode
+from django.utils.translation import gettext as _
+
+from ..compat import send_noting_refusals
+from ..conf import get_config, name_of
+from ..conf.options import Target
+from ..process.connections import close_if_own
+from ..process.forks import fork_gate, on_fork
+from ..process.queries import query_in_thread
+from ..schema.callables import load_callable
+from .messages import Message
+
+logger = logging.getLogger("raft_config")
+
+ANSWER_SECONDS: Final = 15.0
+"""How long a receiver of any kind may take."""
+
+MAX_RUNNING: Final = 3
+"""How many attempts to reach a target may hang. Each keeps a thread, and perhaps a connection."""
+
+MAX_BODY_BYTES: Final = 1_000_000
+"""The largest body of a webhook: less than nginx and Django accept by default."""
+
+SMALL_BODY_BYTES: Final = 20_000
+"""For a webhook that answers 413: the size that Standard Webhooks recommends."""
+
+MAX_CHAT_CHARACTERS: Final = 2000
+"""Discord's limit, which also applies to its Slack-compatible webhooks."""
+
+LONGEST_RETRY_AFTER_SECONDS: Final = 24 * 3600.0
+
+PERMANENT_SMTP_CODES: Final = range(500, 600)
+
+
+@dataclass(frozen=True, slots=True)
+class Outcome:
+    """The result of one attempt. Its texts are stored and shown, so they never contain a URL."""
+
+    problem: str = ""
+    """Why the message has to be sent again; "" if it does not."""
+    retry_after_seconds: float = 0.0
+    """The pause that the receiver has asked for."""
+    is_gone: bool = False
+    """The receiver wants no more messages."""
+    reached: Sequence[str] = ()
+    """The recipients that have the message in spite of the problem."""
+    refused: str = ""
+    """The recipients that will never get it, while others have it."""
+
+
+DELIVERED: Final = Outcome()
+
+_running: Final[dict[str, set[object]]] = {}
+"""The attempts of this process, by target. One that was given up may still run."""
+on_fork(in_child=_running.clear)
+
+
+def deliver(target: Target, message: Message, reached: Sequence[str] = ()) -> Outcome:
+    """Make one attempt, without the recipients that an earlier one has `reached`.
+
+    Only the type of an error is reported, because its message may contain the URL.
+    """
+    running, alias = _running.setdefault(target.name, set()), get_config().database
+    if len(running) >= MAX_RUNNING:
+        return Outcome("earlier attempts have not ended", reached=reached)
+
+    @fork_gate.passing()
+    def attempt() -> Outcome:
+        running.add(attempt)
+        try:
+            return CHANNELS[target.kind](target, message, reached)
+        finally:
+            running.discard(attempt)
+
+    close_if_own(alias)
+    try:
+        # In a thread, because nothing else limits a callable, or a server that answers slowly.
+        return query_in_thread(alias, attempt, ANSWER_SECONDS)
+    except Exception as error:
+        if target.kind == "CALL" and not isinstance(error, TimeoutError):
+            logger.exception("The callable of %s has failed", target.name)
+        cause = error.reason if isinstance(error, URLError) else error
+        return Outcome(
+            type(cause if isinstance(cause, Exception) else error).__name__, reached=reached
+        )
+
+
+# -- over HTTP
+
+
+def _webhook(target: Target, message: Message, _reached: Sequence[str]) -> Outcome:
+    body = message.as_json(MAX_BODY_BYTES)
+    status, outcome = _post(target, body, _signature(target, message, body))
+    if status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE and len(body) > SMALL_BODY_BYTES:
+        body = message.as_json(SMALL_BODY_BYTES)
+        status, outcome = _post(target, body, _signature(target, message, body))
+    return outcome
+
+
+def _signature(target: Target, message: Message, body: str) -> dict[str, str]:
+    """The headers of Standard Webhooks 1.0.0: the id, the time and the body are signed."""
+    now = str(int(time.time()))
+    signed = f"{message.id}.{now}.{body}".encode()
+    signatures = (b64encode(hmac.digest(key, signed, "sha256")).decode() for key in target.keys)
+    headers = {"webhook-id": message.id, "webhook-timestamp": now}
+    return headers | {"webhook-signature": " ".join(f"v1,{each}" for each in signatures)}
+
+
+def _slack(target: Target, message: Message, _reached: Sequence[str]) -> Outcome:
+    def post(text: str) -> tuple[int, Outcome]:
+        plain = {"mrkdwn": False, "unfurl_links": False, "unfurl_media": False}
+        return _post(target, json.dumps({"text": _for_chat(text), **plain}), {})
+
+    status, outcome = post(message.text_within(_fits_in_chat))
+    if status in (HTTPStatus.BAD_REQUEST, HTTPStatus.REQUEST_ENTITY_TOO_LARGE):
+        # If the chat rejects the text, send only the subject, so that later messages are not
+        # blocked.
+        note = _("The chat has refused the rest of this message. See index %d in the history.")
+        status, outcome = post(f"{message.subject}\n{note % message.index}")
+    return outcome
+
+
+def _for_chat(text: str) -> str:
+    """Disable mentions: Slack's begin with "<", and compatible chats accept a plain "@channel"."""
+    text = html.escape(text, quote=False)
+    return re.sub(r"(?i)@(?=(all|channel|everyone|here)\b)", "@\N{ZERO WIDTH SPACE}", text)
+
+
+def _fits_in_chat(text: str) -> bool:
+    """Counted as JavaScript does, where an emoji is two characters."""
+    return len(_for_chat(text).encode("utf-16-le")) <= 2 * MAX_CHAT_CHARACTERS
+
+
+def _post(target: Target, body: str, own_headers: Mapping[str, str]) -> tuple[int, Outcome]:
+    """POST the body; return the status and the outcome. Avoids `requests`, which logs the URL."""
+    headers = {"User-Agent": "raft-config", **dict(target.headers), **own_headers}
+    headers["Content-Type"] = "application/json"
+    request = urllib.request.Request(target.address, body.encode(), headers)  # noqa: S310 - http(s)
+    try:
+        with urllib.request.build_opener(_NoRedirects).open(
+            request, timeout=ANSWER_SECONDS
+        ) as sent:
+            return sent.status, DELIVERED
+    except HTTPError as error:
+        error.close()
+        seconds = _seconds_in(error.headers.get("Retry-After", ""))
+        return error.code, Outcome(f"HTTP {error.code}", seconds, error.code == HTTPStatus.GONE)
+
+
+def _seconds_in(retry_after: str) -> float:
+    """The header has seconds or a date (RFC 9110 §10.2.3); 0 for anything else."""
+    seconds = 0.0
+    if re.fullmatch(r"[0-9]+(\.[0-9]+)?", retry_after.strip()):
+        seconds = float(retry_after)
+    else:
+        with suppress(ValueError, OverflowError):
+            seconds = parsedate_to_datetime(retry_after).timestamp() - time.time()
+    return min(max(0.0, seconds), LONGEST_RETRY_AFTER_SECONDS)
+
+
+class _NoRedirects(urllib.request.HTTPRedirectHandler):
+    """Refuses redirects: the POST would become a GET without a body, and count as delivered."""
+
+    def redirect_request(self, *_arguments: object) -> None:
+        return None
+
+
+# -- by mail
+
+
+def _mail(target: Target, message: Message, reached: Sequence[str]) -> Outcome:
+    """Send a mail. A deferred address is tried again; a refused one does not block the others."""
+    waiting = {_envelope(each): each for each in target.address if _envelope(each) not in reached}
+    if not waiting:
+        return DELIVERED
+    headers = {"Message-ID": f"<{message.id}.{target.name}@raft-config>"}
+    headers["Auto-Submitted"] = "auto-generated"
+    mail = EmailMessage(message.subject, message.text, to=[*waiting.values()], headers=headers)
+    try:
+        # The thread ends just after the attempt is given up.
+        is_sent, refusals = send_noting_refusals(mail, ANSWER_SECONDS * 1.1)
+        if not is_sent:
+            return Outcome("the mail backend has sent nothing", reached=reached)
+        reached = [*reached, *sorted(waiting.keys() - map(_envelope, refusals))]
+    except SMTPRecipientsRefused as error:  # nobody has got it
+        refusals = error.recipients
+    except SMTPResponseException as error:
+        return Outcome(f"SMTP {error.smtp_code}", reached=reached)
+    codes = {_envelope(address): code for address, (code, _text) in refusals.items()}
+    said = ", ".join(f"SMTP {code} for {address}" for address, code in codes.items())
+    if reached and all(code in PERMANENT_SMTP_CODES for code in codes.values()):
+        return Outcome(refused=said)
+    return Outcome(said, reached=reached)
+
+
+def _envelope(address: str) -> str:
+    """Normalise an address: no display name, and the domain in ASCII."""
+    local, _at, domain = parseaddr(address)[1].rpartition("@")
+    return f"{local}@{punycode(domain)}"
+
+
+# -- in this process
+
+
+def _call(target: Target, message: Message, _reached: Sequence[str]) -> Outcome:
+    call = load_callable(target.address, name_of("NOTIFY"))
+    (async_to_sync(call) if iscoroutinefunction(call) else call)(message.as_data())
+    return DELIVERED
+
+
+CHANNELS: Final[Mapping[str, Callable[[Target, Message, Sequence[str]], Outcome]]] = {
+    "WEBHOOK": _webhook,
+    "SLACK": _slack,
+    "MAIL": _mail,
+    "CALL": _call,
+}
+"""By the kind of the target, as in `conf.targets.KINDS`."""

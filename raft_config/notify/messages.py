@@ -1,0 +1,334 @@
+"""What the history says about one entry, for people and for programs. Secrets are masked."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from datetime import datetime, timezone
+from hashlib import sha256
+from typing import Any, Final, cast
+
+from django.db.models import Q, QuerySet
+from django.urls import get_script_prefix
+from django.utils.timezone import localtime
+from django.utils.translation import gettext as _
+
+from ..approvals import requests
+from ..conf import get_config
+from ..conf.options import Target
+from ..conf.site import admin_path, guessed_url
+from ..exceptions import HistoryUnavailableError, noop
+from ..history import records as history
+from ..history.timeline_text import Wording
+from ..live.setting_state import state_in
+from ..models import Change, PlanRecord
+from ..schema import MASK, present_names, setting_of
+from ..schema.formatting import written_text
+from ..state_machine import (
+    AUDIT_NAME,
+    HISTORY_ENTRIES,
+    INTERNAL,
+    REQUEST,
+    ROLLOUTS,
+    ChangeRequest,
+    Note,
+    Origin,
+    Plan,
+    Record,
+    RequestStatus,
+)
+from ..storage.rows import records_of
+from ..writing.consequences import Consequence, Kind
+from .wording import changed_value, coming_value, one_line
+
+PAGE: Final = 20
+"""How many entries are in memory at once."""
+
+MAX_LINES, MAX_WIDTH, MIN_WIDTH = 30, 300, 10
+"""Limits of a message's text: the number of settings, and the characters per name or value."""
+
+TITLES: Final = {
+    "setting.changed": noop("Changed: %s"),
+    "setting.switched_off": noop("Switched off: %s"),
+    "setting.resumed": noop("Resumed: %s"),
+    "rollout.advanced": noop("Roll-out: %s"),
+    "rollout.taken_back": noop("Roll-out taken back: %s"),
+    "rollout.waiting": noop("Roll-out waits: %s"),
+    "request.open": noop("Approval requested: %s"),
+    "request.approved": noop("Request approved: %s"),
+    "request.declined": noop("Request declined: %s"),
+    "request.withdrawn": noop("Request withdrawn: %s"),
+    "request.expired": noop("Request expired: %s"),
+    "schedule.created": noop("Scheduled: %s"),
+    "schedule.cancelled": noop("Scheduled change cancelled: %s"),
+    "schedule.end_cancelled": noop("No longer temporary: %s"),
+    "cluster.restored": noop("All settings were restored or recovered"),
+    "messages.lost": noop("Some notifications were lost: the history no longer has them"),
+    "test": noop("This is a test message"),
+}
+"""The title for each type of message."""
+
+Texts = Sequence[str | None]
+"""A setting's stored texts: the old and the new one, only one that is to come, or none."""
+
+
+@dataclass(frozen=True, slots=True)
+class Message:
+    type: str
+    index: int
+    note: Note
+    changes: Mapping[str, Texts] = field(default_factory=dict)
+    apply_at: float | None = None
+    expires_at: float | None = None
+    request: ChangeRequest | None = None
+    present: Mapping[str, str | None] = field(default_factory=dict)
+    """The texts that were stored at that time, for the changes that are still to come."""
+    consequences: Sequence[Consequence] = ()
+    """What an approval would do, for a request that is still open when the message is sent."""
+
+    @property
+    def id(self) -> str:
+        """The same on every node. After a restore an index is used again, but at another time."""
+        what = f"{self.type} {self.index} {self.note.changed_at!r}"
+        return f"msg_{sha256(what.encode()).hexdigest()[:32]}"
+
+    @property
+    def subject(self) -> str:
+        title = _(TITLES[self.type]).replace("%s", ", ".join(self.changes))
+        return one_line(f"[{get_config().cluster_id}] {title}", MAX_WIDTH)
+
+    @property
+    def text(self) -> str:
+        return self._text(MAX_LINES, MAX_WIDTH)
+
+    def text_within(self, fits: Callable[[str], bool]) -> str:
+        """The text with fewer and shorter lines, until it fits. Who and when always stay."""
+        count, width = MAX_LINES, MAX_WIDTH
+        while not fits(text := self._text(count, width)) and width > MIN_WIDTH:
+            count, width = max(1, count * 2 // 3), width * 2 // 3
+        return text
+
+    def _text(self, count: int, width: int) -> str:
+        """The text with at most `count` settings, and values cut to `width` characters."""
+        lines = [one_line(self.subject, 4 * width)]
+        for name, texts in [*self.changes.items()][:count]:
+            if len(texts) > 1:
+                value = changed_value(name, texts[0], texts[1], width)
+            elif texts:
+                value = coming_value(name, self.present.get(name), texts[0], width)
+            else:
+                continue
+            lines.append(f"{one_line(name, width)}: {value}")
+        # Skip the consequences of the whole change: the title and the facts below cover them.
+        lines += [one_line(each.text, 4 * width) for each in self.consequences if each.name][:count]
+        note, request = self.note, self._request_data() or {}
+        facts = {
+            _("More settings: %s"): max(0, len(self.changes) - count),
+            _("Begins: %s"): self.apply_at and _local(self.apply_at),
+            _("Ends: %s"): self.expires_at and _local(self.expires_at),
+            _("Request: %s"): request and "{number}, {author}: {reason}".format_map(request),
+            _("To cancel: the scheduled change %s"): request.get("cancels"),
+            _("To resume: %s"): ", ".join(request.get("resumes", ())),
+            _("Who: %s"): note.user,
+            _("Why: %s"): note.comment != request.get("reason") and note.comment,
+            _("From: %s"): ", ".join(filter(None, (note.origin, note.node))),
+            _("When: %s"): _local(note.changed_at),
+        }
+        lines += [label % one_line(str(it), 4 * width) for label, it in facts.items() if it]
+        return "\n".join(filter(None, [*lines, request.get("url")]))
+
+    def as_json(self, max_bytes: int) -> str:
+        """The body of a webhook. If it is too large, the largest values are left out."""
+        body = self.as_data()
+        data = body["data"]
+        if len(json.dumps(body)) > max_bytes:
+            data["text"] = self.text_within(lambda text: len(json.dumps(text)) <= max_bytes // 4)
+            data["is_shortened"] = True
+            if len(json.dumps(data["request"])) > max_bytes // 2:
+                data["request"]["consequences"] = []
+        excess = len(json.dumps(body)) - max_bytes
+        for change in sorted(data["changes"], key=lambda each: -len(json.dumps(each))):
+            if excess > 0:
+                excess -= len(json.dumps(change))
+                change.pop("old", None)
+                change.pop("new", None)
+                excess += len(json.dumps(change))
+        while excess > 0 and data["changes"]:  # the names alone are too many
+            excess -= len(json.dumps(data["changes"].pop()))
+        return json.dumps(body)
+
+    def as_data(self) -> dict[str, Any]:
+        """The whole message for programs: the argument of a callable."""
+        changes = [
+            {"name": name, "group": _group(name), "is_reset": None in texts[-1:]}
+            | {
+                key: _json(name, text)
+                for key, text in zip(("new", "old"), texts[::-1], strict=False)
+            }
+            for name, texts in self.changes.items()
+        ]
+        note = self.note
+        data = {"cluster": get_config().cluster_id, "index": self.index, "changes": changes}
+        data |= {"user": note.user, "comment": note.comment, "origin": note.origin}
+        data |= {"apply_at": _iso(self.apply_at), "expires_at": _iso(self.expires_at)}
+        data |= {"node": note.node, "request": self._request_data(), "text": self.text}
+        return {"id": self.id, "type": self.type, "timestamp": _iso(note.changed_at), "data": data}
+
+    def _request_data(self) -> dict[str, Any] | None:
+        if (request := self.request) is None:
+            return None
+        resumes = [name for name in self.changes if request.switch.get(name) is False]
+        data = {"number": request.number, "author": request.note.user, "resumes": resumes}
+        cancels = getattr(request.command, "schedule_id", None)
+        data["consequences"] = [each.as_data() for each in self.consequences[:MAX_LINES]]
+        url = _url_of_request(request.number)
+        return data | {"reason": request.note.comment, "cancels": cancels, "url": url}
+
+
+def next_entries(after: int, limit: int = PAGE) -> list[int]:
+    """The indexes of the next entries in the history, up to one that this node has applied."""
+    # One query, or an entry that is applied in between could hide an earlier one.
+    plans = PlanRecord.objects.using(get_config().database).filter(index__gt=after)
+    changes, planned = (
+        each.order_by().values_list("index", flat=True) for each in (_rows(after), plans)
+    )
+    return list(changes.union(planned).order_by("index")[:limit])
+
+
+def messages(target: Target, after: int, last: int) -> Iterator[Message]:
+    """The messages for this target, in order, for the entries after `after` and up to `last`."""
+    entries: dict[int, list[Record]] = {}
+    for record in records_of(_rows(after).filter(index__lte=last)):
+        entries.setdefault(record.index, []).append(record)
+    plans = {each.index: each for each in history.plans(after_index=after, before_index=last + 1)}
+    # Check this last: entries that are applied meanwhile may trim the history.
+    if after < (oldest := history.oldest_index()) and _is_history_full():
+        first = Change.objects.using(get_config().database).earliest("index")
+        yield Message("messages.lost", oldest, Note(first.changed_at))
+        after = oldest  # plans are kept longer, but the position must not go back
+    for index in sorted(each for each in {*entries, *plans} if each > after):
+        message = _message(entries.get(index, []), plans.get(index))
+        wanted = {
+            name: texts
+            for name, texts in message.changes.items()
+            if target.groups is None or _group(name) in target.groups
+        }
+        if wanted or not message.changes:
+            coming = [name for name, texts in wanted.items() if len(texts) == 1]
+            message = replace(message, changes=wanted, present=_texts_at(index, coming))
+            yield _with_consequences(message)
+
+
+def _with_consequences(message: Message) -> Message:
+    if message.request is None or message.request.status != RequestStatus.OPEN:
+        return message
+    found = requests.consequences_of(message.request.number, wording=Wording(time=_local))
+    names = {"", *message.changes}
+    # A doubtful condition can reveal which users exist, so only the request's page shows it.
+    shown = [each for each in found if each.kind is not Kind.DOUBTFUL_CONDITION]
+    return replace(message, consequences=[each for each in shown if each.name in names])
+
+
+def waiting_messages(target: Target, after: int) -> Iterator[Message]:
+    """Like `messages`, up to the end of the history."""
+    while page := next_entries(after):
+        yield from messages(target, after, page[-1])
+        after = page[-1]
+
+
+def _message(records: Sequence[Record], plan: Plan | None) -> Message:
+    event: Record | Plan = records[0] if records else cast("Plan", plan)
+    if records and records[0].name == AUDIT_NAME:
+        return Message("cluster.restored", event.index, event.note)
+    if records and records[0].name == ROLLOUTS:
+        name = json.loads(str(records[0].new))["waits"]
+        waiting = {present_names().get(name, name): ()}
+        return Message("rollout.waiting", event.index, event.note, waiting)
+    changes: dict[str, Texts] = {}
+    request = None
+    for each in sorted(records, key=lambda each: each.name):
+        if each.name == REQUEST:
+            request = ChangeRequest.from_text(str(each.new))
+            continue
+        name = present_names().get(each.name, each.name)  # a change resets the former names
+        old, new = changes.get(name, (None, None))
+        changes[name] = (old or each.old, new or each.new)
+    if request:
+        command, texts = request.command, history.under_present_names(request.texts)
+        asked = dict.fromkeys(request.switch, ()) | {name: [texts[name]] for name in sorted(texts)}
+        begins, ends = (getattr(command, each, None) for each in ("apply_at", "expires_at"))
+        kind, note = f"request.{request.status}", request.answer or request.note
+        return Message(kind, event.index, note, changes or asked, begins, ends, request)
+    if plan is None or changes:
+        kind, ends = _type_of(changes, event.note), plan.expires_at if plan else None
+        return Message(kind, event.index, event.note, changes, None, ends)
+    kind = "schedule.created"
+    if plan.is_cancelled:
+        kind = "schedule.cancelled" if plan.apply_at else "schedule.end_cancelled"
+    values = {name: [text] for name, text in sorted(plan.values.items())}
+    return Message(kind, plan.index, plan.note, values, plan.apply_at, plan.expires_at)
+
+
+def _type_of(changes: Mapping[str, Texts], note: Note) -> str:
+    switches = {tuple(state_in(name, it).is_off for it in texts) for name, texts in changes.items()}
+    if switches == {(False, True)}:
+        return "setting.switched_off"
+    if switches == {(True, False)}:
+        return "setting.resumed"
+    by_origin: dict[str, str] = {
+        Origin.ROLLOUT: "rollout.advanced",
+        Origin.GUARD: "rollout.taken_back",
+    }
+    return by_origin.get(note.origin, "setting.changed")
+
+
+def _rows(after: int) -> QuerySet[Change]:
+    # A restore sets its record and then removes it. `old_text=None` selects only the first row.
+    is_news = ~Q(name__startswith=INTERNAL) | Q(name__in=(AUDIT_NAME, REQUEST), old_text=None)
+    is_news |= Q(
+        name=ROLLOUTS, origin=Origin.GUARD
+    )  # a step that waits; a take-back does not set it
+    rows = Change.objects.using(get_config().database).filter(is_news, index__gt=after)
+    return rows.exclude(origin=Origin.MAINTENANCE)
+
+
+def _texts_at(index: int, names: Sequence[str]) -> dict[str, str | None]:
+    if not names:
+        return {}
+    with suppress(HistoryUnavailableError):  # the history was trimmed just now
+        return history.under_present_names(history.texts_at(index))
+    return {}
+
+
+def _url_of_request(number: int) -> str | None:
+    """Its page in the admin; None without an admin, or if the site's address is not known."""
+    base = get_config().site_url or guessed_url()
+    path = base and admin_path("storedvalue_request", number=number)
+    return f"{base}/{path.removeprefix(get_script_prefix())}" if path else None
+
+
+def _is_history_full() -> bool:
+    indexes = Change.objects.using(get_config().database).order_by().values("index")
+    return indexes.distinct().count() >= HISTORY_ENTRIES
+
+
+def _group(name: str) -> str | None:
+    setting = setting_of(name)
+    return setting.group_id if setting else None
+
+
+def _json(name: str, text: str | None) -> Any:
+    if text is not None:
+        return written_text(name, text, lambda setting, value: setting.to_json(value))
+    setting = setting_of(name)
+    return setting and (MASK if setting.is_secret else setting.to_json(setting.default))
+
+
+def _iso(at: float | None) -> str | None:
+    return None if at is None else datetime.fromtimestamp(at, timezone.utc).isoformat()
+
+
+def _local(at: float) -> str:
+    return f"{localtime(datetime.fromtimestamp(at, timezone.utc)):%Y-%m-%d %H:%M:%S %Z}"

@@ -1,0 +1,112 @@
+"""Whether this site may send: production must, and a copy on staging must not.
+
+The database alone cannot tell a move from a copy: both are in another place (`storage.home`). The
+site's own settings usually can. So a replicated record lists the sites that have sent, each with
+its place and a digest of its settings.
+
+    the database is             with the settings of such a site   with other settings
+    where it was                sends                              sends, unless it is a clone
+    elsewhere, or restored      sends: it was moved                muted
+    detached                    muted                              muted
+
+A clone of a whole disk keeps its place. It is recognised if it shares neither a SECRET_KEY nor a
+domain with any site of that place: a deploy of production rarely replaces both at once.
+
+A member of a cluster has better evidence, and `node.copies` decides for it.
+"""
+
+from __future__ import annotations
+
+import json
+import uuid
+from collections.abc import Mapping, Sequence
+from typing import Final, NamedTuple
+
+from ..conf import site
+from ..node.node import Node
+from ..state_machine import BOOKMARKS, MUTED, MUTED_UNLESS_MOVED, Bookmark, Value
+from ..storage.database_identity import MOVED, home_of, place_of, set_home
+from ..writing.proposals import send
+
+SITES: Final = f"{BOOKMARKS}*sites"
+"""The record that lists the sites. A target's name cannot contain a star, so they cannot clash."""
+
+KEPT_SITES: Final = 16
+"""How many sites are remembered. Nodes, workers and releases may each have different settings."""
+KEPT_DOMAINS: Final = 20
+
+
+class Site(NamedTuple):
+    place: str
+    key: str
+    """A digest of its SECRET_KEY."""
+    domains: list[str]
+    settings: str
+    """A digest of its hosts, its DEBUG and the addresses of its targets."""
+
+
+def is_muted(node: Node) -> bool:
+    """Whether this site must not send. It only reads the local database, and raises its errors."""
+    stored = node.storage.values([MUTED, SITES])
+    known, here, keys = _sites_in(stored), _this_site(node), site.key_digests()
+    is_known = any(each.key in keys and each.settings == here.settings for each in known)
+    if MUTED in stored and not (stored[MUTED].text == MUTED_UNLESS_MOVED and is_known):
+        return True
+    state = node.storage.load()
+    if state is None or not state.is_alone:
+        return node.copies.is_copy()
+    if of_this_place := [each for each in known if each.place == here.place]:
+        return all(_is_unrelated(each, here, keys) for each in of_this_place)
+    return not is_known and node.copies.is_copy()
+
+
+def is_site_new(node: Node) -> bool:
+    """Whether `remember_site` has something to store."""
+    stored = node.storage.values([MUTED, SITES])
+    return MUTED in stored or _this_site(node) not in _sites_in(stored)
+
+
+def remember_site(node: Node, timeout_seconds: float | None = None) -> None:
+    """Note that this site sends, so that it is recognised after a move. Raises as `send`."""
+    stored, here = node.storage.values([MUTED, SITES]), _this_site(node)
+    known, is_alone = _sites_in(stored), node.state.is_alone
+    if here not in known:
+        # A single node has only one place. Forget the former ones, because a copy may reuse their
+        # inode.
+        sites = [each._replace(place=here.place) if is_alone else each for each in known]
+        kept = [*(each for each in sites if each != here), here][-KEPT_SITES:]
+        text = json.dumps([each._asdict() for each in kept])
+        index = stored[SITES].index if SITES in stored else 0
+        send(Bookmark(uuid.uuid4().hex, SITES, text, index), timeout_seconds)
+    if is_alone and (home := home_of(node.config.database)) not in (here.place, MOVED):
+        set_home(node.config.database, MOVED if home else here.place)  # "": not recorded yet
+    if MUTED in stored:
+        send(Bookmark(uuid.uuid4().hex, MUTED, None, stored[MUTED].index), timeout_seconds)
+
+
+def unmute(node: Node) -> None:
+    """Let this site send, because an operator says so. Raises as `send`."""
+    if node.state.is_alone:
+        set_home(node.config.database, place_of(node.config.database))
+    node.copies.require_original()
+    if is_muted(node) or node.storage.values([SITES]):  # an unused node must stay empty
+        remember_site(node)
+
+
+def _this_site(node: Node) -> Site:
+    targets = sorted(each.digest for each in node.config.notify)
+    domains = sorted(site.domains())[:KEPT_DOMAINS]
+    return Site(
+        place_of(node.config.database), site.key_digests()[0], domains, site.digest(targets)
+    )
+
+
+def _sites_in(stored: Mapping[str, Value]) -> list[Site]:
+    """The sites in the record. Unknown fields, which a later release may add, are ignored."""
+    sites = json.loads(stored[SITES].text) if SITES in stored else []
+    return [Site(*(each[name] for name in Site._fields)) for each in sites]
+
+
+def _is_unrelated(known: Site, here: Site, keys: Sequence[str]) -> bool:
+    has_other_domains = known.domains and here.domains and not {*known.domains} & {*here.domains}
+    return bool(has_other_domains) and known.key not in keys

@@ -1,0 +1,85 @@
+"""Replicated records of how much of the history was sent to each target."""
+
+from __future__ import annotations
+
+import json
+import uuid
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import asdict, dataclass, fields, replace
+
+from ..conf.options import Target
+from ..exceptions import ConflictError, RaftConfigError
+from ..node.node import Node
+from ..state_machine import BOOKMARKS, REWRITE_VERSION, Bookmark
+from ..writing.proposals import send
+from .muting import is_muted, is_site_new, remember_site
+
+
+@dataclass(frozen=True, slots=True)
+class Position:
+    """The record of one target. Times are seconds since the epoch."""
+
+    index: int
+    """The target has had the history up to here."""
+    busy_until: float = 0.0
+    """Nobody else sends before then: a process is sending, or the last attempt has failed."""
+    failures: int = 0
+    problem: str = ""
+    """What went wrong, without the address; "" during an attempt."""
+    retry_after_seconds: float = 0.0
+    """The pause that the receiver has asked for."""
+    is_gone: bool = False
+    """The receiver wants no more messages. None is sent until an operator asks for it."""
+    reached: Sequence[str] = ()
+    """The recipients that already have the next message."""
+    refused: str = ""
+    """The recipients that have refused the last message for good, while others have it."""
+    sent_at: float = 0.0
+    """When the last message was delivered."""
+    stored_at: int = 0
+    """The index of the entry that has stored this record; 0 if there is none."""
+
+
+def positions(node: Node) -> dict[str, Position]:
+    """The position of each target, by name. A new target has none."""
+    known = {each.name for each in fields(Position)}  # a later release may store more
+    values = node.storage.values(BOOKMARKS + each.name for each in node.config.notify)
+    found = {}
+    for target in node.config.notify:
+        if (value := values.get(BOOKMARKS + target.name)) is None:
+            continue
+        stored = json.loads(value.text)
+        position = Position(**{key: stored[key] for key in known & stored.keys()})
+        if stored.get("address", target.digest) != target.digest:
+            # What the former address has answered says nothing about this one.
+            busy_until = 0.0 if position.problem else position.busy_until
+            position = Position(position.index, busy_until, reached=position.reached)
+        found[target.name] = replace(position, stored_at=value.index)
+    return found
+
+
+def store(target: Target, position: Position, timeout_seconds: float | None = None) -> Position:
+    """Replace the record at `stored_at`. Raises ConflictError if it is gone, and as `send`."""
+    stored = {key: each for key, each in asdict(position).items() if key != "stored_at"}
+    text = json.dumps({**stored, "address": target.digest})
+    command = Bookmark(uuid.uuid4().hex, BOOKMARKS + target.name, text, position.stored_at)
+    return replace(position, stored_at=send(command, timeout_seconds).index)
+
+
+def begin(node: Node, timeout_seconds: float | None = None) -> None:
+    """Let new targets begin at the end of the history, and note which site sends.
+
+    Every change calls this first. Otherwise a change from a deploy script could come before a new
+    target's position, and never be sent. If this fails, the change goes ahead.
+    """
+    known = positions(node)
+    new = [each for each in node.config.notify if each.name not in known]
+    if not (new or is_site_new(node)) or not node.all_speak(REWRITE_VERSION) or is_muted(node):
+        return
+    with suppress(RaftConfigError):
+        with suppress(ConflictError):  # another process was faster
+            remember_site(node, timeout_seconds)
+        for target in new:
+            with suppress(ConflictError):
+                store(target, Position(node.storage.version()), timeout_seconds)

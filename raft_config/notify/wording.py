@@ -1,0 +1,35 @@
+"""A setting's change as one line of plain text, within a given width. Secrets are masked."""
+
+from __future__ import annotations
+
+from django.utils.translation import gettext as _
+
+from ..history.change_summary import Style, summarize
+from ..schema import display, display_text, setting_of
+
+
+def one_line(text: str, width: int) -> str:
+    """Cut to `width`, and blank out control characters, which could add lines or reverse text."""
+    line = "".join(each if each.isprintable() else " " for each in text[:width])
+    return line if len(line) == len(text) else f"{line}…"
+
+
+def changed_value(name: str, old: str | None, new: str | None, width: int) -> str:
+    """What happened between two stored strings. None is the default."""
+    return one_line(summarize(name, old, new, Style(width=width)), 4 * width)
+
+
+def coming_value(name: str, present: str | None, new: str | None, width: int) -> str:
+    """A value that is planned or requested; if it is too long, how it differs from the present."""
+    shown = _displayed(name, new)
+    if len(shown) > width and shown != _displayed(name, present):
+        return changed_value(name, present, new, width)
+    line = one_line(shown, width)
+    return _("%(value)s (default)") % {"value": line} if new is None and setting_of(name) else line
+
+
+def _displayed(name: str, text: str | None) -> str:
+    setting = setting_of(name)
+    if text is None and setting:
+        return display(setting, setting.default)
+    return display_text(name, text)

@@ -1,0 +1,53 @@
+"""Roll-outs: a new value goes to more and more visitors, and is taken back if it fails more often.
+
+    rollouts.start("NEW_CHECKOUT", True, [("staff", "1h"), ("10 %", "1d")])
+
+Each change takes `user`, `comment`, `expected_index`, `request_id` and `timeout_seconds`, returns
+the index of its entry, and raises as `config.set`.
+
+A roll-out is stored with its setting's value, beside the conditions (`live.rollout`). So it follows
+the setting through a rename, a snapshot, a backup and a move to etcd, and any other change of the
+setting ends it. Each step, pause and take-back is an ordinary change that expects the index of the
+one before (`changes`): of several nodes and people who try at once, one succeeds.
+
+    request   notes in memory which value it has read, and how it has ended    (counting)
+    process   adds that to its node's tally, every few seconds                 (batch)
+    node      fetches the tallies of the others, asks the `guard`, and acts    (background)
+
+Counts never enter the log. Each node judges for itself, so the guard does not depend on which node
+leads.
+"""
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Final
+
+from .._lazy import exports
+
+if TYPE_CHECKING:
+    from .actions import next_step, pause, status, take_back, unpause
+    from .changes import start
+    from .progress import RolloutStatus, under_way
+
+__all__ = [
+    "RolloutStatus",
+    "next_step",
+    "pause",
+    "start",
+    "status",
+    "take_back",
+    "under_way",
+    "unpause",
+]
+
+# Lazy, because a process that only counts requests needs nothing that writes.
+__getattr__ = exports(
+    __name__,
+    {
+        ".actions": ("next_step", "pause", "status", "take_back", "unpause"),
+        ".changes": ("start",),
+        ".progress": ("RolloutStatus", "under_way"),
+    },
+)
+
+on_count: Final[list[Callable[[], None]]] = []
+"""Called when a request first reads a watched setting, to start the job that stores the counts."""

@@ -1,0 +1,121 @@
+"""Adds the request counts of this process to the stored tally of its node."""
+
+from __future__ import annotations
+
+import logging
+import secrets
+import threading
+import time
+from collections import defaultdict
+from collections.abc import Collection, Iterable
+from dataclasses import replace
+from typing import Final
+
+from ..conf import get_config
+from ..live.cache import latest
+from ..live.rollout import Rollout
+from ..live.setting_state import state_in
+from ..process.connections import own_connections
+from ..process.forks import on_fork
+from ..state_machine import has_conditions
+from ..storage.buckets import Group, Tally
+from ..storage.tallies import Tallies
+from . import counting
+from .counting import ANSWER_SECONDS, FAILURE, Counts, Draw, StepId
+
+logger = logging.getLogger("raft_config")
+
+UNANSWERED_SECONDS: Final = 1.0
+"""A request that has run for this long is stored as unanswered."""
+
+REPORT_SECONDS: Final = 5.0
+"""The extra time after ANSWER_SECONDS in which a process can record that it answered in time."""
+
+Requests = list[tuple[Draw, Counts]]
+
+
+def stored_rollouts() -> dict[str, Rollout]:
+    """All roll-outs by stored name, including those of settings that this code does not declare."""
+    texts = {name: each.text for name, each in latest().stored.items() if has_conditions(each.text)}
+    return {name: found for name, text in texts.items() if (found := state_in(name, text).rollout)}
+
+
+def tallies_of(counted: Iterable[tuple[Draw, Counts]]) -> dict[StepId, Tally]:
+    """The sums of these requests."""
+    steps: defaultdict[StepId, tuple[Requests, Requests]] = defaultdict(lambda: ([], []))
+    for draw, counts in counted:
+        steps[draw.step][not draw.is_new].append((draw, counts))
+    return {step: Tally("", *step, *map(_group_of, groups)) for step, groups in steps.items()}
+
+
+def _group_of(requests: Requests) -> Group:
+    by_id = Group.of([draw.bucket(counts) for draw, counts in requests])
+    if not any(draw.client or draw.is_spare for draw, _counts in requests):
+        return by_id
+    by_client = Group.of([draw.client_bucket(c) for draw, c in requests if not draw.is_spare])
+    return replace(by_client, rows=by_id.rows, client_rows=by_client.rows)
+
+
+class Batch:
+    """What this process has counted and not stored. It is kept while the database fails."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._tallies: dict[StepId, Tally] = {}
+        self._answered: set[str] = set()
+        """The ids of requests that were stored as unanswered, and have ended since."""
+
+    def store(self, rollouts: Iterable[Rollout], now: float, due: Collection[str] = ()) -> None:
+        """Store the counts of each roll-out's current step; drop the rest. Raises DatabaseError.
+
+        A roll-out whose id is in `due` gets a tally even if it had no requests.
+        """
+        config = get_config()
+        with self._lock:
+            self._collect(now)
+            for rollout in rollouts:
+                step = rollout.id, rollout.step
+                if step in self._tallies or self._answered or rollout.id in due:
+                    tally = Tally(config.node_id, *step) + self._tallies.get(step, Tally())
+                    Tallies(config.database).add(tally, now, self._answered)
+                    self._tallies.pop(step, None)
+            self._tallies.clear()
+            self._answered.clear()
+
+    def store_at_exit(self) -> None:
+        """The last counts of a process that ends."""
+        try:
+            with own_connections(get_config().database):
+                self.store(stored_rollouts().values(), time.time())
+        except Exception as error:  # noqa: BLE001 - the process ends anyway
+            logger.warning("The last counts of this process for a roll-out are lost: %r", error)
+
+    def _collect(self, now: float) -> None:
+        counted: Requests = []
+        for _ in range(len(counting.ended)):
+            visit, counts, ended_at = counting.ended.popleft()
+            # A request that was stored as unanswered, and ended too late, stays a failure.
+            is_late = counts.requests and ended_at - visit.begun_at > ANSWER_SECONDS
+            if not is_late:
+                self._answered.update(visit.stored.values())
+            settled = visit.stored if is_late else ()
+            counted += [(draw, counts) for draw in visit.counted_draws() if draw not in settled]
+        for tally in tallies_of(counted).values():
+            self._add(tally)
+        for visit in counting.running.copy():
+            age = time.monotonic() - visit.begun_at
+            for draw in visit.counted_draws() if age >= UNANSWERED_SECONDS else ():
+                if not draw.is_spare and draw not in visit.stored:
+                    key = visit.stored[draw] = secrets.token_hex(6)
+                    failed_at = round(now - age + ANSWER_SECONDS + REPORT_SECONDS)
+                    group = Group(unanswered={key: (failed_at, *draw.bucket(FAILURE))})
+                    groups = (group, Group()) if draw.is_new else (Group(), group)
+                    self._add(Tally("", *draw.step, *groups))
+
+    def _add(self, tally: Tally) -> None:
+        step = tally.rollout, tally.step
+        self._tallies[step] = tally + self._tallies[step] if step in self._tallies else tally
+
+
+batch: Final = Batch()
+on_fork(in_child=batch.__init__)  # type: ignore[misc]

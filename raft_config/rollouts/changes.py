@@ -1,0 +1,262 @@
+"""Starts a roll-out, and moves it on or back. Each is one change of its setting."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+from datetime import timedelta
+from typing import Any, Final
+
+from django.core.exceptions import ValidationError
+from django.utils.text import Truncator
+from django.utils.translation import gettext as _
+
+from ..conf import get_config
+from ..exceptions import ConflictError, InvalidCommandError, SchemaError, noop
+from ..history.states import current_states
+from ..live.cache import latest
+from ..live.rollout import MIN_REQUESTS, Rollout, Step, finished, widened
+from ..live.setting_state import SettingState
+from ..live.tracebacks import hides_secrets
+from ..live.visitors import check_attributes
+from ..models import MAX_COMMENT_CHARACTERS
+from ..schema import Conditional, declared
+from ..schema.codec import validation_error
+from ..schema.conditions.conditional import parse_condition
+from ..schema.strict_json import with_salt
+from ..schema.text import parse_duration
+from ..state_machine import Command, StrEnum, encode_command, has_conditions
+from ..writing import gate, proposals
+from ..writing.command_builder import Author, encoded, known_setting
+from ..writing.plan import ChangePlan, Encoded
+from .guard import Outcome
+from .progress import OFF, RolloutStatus, status
+
+
+class Action(StrEnum):
+    """What can be done with a roll-out that is under way."""
+
+    PAUSE = "pause"
+    CONTINUE = "continue"
+    NEXT = "next"
+    TAKE_BACK = "take-back"
+
+
+PAUSE, CONTINUE, NEXT, TAKE_BACK = ACTIONS = tuple(Action)
+
+_ENTRY_OVERHEAD_BYTES: Final = 4 * MAX_COMMENT_CHARACTERS + 2000
+"""Room for what an entry has besides the value: its comment, and its names."""
+
+MAX_STEPS: Final = 20
+MAX_SECONDS: Final = 365 * 24 * 3600
+
+
+@hides_secrets
+def start(
+    name: str,
+    value: Any,
+    steps: Iterable[tuple[str, str | timedelta]],
+    *,
+    guard: bool = True,
+    min_requests: int | None = None,
+    expected_index: int | None = None,
+    **options: Any,
+) -> int:
+    """Give `value` to the visitors of each step in turn, and then to everybody; return the index.
+
+    A step is a condition and how long it lasts: `("10 %", "1d")`. With `min_requests`, every step
+    with a share waits for evidence. Raises as `config.set`.
+    """
+    if index := earlier_index(name, **options):
+        return index
+    plan = plan_rollout(
+        name, value, steps, guard=guard, min_requests=min_requests, expected_index=expected_index
+    )
+    return plan.propose(**options).index
+
+
+def earlier_index(name: str, **options: Any) -> int | None:
+    """Catch up with the cluster, and return the first attempt's index if this is a retry.
+
+    Call this before planning. A retry cannot be planned, because its first attempt has already
+    moved the roll-out on.
+    """
+    author = Author(**options)
+    proposals.read_latest(name, author.timeout_seconds)
+    answer = proposals.earlier_answer(author.request_id)
+    return answer.index if answer else None
+
+
+@hides_secrets
+def plan_rollout(
+    name: str,
+    value: Any,
+    steps: Iterable[tuple[str, str | timedelta]],
+    *,
+    guard: bool = True,
+    min_requests: int | None = None,
+    expected_index: int | None = None,
+) -> ChangePlan:
+    """What `start` would do; it changes nothing. Raises InvalidCommandError, ValidationError."""
+    setting, loaded, planned = known_setting(name), latest(), _steps(name, steps)
+    state = current_states([name], loaded.stored)[name]
+    _require_startable(state)
+    if isinstance(value, Conditional) or (min_requests is not None and min_requests < 1):
+        problem = noop("A roll-out needs one value without conditions, and min_requests above 0.")
+        raise InvalidCommandError(problem)
+    new = setting.decode(text := encoded({name: value})[name])
+    present = state.conditional or Conditional(state.value)
+    # Always store the salt. Earlier releases cannot read it, so the roll-out is refused until all
+    # members are upgraded.
+    present = replace(present, salt=loaded.salt_for(name, present))
+    if repr(new) == repr(present.value):
+        raise InvalidCommandError(noop("%(name)s has this value already."), name=name)
+    before = state.text
+    if before and has_conditions(before):
+        before = with_salt(before, present.salt)
+    elif before and not state.problem:
+        before = setting.encode(present.value)  # it may be encrypted with a key that goes away
+    rollout = Rollout("", text, before, planned, has_guard=guard, defers_evidence=not min_requests)
+    rollout = replace(rollout, min_requests=min_requests or MIN_REQUESTS)
+    values = []
+    for step in planned:  # all of them, so that a mistake in the last one is found today
+        values.append(present := widened(present, step.condition, new))
+        check_attributes({name: present})
+        _require_room(name, rollout.added_to(encoded({name: present})[name]))
+    # The value only shows the first step, and the history should have all of them.
+    listed = ", ".join(f"{each.condition} ({each.duration})" for each in planned)
+    summary = _("Roll-out: %s, then everybody.") % Truncator(listed).chars(400)
+    return ChangePlan(
+        {name: values[0]},
+        expected={name: state.index if expected_index is None else expected_index},
+        rollouts={name: rollout},
+        summary=summary if guard else f"{summary} {_('It has no guard.')}",
+    )
+
+
+def _require_startable(state: SettingState) -> None:
+    if state.is_off or state.rollout:
+        problem = noop("%(name)s is switched off, or in a roll-out already. End that first.")
+        raise InvalidCommandError(problem, name=state.name)
+    if state.end:  # starting drops the expiry, so a take-back would make the value permanent
+        problem = noop(
+            "%(name)s has a temporary value. Start the roll-out after its end, or first set the "
+            "value that is to stay."
+        )
+        raise InvalidCommandError(problem, name=state.name)
+
+
+def _require_room(name: str, text: str) -> None:
+    """Raise if a step is too large. It stores both values, and the new one once per condition."""
+    limit = get_config().timing.max_command_bytes
+    data = encode_command(Command("", {name: text}), limit - _ENTRY_OVERHEAD_BYTES)
+    if (size := len(data) + _ENTRY_OVERHEAD_BYTES) > limit:
+        problem = noop(
+            "%(name)s is too large for this roll-out: a step takes %(size)s bytes in the log, and "
+            "an entry has room for %(limit)s (MAX_COMMAND_BYTES). Use only steps that are shares, "
+            "or a shorter value."
+        )
+        raise InvalidCommandError(problem, name=name, size=f"{size:,}", limit=f"{limit:,}")
+
+
+def act(name: str, action: str, *, expected_index: int | None = None, **options: Any) -> int:
+    """Do one of ACTIONS for a person; return the index. Raises as `config.set`.
+
+    With `expected_index`, two people who both ask for the next step take only one.
+    """
+    author = Author(**options)
+    proposals.read_latest(name, author.timeout_seconds)
+    while not (answer := proposals.earlier_answer(author.request_id)):
+        found = _under_way(name, expected_index)
+        if action not in (PAUSE, TAKE_BACK):
+            return proposals.make(_plan_for(found, action), author).index
+        try:
+            return proposals.send(command_for(found, action, author), author.timeout_seconds).index
+        except ConflictError:  # A step was taken just now. Stop the roll-out all the same.
+            author = author.after_conflict()
+    return answer.index
+
+
+def plan_action(name: str, action: str, *, expected_index: int | None = None) -> ChangePlan:
+    """What `act` would do; it changes nothing. Raises InvalidCommandError, ConflictError."""
+    return _plan_for(_under_way(name, expected_index), action)
+
+
+def command_for(found: RolloutStatus, action: str, author: Author) -> Command:
+    """The command for an action that needs no approval: stopping, or taking a planned step.
+
+    Raises InvalidCommandError, and ValidationError if the new value is no longer valid.
+    """
+    plan = _plan_for(found, action)
+    # A take-back is not validated: everybody else has had that value all along.
+    made = Encoded(dict(plan.texts), {}) if action == TAKE_BACK else plan.encoded()
+    return gate.with_summary(plan.command(author, made), plan.summary)
+
+
+def _under_way(name: str, expected_index: int | None) -> RolloutStatus:
+    found = status(name)
+    if found is None or found.is_over:
+        raise InvalidCommandError(noop("No roll-out of %(name)s is under way."), name=name)
+    if expected_index not in (None, found.index):
+        raise ConflictError((name,))
+    return found
+
+
+def _plan_for(found: RolloutStatus, action: str) -> ChangePlan:
+    name, rollout = found.name, found.rollout
+    plan = ChangePlan({}, expected={name: found.index}, stops_rollout=action in (PAUSE, TAKE_BACK))
+    if action == TAKE_BACK:
+        plan = replace(plan, summary=found.progress.verdict or _("Taken back."))
+        if rollout.before is None:
+            return replace(plan, reset=(name,))
+        return replace(plan, texts={name: rollout.before})
+    if found.state == OFF:
+        problem = noop("The roll-out of %(name)s is held while the setting is switched off.")
+        raise InvalidCommandError(problem, name=name)
+    plan = replace(plan, is_rollout_step=True)
+    if action != NEXT:
+        rollout = replace(rollout, is_paused=action == PAUSE)
+        summary = _("Roll-out paused.") if rollout.is_paused else _("Roll-out continued.")
+        return replace(plan, texts={name: rollout.added_to(found.text)}, summary=summary)
+    value, present = _decoded(name, rollout.value), _decoded(name, found.text)
+    if rollout.is_at_last_step:
+        return replace(
+            plan, values={name: finished(present, value)}, summary=_("Roll-out finished.")
+        )
+    rollout = replace(rollout, step=rollout.step + 1, is_paused=False)
+    values = {name: widened(present, rollout.steps[rollout.step].condition, value)}
+    summary = f"{rollout.step_in_words}."
+    if found.verdict.outcome is Outcome.DEFERS:
+        rollout = replace(rollout, deferred_steps=(*rollout.deferred_steps, found.rollout.step))
+        summary += " " + _("The step before had too few requests to judge, and no sign of harm.")
+    return replace(plan, values=values, rollouts={name: rollout}, summary=summary)
+
+
+def _decoded(name: str, text: str) -> Any:
+    try:
+        return declared()[name].decode_given(text)
+    except SchemaError as error:  # a deployment has changed the type
+        raise _invalid(name, error) from error
+
+
+def _steps(name: str, given: Iterable[tuple[str, str | timedelta]]) -> tuple[Step, ...]:
+    steps = []
+    for condition, duration in given:
+        try:
+            length = duration if isinstance(duration, timedelta) else parse_duration(str(duration))
+        except (ValueError, ValidationError):
+            length = timedelta()
+        if not 1 <= length.total_seconds() <= MAX_SECONDS:
+            problem = noop("A step lasts from 1s to 365d, like 30m or 1d; not “%(duration)s”.")
+            raise InvalidCommandError(problem, duration=duration)
+        try:
+            steps.append(Step(str(parse_condition(condition)), round(length.total_seconds())))
+        except SchemaError as error:
+            raise _invalid(name, error) from error
+    if not 0 < len(steps) <= MAX_STEPS:
+        raise InvalidCommandError(noop("A roll-out needs 1 to %(limit)d steps."), limit=MAX_STEPS)
+    return tuple(steps)
+
+
+def _invalid(name: str, error: SchemaError) -> ValidationError:
+    return ValidationError({name: validation_error(error)})

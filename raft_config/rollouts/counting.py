@@ -1,0 +1,258 @@
+"""Counts the requests that read a setting while its roll-out is watched; in memory, with no query.
+
+A request is tracked as a `Visit` from its first read of the setting. A slow one is stored as
+unanswered while it runs, so that it counts as failed if its process is killed.
+"""
+
+from __future__ import annotations
+
+import atexit
+import hashlib
+import time
+from collections import deque
+from collections.abc import AsyncIterator, Iterator
+from dataclasses import dataclass
+from functools import cache
+from http import HTTPStatus
+from operator import sub
+from typing import Any, Final, NamedTuple, cast
+
+from django.core.signals import got_request_exception
+from django.dispatch import receiver
+from django.http import HttpRequest, HttpResponseBase, StreamingHttpResponse
+
+from ..compat import is_under_test
+from ..live.setting_state import state_in
+from ..live.visitors import VISITOR_COOKIE, RequestVisitor, Visitor, served_visitor
+from ..process.forks import on_fork
+from ..schema import Conditional
+from ..schema.conditions.conditional import VisitorFacts
+from ..schema.strict_json import parse_cases
+from ..storage.buckets import CERTAIN, MARKS, Bucket, bucket_count
+from . import on_count
+from .clients import client_of
+from .shares import chance_of, watched_case
+
+StepId = tuple[str, int]
+"""The id of a roll-out, and the number of its step."""
+
+ANSWER_SECONDS: Final = 30.0
+"""A request that has no answer after this time has failed."""
+
+MAX_VISITORS: Final = 5
+"""A request that reads the setting for many visitors counts for the first ones."""
+
+
+class Draw(NamedTuple):
+    """Which value chance has given a visitor."""
+
+    step: StepId
+    visitor_id: str
+    is_new: bool
+    chance: float
+    """The chance that this visitor had of getting the new value."""
+    is_anonymous: bool = False
+    client: str = ""
+    """Who sent the request, if the id was made up for it; see `clients`."""
+    is_spare: bool = False
+    """The request counts for another draw. This one may have harmed it, and can only show that."""
+
+    def client_bucket(self, counts: Counts) -> Bucket:
+        """Its bucket in `Group.by_client`."""
+        if not self.client:
+            return self.bucket(counts)
+        bucket = self._replace(visitor_id=self.client).bucket(counts)
+        return bucket._replace(lowest_mark=bucket.lowest_mark + MARKS)
+
+    def bucket(self, counts: Counts) -> Bucket:
+        chance = min(max(round(self.chance * CERTAIN), 1), CERTAIN - 1)
+        chance = chance if self.is_new else CERTAIN - chance
+        digest = hashlib.sha256(ascii((self.step[0], self.visitor_id)).encode()).digest()
+        number = int.from_bytes(digest[:8], "big") % bucket_count(chance)
+        return Bucket(chance, number, int.from_bytes(digest[8:12], "big"), *counts)
+
+
+class Counts(NamedTuple):
+    """What became of some requests; see `Bucket`."""
+
+    requests: int = 1
+    failed: int = 0
+    refused: int = 0
+    redirected: int = 0
+    microseconds: int = 0
+
+    @classmethod
+    def of(cls, status: int, seconds: float) -> Counts:
+        """The counts of a single request."""
+        if status >= HTTPStatus.INTERNAL_SERVER_ERROR or seconds > ANSWER_SECONDS:
+            return FAILURE
+        is_refused = status >= HTTPStatus.BAD_REQUEST
+        return cls(1, 0, int(is_refused), int(status in _REDIRECTS), round(seconds * 1_000_000))
+
+
+FAILURE: Final = Counts(failed=1)
+_REDIRECTS: Final = frozenset({301, 302, 303, 307, 308})
+
+
+@dataclass(frozen=True)
+class Counted(Conditional):
+    """Conditions that note for the request which of the two values they have given."""
+
+    step: StepId = ("", 0)
+    watched: int = 0
+    """The position of the share among the conditions."""
+
+    def case_for(self, visitor: VisitorFacts, salt: str) -> tuple[str, Any]:
+        found = super().case_for(visitor, salt)
+        served = cast("Visitor", visitor).served()
+        if served and not served.is_answered and (draw := self.draw_of(visitor, found[0])):
+            served.visit = served.visit or Visit()
+            served.visit.note(_with_sender(draw, cast("Visitor", visitor), served))
+        return found
+
+    def draw_of(self, visitor: VisitorFacts, decided_by: str) -> Draw | None:
+        """None unless the share alone has decided, and could have given either value."""
+        conditions = [condition for _text, condition, _value in self.rules]
+        share, text = conditions[self.watched], self.rules[self.watched][0]
+        if decided_by not in ("", text) or not share.is_meant_for(visitor):
+            return None
+        if any(each.is_meant_for(visitor) for each in conditions[self.watched + 1 :]):
+            return None  # it would have had the new value anyway
+        visitor_id = share.id_of(visitor)
+        chance = chance_of(visitor, share, conditions[: self.watched])
+        is_by_chance = visitor_id and chance < 1
+        return Draw(self.step, visitor_id, bool(decided_by), chance) if is_by_chance else None
+
+
+def _with_sender(draw: Draw, visitor: Visitor, served: RequestVisitor) -> Draw:
+    """Add to the draw whether its id is an anonymous one, and who has sent it without a cookie."""
+    if (request := served.request) is None:
+        return draw
+    if draw.visitor_id in (visitor.new_id, served.new_id):
+        return draw._replace(is_anonymous=True, client=client_of(request))
+    return draw._replace(is_anonymous=draw.visitor_id == request.COOKIES.get(VISITOR_COOKIE))
+
+
+def counted(name: str, conditional: Conditional, text: str) -> Conditional:
+    """Wrap the conditions in `Counted` if their stored `text` has a watched roll-out."""
+    rollout = state_in(name, text).rollout
+    if not (rollout and rollout.has_guard):
+        return conditional
+    if (watched := watched_case(parse_cases(text)[2])) is None:
+        return conditional
+    step = rollout.id, rollout.step
+    return Counted(conditional.value, conditional.cases, conditional.salt, step, watched)
+
+
+def report_failure() -> None:
+    """Let the guards of roll-outs count this request as failed, even if its status is 200.
+
+    Outside a request it does nothing, because only requests are counted.
+    """
+    if served := served_visitor():
+        served.reports_failure = True
+
+
+class Visit:
+    """A request that has read a watched setting. Its time counts from that read."""
+
+    def __init__(self) -> None:
+        self.begun_at = time.monotonic()
+        self.draws: tuple[Draw, ...] = ()
+        self.stored: dict[Draw, str] = {}
+        """The ids under which it is stored as unanswered. Only `batch` uses them."""
+        self._counts: Counts | None = None
+        running.add(self)
+        _prepare_exit()
+        for call in on_count:
+            call()
+
+    def note(self, draw: Draw) -> None:
+        of_step = sum(each.step == draw.step for each in self.draws)
+        if draw not in self.draws and of_step < MAX_VISITORS:
+            self.draws += (draw,)
+
+    def counted_draws(self) -> Iterator[Draw]:
+        """The draws, with the spare ones marked.
+
+        Middleware sees a token client as anonymous, and the view as a user. That is one request,
+        of the user.
+        """
+        taken = {draw.step for draw in self.draws if not draw.is_anonymous}
+        for draw in self.draws:
+            yield draw._replace(is_spare=True) if draw.is_anonymous and draw.step in taken else draw
+            taken.add(draw.step)
+
+    def cancel(self, request: HttpRequest) -> None:
+        """The client has left. That is not a failure, but the time that it has waited counts."""
+        self._end(request, HTTPStatus.OK)
+
+    def _end(self, request: HttpRequest, status: int) -> None:
+        if self._counts is None:
+            self._count(Counts.of(status, time.monotonic() - self.begun_at))
+        vars(request)[_VISIT] = self
+
+    def answer(self, request: HttpRequest, response: HttpResponseBase) -> None:
+        """Count the response. Outer middleware or a streamed body may still make it a failure."""
+        self._end(request, response.status_code)
+        # A file is left alone, so that the server can send it without reading it.
+        is_file = getattr(response, "file_to_stream", None) is not None
+        if isinstance(response, StreamingHttpResponse) and not is_file:
+            watch: Any = self._watch_async if response.is_async else self._watch
+            response.streaming_content = watch(response.streaming_content)
+
+    def fail(self) -> None:
+        """Count it as failed, also if it was counted as answered before."""
+        if self._counts != FAILURE:
+            self._count(FAILURE)
+
+    def _count(self, counts: Counts) -> None:
+        before, self._counts = self._counts or Counts(requests=0), counts
+        running.discard(self)
+        ended.append((self, Counts(*map(sub, counts, before)), time.monotonic()))
+
+    def _watch(self, parts: Iterator[bytes]) -> Iterator[bytes]:
+        try:
+            yield from parts
+        except (Exception, SystemExit):  # not GeneratorExit: a visitor may leave a stream
+            self.fail()
+            raise
+
+    async def _watch_async(self, parts: AsyncIterator[bytes]) -> AsyncIterator[bytes]:
+        try:
+            async for part in parts:
+                yield part
+        except Exception:
+            self.fail()
+            raise
+
+
+_VISIT: Final = "_raft_config_visit"
+running: Final[set[Visit]] = set()
+ended: Final[deque[tuple[Visit, Counts, float]]] = deque(maxlen=100_000)
+"""The finished visits, each with what it adds to the counts, and the time of its end."""
+
+
+@receiver(got_request_exception)
+def _fail_after_all(request: HttpRequest | None = None, **_: object) -> None:
+    if visit := getattr(request, _VISIT, None):
+        visit.fail()
+
+
+@cache
+def _prepare_exit() -> None:
+    """Register the exit handler: once, and only in a process that counts requests."""
+    atexit.register(_store_at_exit)
+
+
+def _store_at_exit() -> None:
+    """Store the last counts of a worker that is recycled, or stopped after a timeout."""
+    if not is_under_test():
+        from .batch import batch  # noqa: PLC0415 - it needs the models
+
+        batch.store_at_exit()
+
+
+# A child must not count them a second time.
+on_fork(in_child=running.clear)
+on_fork(in_child=ended.clear)

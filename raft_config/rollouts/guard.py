@@ -1,0 +1,306 @@
+"""Judges a step by its counts. It passes only if they show that the new value does no harm.
+
+Each of the `MEASURES` is asked the same two questions (`rates`):
+
+    Is the new value worse?     Then it is taken back. If that may be intended, the step is held.
+    Is it shown to be no worse?  Until it is, the step waits.
+
+A lack of data answers neither. The step then waits, or defers to the next one if that is watched
+too. Each step is judged by its own counts, because harm may begin with a larger share, and the
+good counts of an earlier step would hide it. tests/guard measures how often the answers are wrong.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping
+from dataclasses import dataclass
+from enum import Enum
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from django.utils.formats import number_format
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_lazy
+
+from ..live.rollout import Rollout
+from ..storage.buckets import MARKS, Tally
+from .rates import FULL_WEIGHT, Comparison, Counter, Sizes, compare, sizes, visitors
+from .shares import has_later_share
+
+if TYPE_CHECKING:
+    from django.utils.functional import _StrOrPromise
+
+PROOF: Final = 200.0
+"""The evidence that takes a roll-out back. It is multiplied by the number of steps."""
+
+PROOF_TO_HOLD: Final = 2000.0
+"""The evidence that holds a step. Higher, because four tests can hold it, and a hold needs a person
+to decide."""
+
+DOUBT: Final = 3.0
+"""From this evidence on, a step does not pass by itself."""
+
+MIN_VISITORS: Final = 5
+"""The visitors that each value needs. Fewer say nothing about the rest, however busy they are."""
+
+HALF: Final = 0.5
+"""A new value that fails this fraction of its requests never passes, however bad the old one is."""
+
+
+class Outcome(str, Enum):
+    """What the guard makes of a step."""
+
+    UNWATCHED = "unwatched"  # nothing is counted, and the step passes when its time is over
+    PASSES = "passes"  # the counts show that the new value does no harm
+    WAITS = "waits"  # they show nothing yet
+    DEFERS = "defers"  # they show nothing yet, and the next step will collect the evidence
+    DOUBTS = "doubts"  # the new value seems worse, but it is too early to say
+    HELD = "held"  # it makes a difference that a person has to judge
+    FAILS = "fails"  # it fails more often, and is taken back
+
+    def __str__(self) -> str:
+        return self.value
+
+
+@dataclass(frozen=True, slots=True)
+class Measure:
+    """A kind of harm."""
+
+    key: str
+    label: _StrOrPromise
+    counter: Counter
+    factor: float
+    margin: float
+    """A step passes once the new rate is shown to be below `factor` times the old one, plus this
+    margin divided by `min_requests`."""
+    least: float = 0.0
+    """For harm that may be intended: a smaller difference is not worth a person's time."""
+    is_time: bool = False
+
+    def is_notable(self, found: Comparison) -> bool:
+        new, old = found.new.value, found.old.value
+        if self is FAILED:
+            return True
+        # A high rate cannot double, so getting halfway from the old rate to 100 % counts too.
+        allowed = self.factor * old if self.is_time else min(self.factor * old, (1 + old) / 2)
+        return new > allowed + self.least
+
+    def is_shown_harmless(self, found: Comparison, min_requests: int) -> bool:
+        if found.most_excess(self.factor) > self.margin / min_requests:
+            return False
+        return self is not FAILED or found.new.limit(1) < HALF
+
+    def in_words(self, rate: float) -> str:
+        if self.is_time:
+            return _("%s ms") % _number(rate / 1000, 1 if rate < 10_000 else 0)  # noqa: PLR2004
+        return _("%s %%") % _number(100 * rate, 2 if 0 < rate < 0.01 else 1)  # noqa: PLR2004
+
+
+FAILED: Final = Measure(
+    "failed",
+    gettext_lazy("Failed requests"),
+    lambda b: (b.failed, b.requests),
+    factor=1.5,
+    margin=2.0,
+)
+MEASURES: Final = (
+    FAILED,
+    Measure(
+        "refused",
+        gettext_lazy("Answers with a status from 400 to 499"),
+        lambda b: (b.refused, b.requests - b.failed),
+        factor=2.0,
+        margin=5.0,
+        least=0.01,
+    ),
+    Measure(
+        "redirected",
+        gettext_lazy("Redirects"),
+        lambda b: (b.redirected, b.requests - b.failed),
+        factor=2.0,
+        margin=5.0,
+        least=0.01,
+    ),
+    Measure(
+        "time",
+        gettext_lazy("Time for an answer"),
+        lambda b: (b.microseconds, b.requests - b.failed),
+        factor=3.0,
+        margin=2_000_000,
+        least=10_000,
+        is_time=True,
+    ),
+)
+VISITORS: Final = "visitors"
+
+
+class Verdict(NamedTuple):
+    """An outcome, its reason with the numbers that decided, and the key of their `Figure`."""
+
+    outcome: Outcome
+    reason: str = ""
+    key: str = ""
+
+
+class Figure(NamedTuple):
+    """One thing that was measured, with both values, in words."""
+
+    key: str
+    label: str
+    new: str
+    old: str
+    decides: bool
+
+
+def judge(tally: Tally, rollout: Rollout, *, gap: str = "", can_defer: bool = False) -> Verdict:
+    """The verdict on a watched step.
+
+    `gap` says which counts are missing. With a gap, the rest can show harm but cannot end the step.
+    """
+    found = compared(tally)
+    if harm := _harm(tally, found, rollout):
+        return harm
+    if is_open := bool(tally.new.unanswered or tally.old.unanswered):  # they may never end
+        tally = tally.settled(math.inf)
+        found = compared(tally)
+    clients = tally.by_client
+    of_clients = found if clients == tally else compared(clients)
+    verdict = _doubt(clients, of_clients, rollout) or _doubt(tally, found, rollout)
+    if not verdict and gap:
+        verdict = Verdict(Outcome.WAITS, gap)
+    elif not verdict:
+        verdict = _lack(clients, of_clients, rollout.min_requests)
+        # Without any request, nothing shows that the guard could watch the next step.
+        if verdict and can_defer and (tally.new.requests or tally.old.requests):
+            verdict = verdict._replace(outcome=Outcome.DEFERS)
+    if verdict and is_open and verdict.key == FAILED.key:
+        note = _("That includes requests which have no answer yet.")
+        return verdict._replace(reason=f"{verdict.reason} {note}")
+    return verdict or Verdict(Outcome.PASSES, _("The counts show that the new value does no harm."))
+
+
+def _harm(tally: Tally, found: Mapping[Measure, Comparison], rollout: Rollout) -> Verdict | None:
+    steps, failures = len(rollout.steps), found[FAILED]
+    if failures.evidence >= PROOF * steps:
+        weighted = _("With busy visitors counting less, that is %(new)s against %(old)s.")
+        reason = f"{counts_in_words(tally)} {weighted % _facts(FAILED, failures)}"
+        return Verdict(Outcome.FAILS, reason, FAILED.key)
+    for measure, rates in found.items():
+        is_proven = rates.evidence >= PROOF_TO_HOLD * steps and measure.is_notable(rates)
+        if is_proven or _is_plain(tally, measure, rates, rollout.min_requests):
+            return Verdict(Outcome.HELD, _both(measure, rates), measure.key)
+    if (groups := sizes(tally)).evidence >= PROOF_TO_HOLD * steps:
+        return Verdict(Outcome.HELD, _mismatch(groups), VISITORS)
+    return None
+
+
+def _is_plain(tally: Tally, measure: Measure, rates: Comparison, min_requests: int) -> bool:
+    """Whether the harm is obvious, although there are too few visitors for statistical proof.
+
+    At least two buckets must be harmed, because one alone may be a stuck client.
+    """
+    line = 10 * rates.old.value + measure.least if measure.is_time else rates.old.value + HALF
+    if rates.new.value < line or sum(b.requests >= FULL_WEIGHT for b in tally.old.buckets) <= 1:
+        return False
+    counted = map(measure.counter, tally.new.buckets)
+    harmed = [n for total, n in counted if n >= FULL_WEIGHT and total >= line * n]
+    return len(harmed) > 1 and sum(harmed) >= min_requests
+
+
+def _doubt(tally: Tally, found: Mapping[Measure, Comparison], rollout: Rollout) -> Verdict | None:
+    for measure, rates in found.items():
+        if rates.evidence >= DOUBT and measure.is_notable(rates):
+            reason = _("The new value seems to be worse, but it is too early to say.")
+            return Verdict(Outcome.DOUBTS, f"{reason} {_both(measure, rates)}", measure.key)
+    # One stuck client can make half of the requests of a small share, so allow for that. But not at
+    # the last share: that client could be the largest customer, and the value goes to everybody
+    # next.
+    may_be_one_client = found[FAILED].new.value < HALF and has_later_share(rollout)
+    if tally.new.failed >= HALF * tally.new.requests > 0 and not may_be_one_client:
+        reason = _("At least half of the requests fail with the new value.")
+        return Verdict(Outcome.DOUBTS, f"{reason} {counts_in_words(tally)}", FAILED.key)
+    return None
+
+
+def _lack(tally: Tally, found: Mapping[Measure, Comparison], min_requests: int) -> Verdict | None:
+    """What is still needed to show that there is no harm."""
+    if not (tally.new.requests or tally.old.requests):
+        reason = _(
+            "No request has been counted in this step. The guard counts web requests that read the "
+            "setting, but not tasks or commands."
+        )
+        return Verdict(Outcome.WAITS, reason, VISITORS)
+    if min(new := visitors(tally.new), old := visitors(tally.old)) < MIN_VISITORS:
+        reason = _(
+            "Too few visitors: %(new)s with the new value and %(old)s with the old one. Each value "
+            "needs %(needed)s."
+        )
+        if any(bucket.lowest_mark >= MARKS for bucket in tally.new.buckets):
+            reason += " " + _("A client without cookies, such as a health check, counts once.")
+        return Verdict(Outcome.WAITS, _filled(reason, new, old, MIN_VISITORS), VISITORS)
+    if min(new := tally.new.requests, old := tally.old.requests) < min_requests:
+        reason = _(
+            "Too few requests: %(new)s with the new value and %(old)s with the old one. Each value "
+            "needs at least %(needed)s."
+        )
+        return Verdict(Outcome.WAITS, _filled(reason, new, old, min_requests), VISITORS)
+    for measure, rates in found.items():
+        if not measure.is_shown_harmless(rates, min_requests):
+            reason = _("More requests are needed to show that the new value does no harm.")
+            return Verdict(Outcome.WAITS, f"{reason} {_both(measure, rates)}", measure.key)
+    return None
+
+
+def _filled(sentence: str, new: int, old: int, needed: int) -> str:
+    return sentence % {"new": _number(new), "old": _number(old), "needed": _number(needed)}
+
+
+def compared(tally: Tally) -> dict[Measure, Comparison]:
+    """Both rates of each measure."""
+    return {each: compare(tally, each.counter, is_amount=each.is_time) for each in MEASURES}
+
+
+def figures(tally: Tally, verdict: Verdict) -> tuple[Figure, ...]:
+    """All that was measured; nothing if there are no counts."""
+    if not (tally.new.rows or tally.old.rows):
+        return ()
+    clients = tally.by_client
+    new, old = _number(visitors(clients.new)), _number(visitors(clients.old))
+    rows = [(VISITORS, _("Visitors, about"), new, old)]
+    shows_harm = verdict.outcome in (Outcome.HELD, Outcome.FAILS)
+    for measure, rates in compared(tally if shows_harm else clients).items():
+        facts = _facts(measure, rates)
+        rows.append((measure.key, facts["what"], facts["new"], facts["old"]))
+    return tuple(Figure(*row, decides=row[0] == verdict.key) for row in rows)
+
+
+def counts_in_words(tally: Tally) -> str:
+    """The requests and failures of both values."""
+    numbers = {"failed": tally.new.failed, "requests": tally.new.requests}
+    numbers |= {"old_failed": tally.old.failed, "old_requests": tally.old.requests}
+    return _(
+        "%(failed)s of %(requests)s requests failed with the new value, %(old_failed)s of "
+        "%(old_requests)s with the old one."
+    ) % {name: _number(each) for name, each in numbers.items()}
+
+
+def _both(measure: Measure, rates: Comparison) -> str:
+    sentence = _("%(what)s: %(new)s with the new value, %(old)s with the old one.")
+    return sentence % _facts(measure, rates)
+
+
+def _facts(measure: Measure, rates: Comparison) -> dict[str, str]:
+    new, old = (measure.in_words(each.value) if each.size else "-" for each in rates)
+    return {"what": str(measure.label), "new": new, "old": old}
+
+
+def _mismatch(groups: Sizes) -> str:
+    numbers = {"new": groups.new, "all": groups.new + groups.old, "expected": groups.expected}
+    return _(
+        "About %(new)s of %(all)s visitors were counted with the new value, but the share predicts "
+        "%(expected)s. Counts may have been lost, as when a value crashes its process."
+    ) % {name: _number(each) for name, each in numbers.items()}
+
+
+def _number(number: float, places: int = 0) -> str:
+    return number_format(f"{number:.{places}f}", force_grouping=True)

@@ -1,0 +1,143 @@
+"""What a step needs in order to pass, and when it will have that at the present rate."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+from django.utils.formats import number_format
+from django.utils.translation import gettext as _
+from django.utils.translation import ngettext
+
+from ..live.rollout import Rollout
+from ..storage.buckets import Tally
+from ..storage.tallies import Point
+from .guard import FAILED, HALF, MIN_VISITORS, Measure, compared
+from .rates import DEVIATIONS, Comparison, Rate, visitors
+from .shares import steps_that_need_evidence
+
+MIN_RATE_SECONDS: Final = 3600
+"""A step must have been counted for so long, or for half of its time, before it has a rate."""
+
+MAX_GROWTH: Final = 1_000_000
+"""Evidence that takes more than so many times the present requests will never be there."""
+
+MAX_REQUESTS_PER_TRIAL: Final = 5
+"""If so many requests say no more than one independent one, the limit is the number of visitors."""
+
+
+class Estimate(NamedTuple):
+    """When a step will have its evidence, in words."""
+
+    sentence: str = ""
+    is_futile: bool = False
+    """Whether waiting will decide nothing, so that a person has to."""
+
+
+def requirement(rollout: Rollout, text: str) -> str:
+    """What the remaining steps need; "" if none is watched. `text` is the stored value."""
+    if not (numbers := steps_that_need_evidence(rollout, text)):
+        return ""
+    # The upper limit of a rate without any failure is DEVIATIONS² / requests.
+    requests = DEVIATIONS**2 / min(FAILED.margin / rollout.min_requests, HALF)
+    return ngettext(
+        "To pass, step %(numbers)s needs about %(requests)s requests with the new value, from at "
+        "least %(visitors)d visitors; more if some fail, or if a few visitors send most of them.",
+        "To pass, steps %(numbers)s each need about %(requests)s requests with the new value, from "
+        "at least %(visitors)d visitors; more if some fail, or if a few visitors send most of "
+        "them.",
+        len(numbers),
+    ) % {
+        "numbers": ", ".join(map(str, numbers)),
+        "requests": _rounded_up(requests),
+        "visitors": MIN_VISITORS,
+    }
+
+
+def point_of(tally: Tally, now: float) -> Point:
+    """What the chart and `estimate` keep of these counts."""
+    groups = tally.new.by_client, tally.old.by_client
+    new, old = (group.failed / group.requests if group.requests else None for group in groups)
+    requests = sum(group.requests for group in groups)
+    return Point(now, tally.step, new, old, requests, sum(map(visitors, groups)))
+
+
+def estimate(tally: Tally, rollout: Rollout, share: float, points: Sequence[Point]) -> Estimate:
+    """For a step that lacks evidence. The present rate is that of the later half of its `points`.
+
+    `share` is the chance of the new value.
+    """
+    points = [point for point in points if point.step == rollout.step and point.visitors >= 0]
+    min_seconds = min(rollout.steps[rollout.step].seconds / 2, MIN_RATE_SECONDS)
+    if not points or points[-1].at - points[0].at < min_seconds:
+        return Estimate()
+    last, middle = points[-1], (points[0].at + points[-1].at) / 2
+    first = [point for point in points if point.at <= middle][-1]
+    seconds, clients = last.at - first.at, tally.by_client
+    requests, newcomers = last.requests - first.requests, last.visitors - first.visitors
+    if requests <= 0:
+        sentence = _("No request has come in the last %s. At this rate, the step will never pass.")
+        return Estimate(sentence % _duration(seconds), is_futile=True)
+    missing_visitors = max(
+        (MIN_VISITORS - visitors(clients.new)) / share,
+        (MIN_VISITORS - visitors(clients.old)) / (1 - share),
+    )
+    growth, needs_visitors = _needed_growth(clients, rollout.min_requests)
+    if newcomers <= 0 and (missing_visitors > 0 or needs_visitors):
+        sentence = _(
+            "It needs more visitors, and no new one has come in the last %s. At this rate, the "
+            "step will never pass."
+        )
+        return Estimate(sentence % _duration(seconds), is_futile=True)
+    if missing_visitors > 0:  # the rates of so few say nothing yet
+        sentence = _("At the present rate, there will be enough visitors in about %s.")
+        return Estimate(sentence % _duration(seconds * missing_visitors / newcomers))
+    if growth > MAX_GROWTH:  # more requests will show whether that is chance or harm
+        return Estimate(_("If these figures stay, the step will never pass."))
+    sentence = _(
+        "It needs about %(requests)s more requests with the new value, which takes %(duration)s "
+        "at the present rate."
+    )
+    more = _rounded_up((growth - 1) * tally.new.requests)
+    duration = _duration((growth - 1) * last.requests * seconds / requests)
+    return Estimate(sentence % {"requests": more, "duration": duration})
+
+
+def _needed_growth(tally: Tally, min_requests: int) -> tuple[float, bool]:
+    """The factor by which the requests must grow, and whether they must come from new visitors."""
+    growth = min_requests / max(min(tally.new.requests, tally.old.requests), 1)
+    needs_visitors = False
+    for measure, rates in compared(tally).items():
+        if not measure.is_shown_harmless(rates, min_requests):
+            growth = max(growth, _growth_for(measure, rates, min_requests))
+            needs_visitors |= rates.new.size * MAX_REQUESTS_PER_TRIAL < tally.new.requests
+    return growth, needs_visitors
+
+
+def _growth_for(measure: Measure, rates: Comparison, min_requests: int) -> float:
+    """The factor by which the sizes must grow if the rates stay; above MAX_GROWTH if none does."""
+    growth = 1.0
+    while growth <= MAX_GROWTH and not measure.is_shown_harmless(
+        Comparison(*(Rate(value, size * growth) for value, size in rates)), min_requests
+    ):
+        growth *= 1.05
+    return growth
+
+
+def _rounded_up(number: float) -> str:
+    """With two significant digits."""
+    whole = max(math.ceil(number), 1)
+    unit = 10 ** max(len(str(whole)) - 2, 0)
+    return number_format(math.ceil(whole / unit) * unit, force_grouping=True)
+
+
+def _duration(seconds: float) -> str:
+    """Rounded to the largest unit of which it has two."""
+    if (days := seconds / 86400) >= 2:  # noqa: PLR2004
+        return ngettext("%d day", "%d days", round(days)) % round(days)
+    if (hours := seconds / 3600) >= 2:  # noqa: PLR2004
+        return ngettext("%d hour", "%d hours", round(hours)) % round(hours)
+    if (minutes := seconds / 60) >= 2:  # noqa: PLR2004
+        return ngettext("%d minute", "%d minutes", round(minutes)) % round(minutes)
+    return ngettext("%d second", "%d seconds", math.ceil(seconds)) % math.ceil(seconds)

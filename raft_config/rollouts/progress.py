@@ -1,0 +1,256 @@
+"""The progress of a roll-out, and what it waits for. Shown to people, and used to supervise it."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import dataclass, field
+from datetime import datetime, timezone
+from itertools import dropwhile, takewhile
+from typing import Any, Final
+
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_lazy
+
+from ..conf import get_config
+from ..history import records
+from ..live.cache import latest
+from ..live.rollout import Rollout
+from ..live.setting_state import before_and_after, is_take_back, state_of
+from ..models import Change
+from ..schema import Setting, declared, display_text, resolve
+from ..schema.formatting import written_text
+from ..schema.strict_json import parse_cases
+from ..state_machine import Origin, Record, StrEnum
+from ..storage.buckets import Tally
+from ..storage.tallies import CURRENT_SECONDS, Progress, Tallies
+from . import guard
+from .guard import Outcome, Verdict
+from .needs import Estimate, estimate
+from .shares import can_defer, watched_share
+
+
+class RolloutState(StrEnum):
+    """In the first three states a roll-out is under way, and in the others it is over."""
+
+    RUNNING = "running"
+    PAUSED = "paused"
+    """No further step is taken, but the guard keeps watching."""
+    OFF = "switched off"
+    """The setting is switched off, so nobody has the new value."""
+    FINISHED = "finished"
+    """Everybody has the new value."""
+    TAKEN_BACK = "taken back"
+    """The setting is as it was before."""
+    ENDED = "ended"
+    """Another change of the setting has ended the roll-out."""
+
+
+RUNNING, PAUSED, OFF, FINISHED, TAKEN_BACK, ENDED = RolloutState
+STATES: Final = {
+    RUNNING: gettext_lazy("Running"),
+    PAUSED: gettext_lazy("Paused"),
+    OFF: gettext_lazy("Held while the setting is switched off"),
+    FINISHED: gettext_lazy("Finished"),
+    TAKEN_BACK: gettext_lazy("Taken back"),
+    ENDED: gettext_lazy("Ended by another change"),
+}
+
+ADVICE: Final = {
+    Outcome.WAITS: gettext_lazy("Let it wait, or take the next step without evidence."),
+    Outcome.DOUBTS: gettext_lazy("Let it wait for more requests, or take it back."),
+    Outcome.HELD: gettext_lazy("If that is intended, take the next step. If not, take it back."),
+}
+
+_OF_HARM: Final = (Outcome.HELD, Outcome.FAILS)
+_GOING_ON: Final = (Outcome.PASSES, Outcome.DEFERS, Outcome.UNWATCHED)
+
+SEARCHED_CHANGES: Final = 100
+"""How many changes of a setting are searched for its last roll-out."""
+
+
+@dataclass(frozen=True, slots=True)
+class RolloutStatus:
+    """The latest roll-out of a setting, as this node knows it."""
+
+    name: str
+    rollout: Rollout
+    state: RolloutState
+    text: str
+    """The stored text that has the roll-out, or had it last."""
+    index: int
+    """The index of the entry that last set the setting."""
+    share: float | None
+    """The chance of the new value for most visitors; None if the step is not watched."""
+    since: float
+    """When the step's timer started: at the step itself, or after a pause or a switch-off."""
+    changes: tuple[Record, ...]
+    """Its rows of the history, the oldest first."""
+    progress: Progress
+    verdict: Verdict = field(init=False)
+    """What the guard makes of the counts of this step."""
+    _estimate: Estimate = field(init=False, repr=False)
+
+    def __post_init__(self) -> None:
+        verdict, found = self._judged(), Estimate()
+        is_live = self.state in (RUNNING, PAUSED)
+        if is_live and verdict.outcome is Outcome.DEFERS:
+            note = _("The guard watches the next step too, so this one need not wait for more.")
+            verdict = verdict._replace(reason=f"{verdict.reason} {note}")
+        elif is_live and verdict.outcome is Outcome.WAITS and self.share and not self._gap:
+            found = estimate(self.tally, self.rollout, self.share, self.progress.points)
+            verdict = verdict._replace(reason=f"{verdict.reason} {found.sentence}".strip())
+        object.__setattr__(self, "verdict", verdict)
+        object.__setattr__(self, "_estimate", found)
+
+    def _judged(self) -> Verdict:
+        progress, hold = self.progress, self.progress.hold
+        if progress.verdict:
+            return Verdict(Outcome.FAILS, progress.verdict, guard.FAILED.key)
+        if self.share is None:
+            return Verdict(Outcome.UNWATCHED)
+        defers = can_defer(self.rollout, parse_cases(self.text)[2])
+        found = guard.judge(self.tally, self.rollout, gap=self._gap, can_defer=defers)
+        if hold and hold.step == self.rollout.step and found.outcome not in _OF_HARM:
+            return Verdict(Outcome.HELD, hold.reason, hold.key)
+        return found
+
+    @property
+    def _gap(self) -> str:
+        """Which nodes have not sent their counts of this step, in words."""
+        progress, sentences = self.progress, []
+        if outdated := ", ".join(progress.outdated):
+            sentence = _("These nodes run an older release, and must be upgraded first: %s.")
+            sentences.append(sentence % outdated)
+        if silent := ", ".join(node for node in progress.missing if node not in progress.outdated):
+            sentences.append(_("The counts of these nodes are missing: %s.") % silent)
+        return " ".join(sentences) if self.tally.rollout else ""
+
+    @property
+    def is_over(self) -> bool:
+        return self.state in (FINISHED, TAKEN_BACK, ENDED)
+
+    @property
+    def value(self) -> str:
+        """The new value in words."""
+        return display_text(self.name, self.rollout.value)
+
+    @property
+    def due_at(self) -> float | None:
+        """When the time of the step is over; None unless the roll-out runs."""
+        seconds = self.rollout.steps[self.rollout.step].seconds
+        return self.since + seconds if self.state == RUNNING else None
+
+    @property
+    def tally(self) -> Tally:
+        """The counts of all nodes in this step."""
+        total = self.progress.total
+        return total if total.is_for(self.rollout.id, self.rollout.step) else Tally()
+
+    @property
+    def counts(self) -> str:
+        return guard.counts_in_words(self.tally)
+
+    @property
+    def figures(self) -> tuple[guard.Figure, ...]:
+        """All that the guard has measured in this step, with both values."""
+        return guard.figures(self.tally, self.verdict)
+
+    @property
+    def is_held(self) -> bool:
+        """Whether the new value makes a difference that a person has to judge."""
+        return self.verdict.outcome is Outcome.HELD and not self.is_over
+
+    @property
+    def obstacle(self) -> str:
+        """Why the guard would not let the step pass now; "" if it would."""
+        return "" if self.verdict.outcome in _GOING_ON or self.is_over else self.verdict.reason
+
+    @property
+    def waiting_for(self) -> str:
+        """Why the roll-out is held, or why an overdue step has not been taken; else ""."""
+        if self.progress.verdict and not self.is_over:
+            return self.progress.problem
+        if self.is_held:
+            return self.obstacle
+        late = -1.0 if self.due_at is None else time.time() - self.due_at
+        idle = _("No web process or driver looks after it.") if late > CURRENT_SECONDS else ""
+        return (self.obstacle or self.progress.problem or idle) if late >= 0 else ""
+
+    @property
+    def advice(self) -> str:
+        """What a person can do about the `obstacle`."""
+        if not self.obstacle:
+            return ""
+        if self._estimate.is_futile:
+            return _("Try the new value yourself, and then take the next step or take it back.")
+        return str(ADVICE.get(self.verdict.outcome, ""))
+
+    def as_data(self) -> dict[str, Any]:
+        """For the API, and for --json."""
+        rollout, due_at = self.rollout, self.due_at
+        return {
+            "name": self.name,
+            "value": written_text(self.name, rollout.value, Setting.to_json),
+            "state": str(self.state),
+            "index": self.index,
+            "steps": [{"if": each.condition, "duration": each.duration} for each in rollout.steps],
+            "step": rollout.step + 1,
+            "deferred_steps": [step + 1 for step in rollout.deferred_steps],
+            "due_at": due_at and datetime.fromtimestamp(due_at, timezone.utc).isoformat(),
+            "waiting_for": self.waiting_for,
+            "guard": rollout.has_guard,
+            "verdict": self.verdict.outcome.value,
+            "reason": self.verdict.reason,
+            "new": {"requests": self.tally.new.requests, "failed": self.tally.new.failed},
+            "old": {"requests": self.tally.old.requests, "failed": self.tally.old.failed},
+        }
+
+    def __str__(self) -> str:
+        summary = f"{STATES[self.state]}."
+        return summary if self.is_over else f"{summary} {self.rollout.step_in_words}."
+
+
+def status(name: str) -> RolloutStatus | None:
+    """The roll-out of a declared setting that is under way, or else its last one, if any."""
+    setting, alias = state_of(name, latest().stored), get_config().database
+    index, rows = setting.index, records.recent(name, SEARCHED_CHANGES)
+    if rollout := setting.rollout:
+        state = OFF if setting.is_off else PAUSED if rollout.is_paused else RUNNING
+    else:
+        rows = list(dropwhile(lambda row: not before_and_after(row)[0].rollout, rows))
+        if not rows or (rollout := (setting := before_and_after(rows[0])[0]).rollout) is None:
+            return None
+        state = _ending(rows[0], rollout)
+
+    def belongs(change: Record) -> bool:
+        return rollout.id in {each.rollout.id for each in before_and_after(change) if each.rollout}
+
+    since = rows[0].note.changed_at if rows else _last_changed_at(rollout, alias)
+    changes, text = tuple(takewhile(belongs, rows))[::-1], setting.value_text or ""
+    share, progress = watched_share(rollout, text), Tallies(alias).progress(rollout.id)
+    return RolloutStatus(name, rollout, state, text, index, share, since, changes, progress)
+
+
+def under_way() -> list[RolloutStatus]:
+    """The roll-outs of declared settings that are not over; no query if there are none."""
+    stored = latest().stored
+    names = [name for name in resolve(stored) if state_of(name, stored).rollout]
+    found = map(status, (name for name in names if not declared()[name].secret))
+    return [each for each in found if each and not each.is_over]
+
+
+def _last_changed_at(rollout: Rollout, alias: str) -> float:
+    """When the step began, if the history has nothing under the names that the code knows.
+
+    Either the step is recorded under a name that the code no longer has, or it was trimmed from the
+    history. In that case the time of the oldest remaining change is used.
+    """
+    times = Change.objects.using(alias).order_by("index").values_list("changed_at", flat=True)
+    own = times.filter(new_text__contains=rollout.id).exclude(origin=Origin.MAINTENANCE)
+    return own.last() or times.first() or time.time()
+
+
+def _ending(change: Record, rollout: Rollout) -> RolloutState:
+    if is_take_back(change):
+        return TAKEN_BACK
+    return FINISHED if rollout.is_finished_by(before_and_after(change)[1].value_text) else ENDED

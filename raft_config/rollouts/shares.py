@@ -1,0 +1,143 @@
+"""Which visitors the guard can compare: those whom a share has given one of the values by chance.
+
+The guard watches the last share below 100 % among the conditions of the new value. A visitor whom
+another condition chooses is in neither group, because staff, say, do other things than customers.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+from typing import Any, Final
+
+from django.utils.translation import gettext as _
+
+from ..live.rollout import Rollout, covers, finished, widened
+from ..schema import Conditional
+from ..schema.conditions.conditional import ALL, Condition, VisitorFacts, parse_condition
+from ..schema.strict_json import parse_cases
+
+Cases = Sequence[tuple[str, Any]]
+"""Conditions with their values as they are stored. The last one gives the new value."""
+
+MAX_CHANCE_WITHOUT_EVIDENCE: Final = 0.5
+"""With a larger share, too few visitors would be left to compare with."""
+
+
+def watched_case(cases: Cases) -> int | None:
+    """The position of the condition whose share the guard watches; None if there is none."""
+    for position, (text, value) in reversed([*enumerate(cases)]):
+        if repr(value) != repr(cases[-1][1]):  # as text, because True == 1
+            break
+        if _divides(text):
+            return position if _plain_chance(cases[: position + 1]) < 1 else None
+    return None
+
+
+def watched_share(rollout: Rollout, text: str) -> float | None:
+    """The chance of the new value for most counted visitors; None if nothing is counted."""
+    cases = parse_cases(text)[2]
+    position = watched_case(cases) if rollout.has_guard else None
+    return None if position is None else _plain_chance(cases[: position + 1])
+
+
+def has_later_share(rollout: Rollout) -> bool:
+    """Whether a later step divides the visitors again."""
+    return any(_divides(each.condition) for each in rollout.steps[rollout.step + 1 :])
+
+
+def can_defer(rollout: Rollout, cases: Cases) -> bool:
+    """Whether the present step may end without evidence, because the next one will collect it.
+
+    A larger share finds harm sooner, and leaves less of it unnoticed. But each failure proves less
+    there, so more requests fail before a take-back: see the figures in docs/rollouts.md.
+    """
+    steps = _remaining_steps(rollout, cases)
+    return rollout.defers_evidence and _hands_over(next(steps), next(steps, None))
+
+
+def steps_that_need_evidence(rollout: Rollout, text: str) -> list[int]:
+    """The numbers, from 1, of the remaining steps that pass only on evidence."""
+    steps = pairwise([*_remaining_steps(rollout, parse_cases(text)[2]), None])
+    return [
+        number
+        for number, (cases, following) in enumerate(steps, rollout.step + 1)
+        if rollout.has_guard and cases and watched_case(cases) is not None
+        if not (rollout.defers_evidence and _hands_over(cases, following))
+    ]
+
+
+def _hands_over(cases: Cases, following: Cases | None) -> bool:
+    """Whether the `following` step watches a new share that includes the one watched now."""
+    if following is None:
+        return False
+    before, after = watched_case(cases), watched_case(following)
+    if before is None or after is None or len(following) > after + 1:
+        return False
+    is_wider = covers(parse_condition(following[after][0]), parse_condition(cases[before][0]))
+    # A step such as "staff" leaves the share as it is, and adds visitors whom nothing watches.
+    adds_no_others = all(case in cases for case in following[:after])
+    return is_wider and adds_no_others and _plain_chance(following) <= MAX_CHANCE_WITHOUT_EVIDENCE
+
+
+def _remaining_steps(rollout: Rollout, cases: Cases) -> Iterator[Cases]:
+    """The conditions of the present step, which are `cases`, and those of each later one."""
+    yield cases
+    present = Conditional(None, cases)
+    for step in rollout.steps[rollout.step + 1 :]:
+        present = widened(present, step.condition, cases[-1][1])
+        yield present.cases
+
+
+def suggested_conditions(present: Conditional, value: Any) -> list[str]:
+    """Steps that fit the `present` conditions: staff, then a tenth and half of the other visitors.
+
+    A share that has the value already is not made smaller.
+    """
+    conditions = [condition for _text, condition, _value in present.rules]
+    shares = [0.0 if rule.comparisons or rule.share_of else rule.share or 0 for rule in conditions]
+    kept = len(finished(present, value).cases)
+    left, reached = ALL - sum(shares[:kept]), sum(shares[kept:])
+    sizes = [size for size in (left / 10, left / 2) if size > reached] or [reached]
+    staff = parse_condition("staff")
+    has_staff = any(covers(condition, staff) for condition in conditions)
+    return [*([] if has_staff else ["staff"]), *(f"{size:g} %" for size in sizes if size)]
+
+
+def chance_of(visitor: VisitorFacts, share: Condition, earlier: Sequence[Condition]) -> float:
+    """The chance that `share` holds for this visitor, given that no `earlier` condition does."""
+    met = [each for each in earlier if each.share_of == share.share_of]
+    return _chance(share, [each for each in met if each.is_meant_for(visitor)])
+
+
+def unwatched_steps(rollout: Rollout, text: str) -> list[str]:
+    """A warning for each remaining step that the guard cannot watch. `text` is the stored value."""
+    if not rollout.has_guard:
+        return [_("The roll-out has no guard: each step passes when its time is over.")]
+    sentences = []
+    for number, cases in enumerate(_remaining_steps(rollout, parse_cases(text)[2]), rollout.step):
+        step, position = rollout.steps[number], watched_case(cases)
+        if position is None or cases[position][0] != step.condition:
+            sentence = _(
+                "Nothing watches the visitors of step %(number)d (%(condition)s). The guard can "
+                "only compare a share that leaves some visitors with the old value."
+            )
+            sentences.append(sentence % {"number": number + 1, "condition": step.condition})
+    return sentences
+
+
+def _divides(condition: str) -> bool:
+    return 0 < (parse_condition(condition).share or 0) < ALL
+
+
+def _plain_chance(cases: Cases) -> float:
+    """The chance of the last share, for a visitor who matches only that condition's comparisons."""
+    *earlier, share = (parse_condition(text) for text, _value in cases)
+    alike = [each for each in earlier if each.share_of == share.share_of]
+    return _chance(share, [each for each in alike if {*each.comparisons} <= {*share.comparisons}])
+
+
+def _chance(share: Condition, earlier: Sequence[Condition]) -> float:
+    """The size of `share`, relative to the visitors that the `earlier` shares leave over."""
+    size, places = share.share or 0.0, ALL - sum(each.share or 0.0 for each in earlier)
+    return size / places if size < places else 1.0

@@ -1,0 +1,195 @@
+"""Help for writing conditions: the available attributes, and warnings about likely mistakes.
+
+These are warnings, not errors: a missing group may be created tomorrow, and an attribute may really
+be the text "over 65".
+"""
+
+from __future__ import annotations
+
+import difflib
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from itertools import islice
+from typing import Any, Final
+
+from django.apps import apps
+from django.conf.locale import LANG_INFO
+from django.contrib.auth import get_user_model
+from django.core.exceptions import ValidationError
+from django.db import DatabaseError
+from django.utils.translation import gettext as _
+
+from .. import permissions
+from ..conf.loader import site_languages
+from ..core.state import PROTOCOL_VERSION
+from ..exceptions import RaftConfigError
+from ..live.visitors import ATTRIBUTES, attribute_names, is_node_built_in
+from ..node.node import get_node
+from ..schema import Conditional, SchemaError
+from ..schema.conditions import Clause, parse_condition
+from ..schema.conditions.checks import OPPOSITES
+from ..schema.conditions.comparisons import ORDERS, TEXTS, is_limit
+from ..schema.conditions.conditional import EXACT, FLAGS, NODE
+from ..schema.conditions.localized import COMPARISONS, LABELS
+from ..schema.text import parse_decimal
+
+_EQUALITIES: Final = ("is", "is one of", "is not")
+_KINDS_OF_USERS: Final = {
+    **{each: each for each in FLAGS},
+    "logged in": "authenticated",
+    "anonymous": "not authenticated",
+}
+MAX_WARNINGS: Final = 20
+_USERS_PER_QUERY: Final = 500
+
+
+@dataclass(frozen=True, slots=True)
+class Attribute:
+    """Something that a condition can ask about a visitor."""
+
+    name: str
+    label: str
+    operators: tuple[str, ...]
+    choices: Mapping[str, str] = field(default_factory=dict)
+    """The values that it can have, with their labels; empty if they are not known."""
+    can_share: bool = False
+    """Whether "10 % of" it makes sense."""
+
+
+def attributes() -> list[Attribute]:
+    """The built-in attributes, then the project's own."""
+    built_in = [each for each in LABELS if each != NODE or is_node_built_in()]
+    own = (attribute_names() or frozenset(ATTRIBUTES)).difference(built_in)
+    for_texts = (*_EQUALITIES, *(each for each in TEXTS if each not in _EQUALITIES))
+    return [
+        *(
+            Attribute(
+                name,
+                str(LABELS[name]),
+                ("", "not") if name in FLAGS else for_texts,
+                _choices(name),
+                name == NODE,
+            )
+            for name in built_in
+        ),
+        *(Attribute(name, name, tuple(COMPARISONS), can_share=True) for name in sorted(own)),
+    ]
+
+
+def _choices(name: str) -> dict[str, str]:
+    names: Any = ()
+    if name == "language":
+        return {code: _(str(label)) for code, label in site_languages().items()}
+    if name == "group" and apps.is_installed("django.contrib.auth"):
+        names = apps.get_model("auth", "Group").objects.values_list("name", flat=True)
+    elif name == "site" and apps.is_installed("django.contrib.sites"):
+        names = apps.get_model("sites", "Site").objects.values_list("domain", flat=True)
+    elif name == NODE and is_node_built_in():
+        with suppress(RaftConfigError):  # etcd does not answer
+            # This lists all members, because none speaks the next protocol version.
+            names = {get_node().node_id, *get_node().older_members(PROTOCOL_VERSION + 1)}
+    return {each: each for each in sorted(names)}
+
+
+def warnings_about(value: Any, asker: Any = None) -> list[str]:
+    """A sentence for each part of a condition that probably means something else than intended.
+
+    A warning that a user does not exist is given only if `asker` may see users, or is None.
+    """
+    if not isinstance(value, Conditional):
+        return []
+    try:
+        clauses = dict.fromkeys(each for rule in value.rules for each in rule[1].comparisons)
+        known = {name: _choices(name) for name in {each.attribute for each in clauses} - {"user"}}
+        names = [name for each in clauses if each.attribute == "user" for name in each.operands]
+        if names and (asker is None or permissions.sees_users(asker)):
+            known["user"] = _users_among(names)
+    except (SchemaError, DatabaseError):  # the write itself reports these
+        return []
+    return list(islice((text for each in clauses for text in _warnings(each, known)), MAX_WARNINGS))
+
+
+def warnings_about_steps(steps: Iterable[tuple[str, str]], asker: Any = None) -> list[str]:
+    """The warnings for the steps of a roll-out, each a condition and its duration."""
+    return warnings_about(Conditional(None, list(steps)), asker)
+
+
+def _users_among(names: list[str]) -> dict[str, str]:
+    """The users who have these names, also in another usual letter case."""
+    users: Any = get_user_model()
+    asked = sorted({each for name in names for each in (name, name.lower(), name.title())})
+    stored = users._default_manager.values_list(users.USERNAME_FIELD, flat=True)  # noqa: SLF001
+    found: list[Any] = []
+    for at in range(0, len(asked), _USERS_PER_QUERY):
+        with suppress(ValidationError, ValueError):  # the username field is not a text field
+            found += stored.filter(
+                **{f"{users.USERNAME_FIELD}__in": asked[at : at + _USERS_PER_QUERY]}
+            )
+    return {str(each): str(each) for each in found}
+
+
+def _warnings(clause: Clause, known: Mapping[str, Mapping[str, str]]) -> Iterator[str]:
+    choices = known.get(clause.attribute, {})
+    is_listed = bool(choices) or (clause.attribute in EXACT and clause.attribute in known)
+    for operand in clause.operands:
+        facts = {"condition": clause, "text": operand}
+        if clause.operator in ORDERS:
+            try:
+                with suppress(ValueError):  # a date or a version
+                    parse_decimal(operand)
+            except ValidationError as error:
+                yield from error.messages
+        elif clause.operator not in _EQUALITIES or _is_among(clause.attribute, operand, choices):
+            continue
+        elif meant := _meant(clause, operand):
+            yield _("“%(condition)s” compares with the text “%(text)s”.") % facts + _hint(meant)
+            return
+        elif is_listed:
+            text = _("“%(text)s” is no %(attribute)s that this node knows.")
+            near = _nearest(clause.attribute, operand, choices)
+            yield text % {"text": operand, "attribute": clause.attribute} + _hint(near)
+
+
+def _hint(meant: str) -> str:
+    return " " + _("Did you mean “%s”?") % meant if meant else ""
+
+
+def _is_among(attribute: str, operand: str, choices: Mapping[str, str]) -> bool:
+    if attribute in EXACT:
+        return operand in choices
+    codes = {each.casefold() for each in choices}
+    if attribute == "language":  # "de" includes "de-ch"
+        codes |= {each.partition("-")[0] for each in codes}
+        operand = operand.replace("_", "-")
+    return operand.casefold() in codes
+
+
+def _nearest(attribute: str, operand: str, choices: Mapping[str, str]) -> str:
+    spellings = {each.casefold(): key for key, label in choices.items() for each in (label, key)}
+    for code in choices if attribute == "language" else ():
+        info = LANG_INFO.get(code, {})
+        spellings |= {str(info.get(key, code)).casefold(): code for key in ("name", "name_local")}
+    found = difflib.get_close_matches(operand.casefold(), spellings, n=1)
+    return spellings[found[0]] if found else ""
+
+
+def _meant(clause: Clause, operand: str) -> str:
+    """The condition that was probably meant, if the operand is more than a value; else ""."""
+    is_negated = clause.operator == "is not"
+    if clause.attribute == "user":
+        if kind := _KINDS_OF_USERS.get(operand.lower().removeprefix("a ")):
+            return f"not {kind}".removeprefix("not not ") if is_negated else kind
+        if group := re.fullmatch(r"(?:in|member of) (?:the )?group (.+)", operand, re.IGNORECASE):
+            return str(Clause("group", clause.operator, (group[1],)))
+    with suppress(SchemaError):  # "orders is greater than 10"
+        spaced = re.sub(r"^[<>]=?", r"\g<0> ", operand)
+        (other, *_rest) = parse_condition(f"{clause.attribute} {spaced}").clauses
+        if other.operator in ORDERS and is_limit(other.operands[0]):
+            return str(replace(other, operator=OPPOSITES[other.operator]) if is_negated else other)
+    if not re.search(r"[\n;]|^[\[{]|^(in|any of|equal to|==?) ", operand, re.IGNORECASE):
+        return ""
+    listed = re.sub(r"(?i)^(in|any of|equal to|==?) ", "", "\n".join(clause.operands))
+    parts = tuple(filter(None, (each.strip(" \r[]{}'") for each in re.split(r"[\n;]", listed))))
+    return str(Clause(clause.attribute, "is not" if is_negated else "is one of", parts))

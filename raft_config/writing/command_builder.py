@@ -1,0 +1,269 @@
+"""Builds a command: validates and encodes it before any other node is asked."""
+
+from __future__ import annotations
+
+import operator
+import time
+import uuid
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from datetime import datetime
+from typing import Any
+
+from django.utils import timezone
+
+from ..conf import did_you_mean, get_config
+from ..exceptions import InvalidCommandError, noop
+from ..history.states import current_states
+from ..live.cache import latest, may_have_conditions
+from ..live.setting_state import state_in, state_of
+from ..live.value_set import Loaded
+from ..live.visitors import check_attributes, has_new_forms
+from ..node.node import get_node
+from ..node.upkeep import scheduled_under_former_names
+from ..schema import Conditional, SchemaError, Setting, clean_together, declared, stored_name_of
+from ..schema.resolution import clean_each, declared_salt
+from ..state_machine import REWRITE_VERSION, Note, Origin, Rewrite
+from ..storage.rows import whole_schedule
+
+MAX_TIMESTAMP = datetime.fromisoformat("9999-01-01T00:00:00+00:00").timestamp()
+"""A later time could overflow `datetime` in some time zones."""
+
+
+@dataclass(frozen=True, slots=True)
+class Author:
+    """Who makes a change and why, and how it is sent. `DeclaredConfig` explains these options."""
+
+    user: object = ""
+    comment: str = ""
+    origin: str = Origin.PYTHON
+    request_id: str | None = None
+    timeout_seconds: float | None = None
+    _new_id: str = field(default_factory=lambda: uuid.uuid4().hex, init=False)
+
+    @property
+    def id(self) -> str:
+        """The request id of the change."""
+        return str(self.request_id or self._new_id)
+
+    def note(self) -> Note:
+        return note_of(self.user, self.comment, self.origin)
+
+    def after_conflict(self) -> Author:
+        """A copy with a new request id. A retry under the old id would get the conflict again."""
+        return replace(self, request_id=f"{self.id}+")
+
+
+def known_setting(name: str) -> Setting:
+    """The declared setting of this name. Raises InvalidCommandError."""
+    if name not in declared():
+        hint = did_you_mean(name, tuple(declared()))
+        raise InvalidCommandError(
+            noop("There is no setting %(name)s; declare it first. %(hint)s"), name=name, hint=hint
+        )
+    return declared()[name]
+
+
+def changeable_setting(name: str) -> Setting:
+    """Like `known_setting`, for a change on this node."""
+    setting = known_setting(name)
+    if setting.is_from_environment:
+        raise InvalidCommandError(
+            noop(
+                "%(name)s is decided by the environment variable %(variable)s of this node. "
+                "Change it there, or remove the variable."
+            ),
+            name=name,
+            variable=setting.env,
+        )
+    return setting
+
+
+def involves_conditions(values: Mapping[str, Any], reset: Sequence[str]) -> bool:
+    """False if neither the new nor the stored values have conditions, so none must be loaded."""
+    is_given = any(isinstance(each, Conditional) for each in values.values())
+    return is_given or may_have_conditions([*values, *reset], get_node().storage.recent)
+
+
+def _kept_conditions(loaded: Loaded, name: str, starts_at: float | None) -> Conditional | None:
+    """The conditions that a setting keeps when it gets a plain value.
+
+    A scheduled change does not keep the conditions of a roll-out, which may be taken back before
+    the change is due. Nor does it keep those of a temporary value that has ended by then.
+    """
+    if starts_at is None or name not in declared():
+        return loaded.conditions_of(name)
+    state = current_states([name], loaded.stored)[name]
+    found = state.lasting if state.end and state.end.at <= starts_at else state
+    if found.conditional and (rollout := state.lasting.rollout):
+        return state_in(name, rollout.before).conditional
+    return found.conditional
+
+
+def with_conditions(
+    values: Mapping[str, Any], starts_at: float | None = None
+) -> tuple[dict[str, Any], dict[str, int]]:
+    """The values with their current conditions, and the indexes that last set these.
+
+    A plain value replaces the one for everybody, and keeps the values for some visitors. Shares
+    keep their visitors. Raises ValidationError for a condition on an unknown attribute.
+    """
+    check_attributes(values)
+    found, kept, loaded = dict(values), {}, latest()
+    for name, value in values.items():
+        present = _kept_conditions(loaded, name, starts_at)
+        if present and not isinstance(value, Conditional):
+            found[name], kept[name] = replace(present, value=value), loaded.index_of(name)
+        if isinstance(found[name], Conditional) and name in declared():
+            found[name] = replace(found[name], salt=_salt(name, found[name], loaded))
+    return found, kept
+
+
+def _salt(name: str, value: Conditional, loaded: Loaded) -> str:
+    """The salt to store with the value; "" where the declaration says the same."""
+    salt = loaded.salt_for(name, value)
+    with suppress(SchemaError):  # it is reported when the value is cleaned
+        # Members on an earlier release cannot read a salt, so a change with one is refused until
+        # they are upgraded. That is what we want for conditions that they cannot read either.
+        # Otherwise leave the default salt out for now: the leader adds it where needed after the
+        # upgrade.
+        if has_new_forms(value):
+            return salt
+        is_usual = salt == declared_salt(name)
+        if is_usual and not (value.has_shares and get_node().all_speak(REWRITE_VERSION)):
+            return ""
+    return salt
+
+
+def encoded(
+    values: Mapping[str, Any], reset: Sequence[str] = (), switch: Mapping[str, bool] | None = None
+) -> dict[str, str]:
+    """The texts of values. Raises InvalidCommandError, or ValidationError with all problems."""
+    settings = {name: changeable_setting(name) for name in (*values, *reset)}
+    if both := sorted(values.keys() & set(reset)):
+        raise InvalidCommandError(
+            noop("Set and reset at once: %(names)s. Choose one."), names=", ".join(both)
+        )
+    found = clean_each(values)
+    check_together({name: value for name, (value, _text) in found.items()}, reset, switch or {})
+    return {name: _sealed(name, settings[name], text) for name, (_value, text) in found.items()}
+
+
+def check_together(
+    values: Mapping[str, Any], reset: Sequence[str], switch: Mapping[str, bool]
+) -> None:
+    """Raise ValidationError if the project's checks refuse what a change brings into force."""
+    off = latest().off if switch else {}
+    resumed = {name: kept for name, kept in off.items() if switch.get(name) is False}
+    changed = {**resumed, **{name: declared()[name].default for name in reset}, **values}
+    if changed:  # an emergency stop sets nothing, and no check may refuse it
+        clean_together(changed, _in_force, _rolled_out)
+
+
+def _in_force() -> dict[str, Any]:
+    loaded = latest()
+    return {**loaded.values, **loaded.conditional}
+
+
+def _rolled_out() -> dict[str, Any]:
+    """The values that everybody has once the running roll-outs are finished."""
+    loaded = latest()
+    rollouts = {name: state_of(name, loaded.stored).rollout for name in loaded.conditional}
+    return {name: state_in(name, each.value).value for name, each in rollouts.items() if each}
+
+
+def _sealed(name: str, setting: Setting, text: str) -> str:
+    try:
+        return setting.seal(text)
+    except SchemaError as error:  # a secret, and no key to encrypt it with
+        raise InvalidCommandError(
+            noop("%(name)s cannot be stored: the value %(problem)s."), name=name, problem=error
+        ) from error
+
+
+def expectations(expected: Mapping[str, Any]) -> dict[str, int]:
+    """The expected index of each setting, by the name it is stored under."""
+    found: dict[str, int] = {}
+    for name, given in expected.items():
+        # A value is stored under a former name until it is changed.
+        stored_name = stored_name_of(name, latest().stored) if name in declared() else None
+        try:  # a hidden field of a form has the index as text
+            index = int(given) if isinstance(given, str) else operator.index(given)
+        except (TypeError, ValueError) as error:
+            problem = noop("The expected index of %(name)s must be a whole number.")
+            raise InvalidCommandError(problem, name=name) from error
+        found[stored_name or name] = index
+    return found
+
+
+def with_former_names(replaced: Collection[str], reset: Sequence[str]) -> tuple[str, ...]:
+    """The names to reset, with former ones: a value under a former name must not come back."""
+    former = {each for name in (*replaced, *reset) for each in declared()[name].renamed_from}
+    if former:  # otherwise no value has to be loaded
+        former &= latest().stored.keys()
+    return tuple(dict.fromkeys([*reset, *sorted(former - {*replaced})]))
+
+
+def move_needed(
+    names: Collection[str], user: object, switched: Collection[str], *, is_temporary: bool = False
+) -> Rewrite | None:
+    """The `Rewrite` that moves renamed settings to their current names, if a change needs it.
+
+    Without it, the change would hide a scheduled change or a switch-off under a former name. A
+    temporary change must not hide a value either: after another rename, readers would find both.
+    """
+    names = {*names, *switched}
+    if not any(known_setting(name).renamed_from for name in names):
+        return None
+    found = scheduled_under_former_names(whole_schedule(get_config().database))
+    renamed = {name: former for name, former in found.items() if name in names}
+    for name in names:
+        former = declared()[name].renamed_from
+        texts = [latest().stored[each].text for each in former if each in latest().stored]
+        hides_value = is_temporary and texts and get_node().all_speak(REWRITE_VERSION)
+        if hides_value or any(name in switched or state_in(name, text).is_off for text in texts):
+            renamed[name] = former
+    note = note_of(user, "", Origin.MAINTENANCE)
+    return Rewrite(uuid.uuid4().hex, renamed=renamed, note=note) if renamed else None
+
+
+def username_of(user: object) -> str:
+    name = user.get_username() if hasattr(user, "get_username") else user
+    return "" if name is None else str(name)
+
+
+def note_of(user: object, comment: object, origin: str) -> Note:
+    text = "" if comment is None else str(comment)  # it may be a translation
+    return Note(time.time(), username_of(user), origin, get_config().node_id, text)
+
+
+def period(
+    apply_at: datetime | None, expires_at: datetime | None, *, is_retry: bool
+) -> tuple[float | None, float | None]:
+    """Both times as seconds since the epoch. Raises InvalidCommandError.
+
+    A retry may give times in the past, because it has to get the answer to its first attempt.
+    """
+    starts_at, ends_at = _instant("apply_at", apply_at), _instant("expires_at", expires_at)
+    for name, instant in (("apply_at", starts_at), ("expires_at", ends_at)):
+        if instant is not None and instant <= (0 if is_retry else time.time()):
+            raise InvalidCommandError(noop("%(name)s must be in the future."), name=name)
+        if instant is not None and instant >= MAX_TIMESTAMP:
+            raise InvalidCommandError(noop("%(name)s must be before the year 9999."), name=name)
+    if starts_at is not None and ends_at is not None and ends_at <= starts_at:
+        raise InvalidCommandError(noop("expires_at must be later than apply_at."))
+    return starts_at, ends_at
+
+
+def _instant(name: str, moment: object) -> float | None:
+    if moment is None:
+        return None
+    # Without USE_TZ, every datetime of a project is naive, even timezone.now().
+    needs_zone = timezone.is_aware(timezone.now())
+    if not isinstance(moment, datetime) or (needs_zone and timezone.is_naive(moment)):
+        raise InvalidCommandError(
+            noop("%(name)s must be a datetime with a time zone: use django.utils.timezone."),
+            name=name,
+        )
+    return moment.timestamp()

@@ -1,0 +1,265 @@
+"""`config`: reads and changes settings.
+
+`reader` has the reading part. Writes go through `proposals`, which is imported with the first one:
+a process that only reads loads no code that speaks to peers.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from functools import cache
+from importlib import import_module
+from types import ModuleType
+from typing import TYPE_CHECKING, Any, Final
+
+from asgiref.sync import sync_to_async
+from django.db import Error as DatabaseFailure
+
+from ..compat import is_called_by_mock, is_under_test
+from ..exceptions import ConflictError, StaleReadError
+from ..history.watcher import watcher
+from ..live.cache import latest, on_load, shows
+from ..live.reader import Reader, unknown_attribute
+from ..live.tracebacks import hides_secrets
+from ..schema import bind
+from ..schema.strict_json import plain_value
+from ..storage.local.version_file import version_file_of
+
+CONSISTENCIES: Final = ("local", "linearizable")
+
+
+@dataclass(frozen=True, slots=True)
+class Meta:
+    """How current this node's values are. Indexes count entries of the log, from 1."""
+
+    node_id: str
+    index: int
+    """Values are those after this entry."""
+    leader_id: str | None
+    """None: no leader is known, so nobody can change anything at present."""
+    age_seconds: float | None
+    """Time since this node last heard from the leader, which is up to REST_INTERVAL_SECONDS in an
+    idle cluster; 0 on the leader, None without one."""
+    values_age_seconds: float = 0.0
+    """Time since this process last confirmed its values with the node's database. It is about a
+    second at most, unless that fails; infinite if the process has only the defaults."""
+
+
+class DeclaredConfig(Reader):
+    """The live settings. Each declared setting is an attribute and an item of `config`.
+
+    A write returns the index of its change, once that is in force on this node. It is refused
+    within `transaction.atomic()`, because a rollback could not undo it. Writes take these options:
+
+    - `user`, `comment`: who and why, for the history. A user object gives its name.
+    - `request_id`: give each retry of a change the same one, and it takes effect once.
+    - `apply_at`: an aware datetime. The change is stored now, and takes effect then.
+    - `expires_at`: an aware datetime, at which the earlier values come back.
+
+    ValidationError, InvalidCommandError, ConflictError, NotLeaderError, UnavailableError and
+    EntryLostError guarantee that nothing was changed. After OutcomeUnknownError, try again with its
+    request id to find out. AwaitingApprovalError means that a second person has to approve first.
+    """
+
+    @hides_secrets
+    def set(
+        self, name: str, value: Any, *, expected_index: int | None = None, **options: Any
+    ) -> int:
+        """Change one setting, if it was last set at `expected_index` (0: not set at all)."""
+        expected = {} if expected_index is None else {name: expected_index}
+        return self.update({name: value}, expected=expected, **options)
+
+    @hides_secrets
+    def update(
+        self,
+        values: Mapping[str, Any],
+        *,
+        reset: tuple[str, ...] | list[str] = (),
+        expected: Mapping[str, int] | None = None,
+        request_id: str | None = None,
+        user: object = "",
+        comment: str = "",
+        apply_at: datetime | None = None,
+        expires_at: datetime | None = None,
+        timeout_seconds: float | None = None,
+    ) -> int:
+        """Change several settings, and reset others: one entry, all or nothing."""
+        answer = _module(".proposals").propose(
+            dict(values),  # also accepts pairs, like dict.update()
+            reset=reset,
+            expected=expected,
+            request_id=request_id,
+            user=user,
+            comment=comment,
+            apply_at=apply_at,
+            expires_at=expires_at,
+            timeout_seconds=timeout_seconds,
+        )
+        return int(answer.index)
+
+    def reset(self, *names: str, **options: Any) -> int:
+        """Return to the declared defaults, even if a later release changes them."""
+        return self.update({}, reset=names, **options)
+
+    def _switch_off(self, name: str, **options: Any) -> int:
+        """Off for everybody, until `resume`. Its conditions are kept.
+
+        A flag is false meanwhile; another setting has its value for everybody else.
+        """
+        return int(_module(".plan").plan_switch(name, off=True).propose(**options).index)
+
+    def _resume(self, name: str, **options: Any) -> int:
+        """End a `switch_off`: the same visitors get the same values again."""
+        return int(_module(".plan").plan_switch(name, off=False).propose(**options).index)
+
+    @hides_secrets
+    def compare_and_set(self, name: str, old_value: Any, new_value: Any, **options: Any) -> bool:
+        """Change a setting if its latest value is `old_value`; return whether it was."""
+        found, index = _module(".proposals").read_latest(name, options.get("timeout_seconds"))
+        if plain_value(found) != plain_value(old_value):  # perhaps by an earlier attempt
+            return _module(".proposals").earlier_answer(options.get("request_id")) is not None
+        try:
+            self.set(name, new_value, expected_index=index, **options)
+        except ConflictError:
+            return False
+        return True
+
+    def read(
+        self,
+        name: str,
+        *,
+        consistency: str = "local",
+        at_least: int | str | None = None,
+        timeout_seconds: float | None = None,
+    ) -> Any:
+        """A value that is at least as new as requested.
+
+        consistency="linearizable": it includes every write that any node has acknowledged. This
+        asks the leader, and raises NotLeaderError or UnavailableError if there is none.
+        at_least: it waits until this node has applied that index, or raises StaleReadError.
+        """
+        begun_at = time.monotonic()
+        if consistency not in CONSISTENCIES:
+            raise ValueError(f"consistency is one of {CONSISTENCIES}, not {consistency!r}")
+        index = None if at_least is None else int(at_least)  # a header has it as text
+        if self.is_overlaid(name) or name not in self:  # `self[name]` raises KeyError
+            return self[name]
+        if consistency == "linearizable":
+            index = max(index or 0, _module(".proposals").read_index(timeout_seconds))
+        if index is None:
+            return self[name]
+        wait_until_applied(index, timeout_seconds, begun_at=begun_at)
+        return self.latest(name)
+
+    @property
+    def meta(self) -> Meta:
+        """How current the values are; one query. Without the database no leader is known."""
+        from ..core.state import Follower  # noqa: PLC0415 - pages that only read need no Raft
+        from ..node.node import get_node  # noqa: PLC0415
+
+        node, loaded = get_node(), latest()
+        try:
+            node_id, state = loaded.refresher.query(lambda: (node.node_id, node.storage.load()))
+        except (DatabaseFailure, TimeoutError):
+            node_id, state = node.config.node_id, None
+        values_age = loaded.age_seconds
+        if state is None:  # also before the first write or tick
+            return Meta(node_id, loaded.version, None, None, values_age)
+        age = 0.0 if state.is_leader else None
+        if isinstance(state.role, Follower) and state.role.heard_at is not None:
+            age = max(0.0, node.clock() - state.role.heard_at)
+        return Meta(node_id, state.last_applied, state.leader_id, age, values_age)
+
+    if not TYPE_CHECKING:
+
+        @hides_secrets
+        def __setattr__(self, name: str, value: Any) -> None:
+            if name not in self:
+                raise unknown_attribute(name)
+            if is_called_by_mock():
+                _module("..live.assignments").patch(name, value)
+            elif not (is_under_test() and _module("..live.assignments").assign(name, value)):
+                self.update({name: value})
+
+        def __delattr__(self, name: str) -> None:
+            if name not in self:
+                raise unknown_attribute(name)
+            if not is_called_by_mock():
+                raise AttributeError(f"A setting cannot be deleted: use config.reset({name!r}).")
+            _module("..live.assignments").unpatch(name)
+
+    # -- asynchronous versions
+
+    @hides_secrets
+    async def aset(self, name: str, value: Any, **options: Any) -> int:
+        return await sync_to_async(self.set)(name, value, **options)
+
+    @hides_secrets
+    async def aupdate(self, values: Mapping[str, Any], **options: Any) -> int:
+        return await sync_to_async(self.update)(values, **options)
+
+    async def areset(self, *names: str, **options: Any) -> int:
+        return await sync_to_async(self.reset)(*names, **options)
+
+    @hides_secrets
+    async def acompare_and_set(
+        self, name: str, old_value: Any, new_value: Any, **options: Any
+    ) -> bool:
+        return await sync_to_async(self.compare_and_set)(name, old_value, new_value, **options)
+
+    async def aread(self, name: str, **options: Any) -> Any:
+        return await sync_to_async(self.read)(name, **options)
+
+    async def _aswitch_off(self, name: str, **options: Any) -> int:
+        return await sync_to_async(self._switch_off)(name, **options)
+
+    async def _aresume(self, name: str, **options: Any) -> int:
+        return await sync_to_async(self._resume)(name, **options)
+
+    if TYPE_CHECKING:
+        switch_off, resume, aswitch_off, aresume = _switch_off, _resume, _aswitch_off, _aresume
+
+
+class Config(DeclaredConfig):
+    """Lets a type checker accept any setting. A stub derives from `DeclaredConfig` instead."""
+
+    if TYPE_CHECKING:
+
+        def __getattr__(self, name: str) -> Any: ...
+        def __setattr__(self, name: str, value: Any) -> None: ...
+
+
+def wait_until_applied(
+    index: int, timeout_seconds: float | None = None, *, begun_at: float | None = None
+) -> None:
+    """Wait until this node has applied `index`. Raises StaleReadError.
+
+    The timeout counts from `begun_at`, by the monotonic clock; by default from now.
+    """
+    from ..node.node import get_node  # noqa: PLC0415 - pages that only read need no peers
+
+    node = get_node()
+    if version_file_of(node.config).version() == index and shows(index):
+        return  # the usual case of a linearizable read, which needs no query
+    seconds = node.config.write_timeout_seconds if timeout_seconds is None else timeout_seconds
+    begun_at = time.monotonic() if begun_at is None else begun_at
+    left = max(0.0, begun_at + seconds - time.monotonic())
+    if not (node.wait_until_applied(index, left) and shows(index)):
+        raise StaleReadError(index, node.storage.version(), time.monotonic() - begun_at)
+
+
+@cache
+def _module(name: str) -> ModuleType:
+    """Import a sibling module on first use, so that a process that only reads never loads it."""
+    return import_module(name, __package__)
+
+
+for _write in (Config.set, Config.update, Config.reset, Config.compare_and_set, Config.areset):
+    vars(_write)["alters_data"] = True  # templates must not call these
+on_load(watcher.listen)
+config = Config()
+"""See `Config`."""
+bind(config.__getitem__)

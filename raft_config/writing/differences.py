@@ -1,0 +1,31 @@
+"""A setting before and after a change, in texts that may be shown."""
+
+from __future__ import annotations
+
+from typing import Any, NamedTuple
+
+from ..schema import MASK, Conditional, declared, for_everybody
+from ..schema.encryption import STORED as ENCRYPTED
+from ..schema.strict_json import typed_text
+
+
+class Difference(NamedTuple):
+    """One setting before and after, as stored texts; None where it is not set."""
+
+    name: str
+    old: str | None
+    new: str | None
+
+    @classmethod
+    def of_values(cls, name: str, old: Any, new: Any) -> Difference:
+        return cls(name, text_to_show(name, old), text_to_show(name, new))
+
+
+def text_to_show(name: str, value: Any) -> str:
+    """The text that would be stored, with a secret's value masked."""
+    setting = declared()[name]
+    if setting.is_secret:
+        return typed_text(ENCRYPTED, MASK)
+    cases = value.cases if isinstance(value, Conditional) else ()
+    raw_cases = [(condition, setting.to_json(each)) for condition, each in cases]
+    return typed_text(setting.kind.stored, setting.to_json(for_everybody(value)), raw_cases)

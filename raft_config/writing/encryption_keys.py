@@ -1,0 +1,68 @@
+"""Whether secrets can be decrypted, here and on the other nodes.
+
+Each node has its ENCRYPTION_KEYS from its own settings, so the cluster does not keep them equal.
+Nodes compare fingerprints, and a node without the key of a secret serves the setting's default.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+
+from .. import history
+from ..exceptions import ConfigurationError, InvalidCommandError, noop
+from ..live.cache import latest
+from ..node.node import Node
+from ..schema import DecryptionError, SchemaError, setting_of
+from ..schema.encryption import key_id_of, token_of
+from ..state_machine import Scheduled, State, Value
+
+
+def require_known_keys(node: Node, texts: Iterable[str]) -> None:
+    """Raise InvalidCommandError if another node says that it lacks the key of one of these texts.
+
+    A node that does not answer stops no change. Its doctor reports the secret once it arrives.
+    """
+    needed = set()
+    for text in filter(token_of, texts):
+        with suppress(SchemaError):  # not encrypted here, so its key is unknown
+            needed.add(key_id_of(text))
+    others = node.keys_of_others() if needed else {}
+    if lacking := sorted(node_id for node_id, keys in others.items() if not needed <= {*keys}):
+        raise InvalidCommandError(
+            noop(
+                "Nothing was changed: the secret is encrypted with a key that these nodes lack: "
+                "%(nodes)s. Give every node the same ENCRYPTION_KEYS, restart it, and try again."
+            ),
+            nodes=", ".join(lacking),
+        )
+
+
+def lacks_key(*, scheduled: bool = False) -> bool:
+    """Whether this process cannot decrypt a present value; with `scheduled`, or a future one."""
+    try:
+        loaded = latest()
+    except ConfigurationError:  # the checks report it
+        return False
+    if any(isinstance(each, DecryptionError) for each in loaded.unreadable.values()):
+        return True
+    looks_ahead = scheduled and any(each.secret for each in loaded.declared.values())
+    return looks_ahead and bool(undecryptable({}, history.scheduled()))
+
+
+def undecryptable(values: Mapping[str, Value], scheduled: Iterable[Scheduled]) -> list[str]:
+    """The declared settings with a stored or scheduled value whose key this process lacks."""
+    texts = list(State(dict(values)).texts())
+    texts += [(name, text) for each in scheduled for name, text in each.values.items() if text]
+    found = set()
+    for name, text in texts:
+        setting = setting_of(name)
+        if setting is None or setting.is_from_environment:
+            continue
+        try:
+            key_id_of(text)
+        except DecryptionError:
+            found.add(name)
+        except SchemaError:
+            continue  # no key would help: `Loaded.unreadable` has it
+    return sorted(found)

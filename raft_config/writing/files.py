@@ -1,0 +1,117 @@
+"""Replicates the content of files to all nodes, before the change that refers to them."""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+import uuid
+from base64 import b64encode
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from typing import Any, Final
+
+from django.db.models import Q, QuerySet
+
+from ..conf import get_config
+from ..exceptions import InvalidCommandError, RaftConfigError, noop
+from ..models import Change, FileContent, ScheduledChange, StoredValue
+from ..schema.files import forget_content, given_content, load_file
+from ..schema.strict_json import parse_typed
+from ..state_machine import MachineCommand
+from ..storage.machines.file_contents import MACHINE
+
+_FILE: Final = re.compile(r'"digest":"([0-9a-f]{64})","name":"((?:[^"\\]|\\.)*)","size":(\d+)')
+"""A file in a stored text, also where it is one of several values."""
+
+_WHOLE_FILE: Final = re.compile(r'\{"content_type":"[^"]*",' + _FILE.pattern + r"\}")
+
+UNUSED_SECONDS: Final = 24 * 3600.0
+"""An unused file is kept this long, because the change that refers to it may still come."""
+
+_OVERHEAD_BYTES: Final = 1000
+"""Bytes of a command that are not content."""
+
+
+def store_contents(texts: Iterable[str], submit: Callable[[MachineCommand], Any]) -> None:
+    """Replicate the contents that the nodes lack. Raises like `propose`."""
+    files = {
+        digest: (name, int(size))
+        for text in texts
+        if _is_file(text)
+        for digest, name, size in _FILE.findall(text)
+    }
+    if not files:
+        return
+    _renew(files, submit)
+    missing = {
+        digest: name for digest, (name, size) in files.items() if _stored_size(digest) < size
+    }
+    for digest, name in missing.items():
+        content = given_content(digest)
+        if content is None:
+            raise InvalidCommandError(
+                noop("The content of %(name)s is not on this node. Upload the file again."),
+                name=name,
+            )
+        size = (get_config().timing.max_command_bytes - _OVERHEAD_BYTES) * 3 // 4
+        for offset in range(_stored_size(digest), len(content), size):
+            submit(_part(digest, offset, content[offset : offset + size]))
+    for digest in files:
+        forget_content(digest)
+    if missing:
+        _drop_unused(submit)
+
+
+def _renew(digests: Iterable[str], submit: Callable[[MachineCommand], Any]) -> None:
+    """Renew old files, so that no node drops them before the change that uses them again."""
+    old = _contents().filter(pk__in=[*digests], stored_at__lt=time.time() - UNUSED_SECONDS / 2)
+    for digest in list(old.values_list("pk", flat=True)):
+        submit(_part(digest, 0, b""))
+
+
+def with_contents(text: str) -> str:
+    """A stored text for another cluster: it contains the content of each file."""
+    if not _is_file(text):
+        return text
+    return _WHOLE_FILE.sub(lambda found: json.dumps(load_file(json.loads(found[0])).data_url), text)
+
+
+def _is_file(text: str) -> bool:
+    # The first test is fast, and nearly always enough.
+    return '"type":"file"' in text and parse_typed(text)[0] == "file"
+
+
+def _part(digest: str, offset: int, data: bytes) -> MachineCommand:
+    return _command(digest=digest, at=time.time(), offset=offset, data=b64encode(data).decode())
+
+
+def _command(**content: Any) -> MachineCommand:
+    return MachineCommand(uuid.uuid4().hex, MACHINE, json.dumps(content))
+
+
+def _contents() -> QuerySet[FileContent]:
+    return FileContent.objects.using(get_config().database)
+
+
+def _stored_size(digest: str) -> int:
+    return len(_contents().filter(pk=digest).values_list("content", flat=True).first() or b"")
+
+
+def _drop_unused(submit: Callable[[MachineCommand], Any]) -> None:
+    """Drop files that no value, no history and no scheduled change refers to."""
+    alias = get_config().database
+    before = time.time() - UNUSED_SECONDS
+    old = _contents().filter(stored_at__lt=before)
+    unused = [
+        digest
+        for digest in old.values_list("pk", flat=True)
+        if not StoredValue.objects.using(alias).filter(text__contains=digest).exists()
+        and not ScheduledChange.objects.using(alias).filter(values__contains=digest).exists()
+        and not Change.objects.using(alias)
+        .filter(Q(old_text__contains=digest) | Q(new_text__contains=digest))
+        .exists()
+    ]
+    if unused:
+        with suppress(RaftConfigError):  # the next upload tries again
+            submit(_command(drop=unused, before=before))

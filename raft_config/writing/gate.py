@@ -1,0 +1,241 @@
+"""The approval gate: a change to a setting with `approval=True` becomes a request.
+
+`proposals.submit` calls the gate, so the admin, the API and the commands do not have to. A change
+that includes other settings too becomes one request as a whole. The only way past the gate is
+`without_approval`, which is recorded in the history.
+"""
+
+from __future__ import annotations
+
+import logging
+import uuid
+import zlib
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from dataclasses import replace
+from typing import Any, Final
+
+from .. import history
+from ..conf import get_config
+from ..exceptions import (
+    ApprovalRefusedError,
+    ConfigurationError,
+    ConflictError,
+    InvalidCommandError,
+    StaleRequestError,
+    noop,
+)
+from ..live.cache import latest
+from ..models import MAX_COMMENT_CHARACTERS, ScheduledChange
+from ..node.node import get_node
+from ..schema import declared
+from ..schema.declarations import names_needing_approval
+from ..state_machine import (
+    NOT_PENDING,
+    AnyCommand,
+    CancelSchedule,
+    Command,
+    FileRequest,
+    MachineCommand,
+    Note,
+    Origin,
+    Rewrite,
+    SkipCommand,
+    encode_command,
+    is_internal,
+)
+from .authors import account_note, find_account
+
+logger = logging.getLogger("raft_config")
+
+REQUEST_SECONDS: Final = 7 * 24 * 3600.0
+"""How long a request waits for its answer."""
+
+WITHOUT_APPROVAL: Final = "Without approval: "
+"""The prefix of an emergency's comment. It is not translated, so that one search finds them all."""
+
+_LOGGED_IN: Final = (Origin.ADMIN, Origin.API)
+"""The origins at which the project has authenticated the user."""
+
+_emergency: Final[ContextVar[str]] = ContextVar("raft_config_emergency", default="")
+
+
+@contextmanager
+def without_approval(reason: str) -> Iterator[None]:
+    """Within the block, changes need no second person. The history says so, with the reason."""
+    if not (reason and str(reason).strip()):
+        raise InvalidCommandError(noop("Give the reason why this cannot wait for an approval."))
+    token = _emergency.set(str(reason).strip())
+    try:
+        yield
+    finally:
+        _emergency.reset(token)
+
+
+def is_in_use() -> bool:
+    """Whether any setting is declared with `approval=True`."""
+    return bool(names_needing_approval())
+
+
+def needing_approval(names: Iterable[str]) -> list[str]:
+    """Those of these present or former names whose setting needs an approval."""
+    return sorted(names_needing_approval().intersection(names))
+
+
+def names_that_wait(changed: Iterable[str], switch: Mapping[str, bool]) -> list[str]:
+    """The settings for whose sake a change needs an approval."""
+    # An emergency stop needs no approval. That applies only to a flag or a setting with conditions:
+    # switching off any other would just block approved schedules and expiries.
+    switched = [name for name, off in switch.items() if not (off and latest().has_switch(name))]
+    return needing_approval({*changed, *switched})
+
+
+def is_emergency() -> bool:
+    """Whether this code runs within `without_approval`."""
+    return bool(_emergency.get())
+
+
+def approval_hash() -> int | None:
+    """A checksum of the names that need approval, for nodes to compare; None if misconfigured."""
+    with suppress(ConfigurationError):  # the checks report it
+        return zlib.crc32(" ".join(needing_approval(declared())).encode())
+    return None
+
+
+def account_of(user: object) -> Any:
+    """The active user of this node who has this name. Raises ApprovalRefusedError.
+
+    A system login such as "root" is not enough: the same person could then approve their own
+    request under another name.
+    """
+    account = find_account(user)
+    if account is not None and (account is user or account.is_active):
+        return account
+    raise ApprovalRefusedError(
+        noop(
+            "A request needs people with a name, and this site has no active user %(user)r. Give "
+            "your user name: --user on the command line, user= in Python."
+        ),
+        user=str(user),
+    )
+
+
+def admitted(command: AnyCommand, summary: str = "") -> AnyCommand:
+    """What to send for this command: itself, itself marked as an emergency, or a request.
+
+    `summary` begins the comment. It is our own text, so it does not count as the author's reason.
+    """
+    has_reason = isinstance(command, Command | CancelSchedule) and command.note.comment.strip()
+    if summary and isinstance(command, Command):
+        command = with_summary(command, summary)
+    if not is_in_use():
+        return command
+    texts = _texts_of(command)
+    names = ", ".join(names_that_wait(texts, getattr(command, "switch", {})))
+    if not names:
+        return command
+    if not isinstance(command, Command | CancelSchedule):
+        raise _not_a_change()
+    note = command.note
+    if reason := _emergency.get():
+        logger.warning("User %.300r changes %s without approval: %.300r", note.user, names, reason)
+        comment = WITHOUT_APPROVAL + "; ".join(filter(None, dict.fromkeys([reason, note.comment])))
+        return replace(command, note=replace(note, comment=comment[:MAX_COMMENT_CHARACTERS]))
+    if not has_reason:
+        raise InvalidCommandError(
+            noop(
+                "A change of %(names)s needs the approval of a second person. To request it, give "
+                "your user name and the reason as a comment. In an emergency, use "
+                "--without-approval on the command line, or without_approval in Python and the API."
+            ),
+            names=names,
+        )
+    if note.origin not in _LOGGED_IN or not note.user:
+        account_of(note.user)
+    _refuse_if_closed(command.request_id)
+    return _request_for(command, texts)
+
+
+def with_summary(command: Command, summary: str) -> Command:
+    comment = f"{summary} {command.note.comment}".strip()
+    return replace(command, note=replace(command.note, comment=comment))
+
+
+def was_emergency(note: Note) -> bool:
+    """Whether this change of the history says that it was made without an approval."""
+    return note.comment.startswith(WITHOUT_APPROVAL)
+
+
+def filing_id(request_id: str) -> str:
+    """The request id for filing a change. An answer under its own id would mean it was made."""
+    return uuid.uuid5(uuid.NAMESPACE_OID, ascii(request_id)).hex
+
+
+def _refuse_if_closed(request_id: str) -> None:
+    """Refuse a retry whose request is closed. Its first answer would say that it still waits."""
+    first = get_node().storage.answer(filing_id(request_id))
+    waiting = ScheduledChange.objects.using(get_config().database)
+    if first and not first.conflicts and not waiting.filter(pk=first.index).exists():
+        problem = noop("This change was request %(number)d, which is closed. See the history.")
+        raise StaleRequestError(problem, number=first.index)
+
+
+def _request_for(command: Command | CancelSchedule, texts: Mapping[str, str | None]) -> FileRequest:
+    note, expected = command.note, getattr(command, "expected", {})
+    deadline = note.changed_at + REQUEST_SECONDS
+    requested = replace(command, request_id="", note=account_note(note.user))
+    if isinstance(requested, Command):
+        deadline = min(deadline, requested.expires_at or deadline)
+        own_records = {name: text for name, text in requested.values.items() if name not in texts}
+        requested = replace(requested, values=own_records, reset=(), expected={})
+    encoded = encode_command(requested).decode()
+    request = FileRequest(filing_id(command.request_id), texts, encoded, expected, deadline, note)
+    limit = get_config().timing.max_command_bytes
+    size = len(encode_command(request, limit))
+    if size > limit:
+        raise InvalidCommandError(
+            noop(
+                "The request is too large: it takes %(size)s bytes in the log, and an entry has "
+                "room for %(limit)s (MAX_COMMAND_BYTES). Request fewer settings at once."
+            ),
+            size=f"{size:,}",
+            limit=f"{limit:,}",
+        )
+    return request
+
+
+def _texts_of(command: AnyCommand) -> Mapping[str, str | None]:
+    """The texts that a command would store, by setting. Raises for kinds that are not listed."""
+    if isinstance(command, Command):
+        texts = {**dict.fromkeys(command.reset), **command.values}
+        for schedule_id in command.replaces:
+            # Its other settings would lose their change, and no approver would be asked for them.
+            if _scheduled_texts(schedule_id, command.request_id).keys() - texts.keys():
+                raise _not_a_change()
+        return {name: text for name, text in texts.items() if not is_internal(name)}
+    if isinstance(command, Rewrite):  # its other parts change no meaning
+        return dict.fromkeys(command.removed)
+    if isinstance(command, MachineCommand | SkipCommand):
+        return {}
+    if not isinstance(command, CancelSchedule):
+        raise _not_a_change()
+    return _scheduled_texts(command.schedule_id, command.request_id)
+
+
+def _scheduled_texts(schedule_id: int, request_id: str) -> Mapping[str, str | None]:
+    for planned in history.scheduled():
+        if planned.schedule_id == schedule_id:
+            return planned.values
+    # The schedule is unknown here. Refuse unless this is a retry: this node may be behind, and the
+    # leader would cancel a change that the gate has not seen.
+    if get_node().storage.answer(request_id) is None:
+        raise ConflictError((NOT_PENDING,))
+    return {}
+
+
+def _not_a_change() -> InvalidCommandError:
+    return InvalidCommandError(
+        "This command could go around an approval. Use propose(), cancel_schedule() or the "
+        "functions of raft_config.approvals."
+    )

@@ -1,0 +1,112 @@
+"""Asks the leader, which is this node or another one, until it answers or the time is over.
+
+The leader may change, or be unknown for a moment, so each attempt looks again who leads.
+"""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Callable
+from functools import partial
+from typing import TypeVar
+
+from ..exceptions import (
+    EntryLostError,
+    NotLeaderError,
+    OutcomeUnknownError,
+    PeerUnavailableError,
+    RaftConfigError,
+    UnavailableError,
+    UnsupportedCommandError,
+    UnusableAnswerError,
+)
+from ..node.node import Node
+from ..state_machine import AnyCommand
+from ..storage.journal_tables import KEPT_EVENTS
+
+RETRY_SECONDS = 0.05
+"""How long to wait before asking again who leads."""
+
+MIN_ATTEMPT_SECONDS = 0.1
+
+CERTAINLY_NOT_STORED = (
+    NotLeaderError,
+    UnavailableError,
+    EntryLostError,
+    UnsupportedCommandError,
+)
+UNANSWERED = (OutcomeUnknownError, PeerUnavailableError)
+
+Found = TypeVar("Found")
+
+
+def store_at_leader(node: Node, command: AnyCommand, deadline: float) -> int:
+    """Return the index of the command's entry, once that is committed.
+
+    `deadline` is by the monotonic clock; there is always one attempt. Raises as `propose`.
+    """
+    attempts = Attempts(node, deadline)
+    try:
+        return attempts.run(partial(node.store, command))
+    except RaftConfigError as error:
+        # Repeating a command is safe, because a request id takes effect once. But after an attempt
+        # that may have stored it, a later refusal no longer proves that nothing was stored.
+        if attempts.may_be_done:
+            raise OutcomeUnknownError(command.request_id) from error
+        raise
+
+
+def read_index_at_leader(node: Node, deadline: float) -> int:
+    """Return the index for a linearizable read that begins now. Each attempt is a fresh round."""
+    node.copies.require_original(node.latest.seen)
+    return Attempts(node, deadline).run(node.latest_index)
+
+
+def _is_removed(node: Node) -> bool:
+    """Whether this node knows of its removal: from its log, or from a member since its last leader.
+
+    The entry that removes a follower is usually not sent to it.
+    """
+    state = node.state
+    if node.node_id in state.configuration.removed:
+        return state.configuration.index <= state.commit_index
+    kinds = (each.kind for each in node.journal.rings.events(KEPT_EVENTS))
+    return next((each for each in kinds if each in ("removed", "leader")), "") == "removed"
+
+
+class Attempts:
+    """Repeats a request to the leader until a deadline, by the monotonic clock."""
+
+    def __init__(self, node: Node, deadline: float) -> None:
+        self._node = node
+        self._deadline = deadline
+        self.may_be_done = False
+        """An attempt that failed may have taken effect all the same."""
+        self._upgrade_known_at = math.inf
+
+    def run(self, attempt: Callable[[float], Found]) -> Found:
+        """Call `attempt` with the seconds that it may take, at least once; raise its last error."""
+        while True:
+            try:
+                return attempt(max(MIN_ATTEMPT_SECONDS, self._deadline - time.monotonic()))
+            except RaftConfigError as error:
+                is_refused = isinstance(error, CERTAINLY_NOT_STORED)
+                if not is_refused and isinstance(error, (*UNANSWERED, UnusableAnswerError)):
+                    self.may_be_done = True
+                may_help = is_refused or isinstance(error, UNANSWERED)
+                if isinstance(error, UnsupportedCommandError):
+                    may_help = self._may_be_upgraded(error.nodes)
+                if not may_help or time.monotonic() + RETRY_SECONDS > self._deadline:
+                    if isinstance(error, NotLeaderError) and _is_removed(self._node):
+                        raise NotLeaderError(None, error.term, is_removed=True) from error
+                    raise
+            time.sleep(RETRY_SECONDS)
+
+    def _may_be_upgraded(self, node_ids: tuple[str, ...]) -> bool:
+        """A member that has never answered may still do so; an upgrade shows with a heartbeat."""
+        now, timing = time.monotonic(), self._node.config.timing
+        self._upgrade_known_at = min(self._upgrade_known_at, now + timing.election_timeout_seconds)
+        members = self._node.state.configuration.members
+        silent = {each.node_id for each in members if not each.incarnation}
+        return now < self._upgrade_known_at or (bool(node_ids) and silent.issuperset(node_ids))

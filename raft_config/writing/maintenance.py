@@ -1,0 +1,112 @@
+"""Cleaning up after a deployment or a new key, without changing what any setting means.
+
+Each function finds the `Rewrite` that is needed; `submit` it. The state machine carries scheduled
+changes and the ends of temporary values along.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass
+
+from django.db.models import Q
+
+from ..conf import get_config
+from ..models import Change
+from ..node.upkeep import salted_texts
+from ..schema import SchemaError, declared, present_names
+from ..schema.encryption import STORED as ENCRYPTED
+from ..schema.encryption import decrypt, needs_reencryption, sealed, token_of
+from ..schema.resolution import setting_of
+from ..schema.strict_json import parse_typed, typed_text
+from ..state_machine import ChangeRequest, State, is_internal, read_scheduled, text_key
+from ..storage.state_machine import DatabaseMachine
+
+
+@dataclass(frozen=True, slots=True)
+class Stale:
+    """What is stored or scheduled under names that the code no longer uses."""
+
+    state: State
+    removed: dict[str, int]
+    """The names that no setting reads, each with the index that set it; 0 if only scheduled."""
+    renamed: dict[str, str]
+    """The former names that are in use, each with the present one."""
+    unsalted: list[str]
+    """The settings whose shares depend on a former name in the code."""
+    texts: dict[str, str]
+    """The `Rewrite.texts` that add the salt to the `unsalted` settings."""
+
+
+def find_stale() -> Stale:
+    state, present = _settings(), present_names()
+    used = set(state.values).union(*map(state.still_wanted, state.scheduled.values()))
+    rows = state.scheduled.values()
+    changes = [each for each in rows if not isinstance(read_scheduled(each), ChangeRequest)]
+    removable = set(state.values).union(*map(state.still_wanted, changes))
+    texts = salted_texts(state)
+    unsalted = {name for name, text in state.texts() if text_key(name, text) in texts}
+    return Stale(
+        state,
+        removed={
+            name: state.index_of(name)
+            for name in sorted(removable)
+            if setting_of(name) is None and not is_internal(name)
+        },
+        renamed={name: present[name] for name in sorted(used & present.keys())},
+        unsalted=sorted(unsalted & declared().keys()),
+        texts=texts,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class Reencryption:
+    """The values and scheduled changes that are not stored as the declarations and keys say."""
+
+    names: list[str]
+    texts: dict[str, str]
+    """The new texts, in the form of `Rewrite.texts`."""
+    problems: dict[str, SchemaError]
+    """By name, why a value cannot be decrypted, or cannot be encrypted."""
+
+
+def find_reencryption() -> Reencryption:
+    """What `reencrypt` would do now. It includes secrets that this release does not declare."""
+    names, texts, problems = set(), {}, {}
+    for name, text in _settings().texts():
+        try:
+            if (new := _reencrypted(name, text)) != text:
+                names.add(name)
+                texts[text_key(name, text)] = new
+        except SchemaError as error:  # noqa: PERF203 - each one is reported
+            problems[name] = error
+    return Reencryption(sorted(names), texts, dict(sorted(problems.items())))
+
+
+def _reencrypted(name: str, text: str) -> str:
+    """The text to store instead. The value is not decoded: its type may be another release's."""
+    setting, token = setting_of(name), token_of(text)
+    if not (setting.needs_rewriting(text) if setting else needs_reencryption(text)):
+        return text
+    # Without conditions, which a secret does not have.
+    plain = typed_text(*parse_typed(text)) if token is None else decrypt(token)
+    return setting.seal(plain) if setting else sealed(plain)
+
+
+def history_with_older_keys() -> list[str]:
+    """The names with a secret in the history that only a key other than the first decrypts."""
+    marker = f'"type":"{ENCRYPTED}"'
+    rows = Change.objects.using(get_config().database).filter(
+        Q(old_text__contains=marker) | Q(new_text__contains=marker)
+    )
+    names: set[str] = set()
+    for name, *texts in rows.values_list("name", "old_text", "new_text"):
+        for text in filter(None, texts):
+            with suppress(SchemaError):  # its key is gone already
+                if name not in names and needs_reencryption(text):
+                    names.add(name)
+    return sorted(names)
+
+
+def _settings() -> State:
+    return DatabaseMachine(get_config().database).settings()

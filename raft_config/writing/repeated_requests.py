@@ -1,0 +1,52 @@
+"""Detects duplicate requests for approval, such as from a deploy script or a second click."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import replace
+
+from ..history import records
+from ..history.states import pending
+from ..live.cache import latest
+from ..live.setting_state import state_in
+from ..schema import SchemaError
+from ..schema.encryption import decrypt, token_of
+from ..state_machine import ChangeRequest, FileRequest, Note, State
+from .authors import is_author
+from .stale_requests import outdated_among
+
+
+def equal_request(filing: FileRequest) -> int | None:
+    """The number of an open request of the same author for the same change, if it is current.
+
+    Another author's request does not count: they may withdraw it, and a match could reveal a
+    secret.
+    """
+    now = State(dict(latest().stored))
+    if any(now.index_of(name) != index for name, index in filing.expected.items()):
+        return None  # the log will answer with the conflict
+    new = ChangeRequest(0, filing.texts, filing.encoded_command, filing.deadline, filing.note)
+    meaning = _meaning(new)
+    equal = [
+        each
+        for each in pending()
+        if isinstance(each, ChangeRequest)
+        and _meaning(each) == meaning
+        and is_author(filing.note.user, each)
+    ]
+    return next((number for number, reason in outdated_among(equal).items() if not reason), None)
+
+
+def _meaning(request: ChangeRequest) -> object:
+    texts = records.under_present_names(request.texts)
+    plain = {name: text and _comparable(name, text) for name, text in texts.items()}
+    return replace(replace(request, texts=plain).command, note=Note())
+
+
+def _comparable(name: str, text: str) -> str:
+    """The text without the parts that differ each time: a secret's encryption, a roll-out's id."""
+    if token := token_of(text):
+        with suppress(SchemaError):  # its key is gone
+            return decrypt(token)
+    rollout = state_in(name, text).rollout
+    return text.replace(rollout.id, "") if rollout else text

@@ -1,0 +1,338 @@
+"""Edits or cancels a scheduled change; ends a temporary value, or keeps it.
+
+Each is one entry of the log. A running temporary value has the number of its end.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field, fields, replace
+from datetime import datetime, timezone
+from types import EllipsisType
+from typing import Any
+
+from django.utils import translation
+from django.utils.translation import gettext as _
+
+from .. import history
+from ..exceptions import ConflictError, InvalidCommandError, NotPendingError, noop
+from ..history.timeline_text import PLAIN, Wording
+from ..live.cache import latest
+from ..live.setting_state import SettingState, state_in, state_of
+from ..live.tracebacks import hides_secrets
+from ..schema import Conditional
+from ..state_machine import (
+    NOT_PENDING,
+    Answer,
+    CancelSchedule,
+    ChangeRequest,
+    Command,
+    Origin,
+    Scheduled,
+    TemporaryEnd,
+    read_scheduled,
+)
+from . import proposals
+from .command_builder import Author, changeable_setting
+from .consequences import Consequence, Effects, effects_of_cancelling, if_approval_needed
+from .plan import ChangePlan, plan_revert
+from .trial import Clash, Present
+
+
+@dataclass(frozen=True, slots=True)
+class Cancellation:
+    """Removes a scheduled change. Without its end, a temporary value is kept for good."""
+
+    schedule_id: int
+    texts: Mapping[str, str | None] = field(repr=False)
+    """What the scheduled change would set. It is empty if this node knows no such change."""
+
+    @property
+    def names(self) -> list[str]:
+        return sorted(self.texts)
+
+    def only(self, names: Collection[str]) -> Cancellation:
+        """For showing it to somebody who sees only these settings. It is cancelled as a whole."""
+        return replace(self, texts={name: self.texts[name] for name in self.texts.keys() & names})
+
+    def effects(
+        self, _reader: Any = None, wording: Wording = PLAIN, present: Present | None = None
+    ) -> Effects:
+        return effects_of_cancelling(self.schedule_id, self.texts, present or Present(), wording)
+
+    def dry_run(self, _reader: Any = None) -> Effects:
+        differences, consequences = self.effects()
+        return Effects(differences, consequences + if_approval_needed(self.names, {}))
+
+    def validate(self) -> None:
+        if not self.texts:
+            raise NotPendingError(self.schedule_id)
+
+    def propose(self, **options: Any) -> Answer:
+        """Raises NotPendingError, and as `config.set`."""
+        author = Author(**options)
+        command = CancelSchedule(author.id, self.schedule_id, author.note())
+        try:
+            with proposals.logged(proposals.consequences_for(author, self._in_english)):
+                return proposals.submit(command, author.timeout_seconds)
+        except ConflictError as error:
+            raise NotPendingError(self.schedule_id) from error
+
+    def _in_english(self) -> list[Consequence]:
+        with translation.override(None):
+            return self.effects().consequences
+
+
+@dataclass(frozen=True)
+class Replacement(ChangePlan):
+    """A change that takes the place of scheduled ones. It must name all of their settings."""
+
+    replaces: tuple[int, ...] = ()
+
+    @classmethod
+    def of(cls, plan: ChangePlan, replaces: Collection[int]) -> Replacement:
+        given = {part.name: getattr(plan, part.name) for part in fields(ChangePlan)}
+        ids = tuple(sorted({*replaces, *getattr(plan, "replaces", ())}))
+        summary = " ".join(_("Replaces scheduled change %d.") % number for number in ids)
+        return cls(**{**given, "summary": summary}, replaces=ids)
+
+    @hides_secrets
+    def propose(self, **options: Any) -> Answer:
+        """Raises NotPendingError if a change that it replaces was made or cancelled meanwhile."""
+        try:
+            return super().propose(**options)
+        except ConflictError as error:
+            if error.names != (NOT_PENDING,):
+                raise
+            raise NotPendingError(self.replaces[0]) from error
+
+    def _command_for(self, texts: Mapping[str, str]) -> Command:
+        return replace(super()._command_for(texts), replaces=self.replaces)
+
+
+# -- the plans
+
+
+def find_scheduled(schedule_id: int) -> Scheduled:
+    """A scheduled change, or the end of a running temporary one. Raises NotPendingError."""
+    for row in history.scheduled():
+        if row.schedule_id == schedule_id and row.note.origin != Origin.PART:
+            return row
+    raise NotPendingError(schedule_id)
+
+
+def is_end(row: Scheduled) -> bool:
+    """Whether it is the end of a running temporary value."""
+    return isinstance(read_scheduled(row), TemporaryEnd)
+
+
+def plan_cancel(schedule_id: int) -> Cancellation:
+    """Cancel a scheduled change, or the end of a temporary one. This node may not know it yet."""
+    found = (row.values for row in history.scheduled() if row.schedule_id == schedule_id)
+    return Cancellation(schedule_id, next(found, {}))
+
+
+def plan_keep(schedule_id: int) -> Cancellation:
+    """Keep a running temporary value for good. Raises NotPendingError, InvalidCommandError."""
+    return Cancellation(schedule_id, _find_end(schedule_id).values)
+
+
+def plan_end(schedule_id: int) -> ChangePlan:
+    """Do now what the end of a temporary value would do. Raises like `plan_keep`."""
+    returning = _find_end(schedule_id).values
+    plan = _plan_of_texts(returning)
+    expected = dict.fromkeys(returning, schedule_id)
+    return replace(plan, expected=expected, summary=_("Ended early."))
+
+
+@hides_secrets
+def plan_edit(
+    schedule_id: int,
+    values: Mapping[str, Any] | None = None,
+    *,
+    reset: Collection[str] = (),
+    apply_at: datetime | EllipsisType | None = ...,
+    expires_at: datetime | EllipsisType | None = ...,
+) -> Replacement:
+    """What `edit_schedule` would do. Raises NotPendingError, InvalidCommandError."""
+    row, values = find_scheduled(schedule_id), values or {}
+    start, end = planned_times(row)
+    start, end = start if apply_at is ... else apply_at, end if expires_at is ... else expires_at
+    if is_end(row) and start:
+        raise InvalidCommandError(noop("This value is in force already, so it has no start."))
+    states = planned_states(row)
+    new = {name: _edited(states.get(name), value) for name, value in values.items()}
+    resets = {*reset, *(name for name in states.keys() - new.keys() if states[name].is_default)}
+    for name in states.keys() - new.keys() - resets:
+        new[name] = _edited(states[name], _kept_value(states[name]))
+    if end:  # a reset cannot be temporary, but the default as a value can
+        new |= {
+            name: _edited(state_in(name, None), changeable_setting(name).default) for name in resets
+        }
+    plan = ChangePlan(
+        new,
+        () if end else tuple(sorted(resets)),
+        expected=dict.fromkeys(states, schedule_id) if is_end(row) else {},
+        apply_at=start,
+        expires_at=end,
+    )
+    return Replacement.of(plan, [schedule_id])
+
+
+def plan_undo(index: int) -> ChangePlan | Cancellation:
+    """Undo the entry at `index`. If it has scheduled a change, that is cancelled.
+
+    Raises HistoryUnavailableError, InvalidCommandError.
+    """
+    for row in history.scheduled():
+        if row.schedule_id == index and not is_end(row):
+            return Cancellation(index, row.values)
+    plan = plan_revert(index)
+    entry: dict[str, Any] = {"after_index": index - 1, "before_index": index + 1}
+    if plan.is_empty and any(history.plans(**entry)) and not history.changes(**entry):
+        problem = noop(
+            "Index %(index)d changed only the schedule, and nothing of it is pending. If a value "
+            "was set since, find that change in the history and revert it."
+        )
+        raise InvalidCommandError(problem, index=index)
+    return plan
+
+
+def plan_request(request: ChangeRequest) -> ChangePlan | Cancellation:
+    """What an approval of this request does now."""
+    command = request.command
+    if isinstance(command, CancelSchedule):
+        return Cancellation(command.schedule_id, request.texts)
+    # A schedule that is approved after its start begins at once.
+    start = command.apply_at if (command.apply_at or 0) > time.time() else None
+    plan = replace(
+        _plan_of_texts(request.texts),
+        is_requested=True,
+        switch=command.switch,
+        apply_at=_moment(start),
+        expires_at=_moment(command.expires_at),
+    )
+    return Replacement.of(plan, command.replaces) if command.replaces else plan
+
+
+def plan_continuations(plan: ChangePlan, clash: Clash) -> list[ChangePlan]:
+    """The changes that bring a value back whenever one that interrupts it has ended.
+
+    `plan` is the change whose trial has found the clash.
+    """
+    name, text = clash.plan.state.name, clash.plan.state.value_text
+    if clash.is_own:
+        again = ChangePlan({name: plan.values[name]}) if name in plan.values else None
+    else:
+        again = ChangePlan({}, texts={name: text}) if text else None
+    if again is None or clash.plan.until is None:
+        return []
+    gaps = [gap for gap in clash.gaps if gap.is_return]
+    return [
+        replace(again, apply_at=_moment(gap.start), expires_at=_moment(gap.end)) for gap in gaps
+    ]
+
+
+def planned_times(row: Scheduled) -> tuple[datetime | None, datetime | None]:
+    """The start and the end of a plan. A running temporary value has no start."""
+    start, end = (None, row.apply_at) if is_end(row) else (row.apply_at, row.expires_at)
+    return _moment(start), _moment(end)
+
+
+def planned_states(row: Scheduled) -> dict[str, SettingState]:
+    """The values that a plan sets or, for a running temporary one, has set."""
+    if is_end(row):
+        return {name: state_of(name, latest().stored) for name in row.values}
+    return {name: state_in(name, text) for name, text in row.values.items()}
+
+
+def _find_end(schedule_id: int) -> Scheduled:
+    row = find_scheduled(schedule_id)
+    if not is_end(row):
+        problem = noop("Scheduled change %(id)d has not begun. Edit it, or cancel it.")
+        raise InvalidCommandError(problem, id=schedule_id)
+    return row
+
+
+def _kept_value(state: SettingState) -> Any:
+    changeable_setting(state.name)
+    if state.problem:
+        problem = noop("The planned value of %(name)s cannot be read. Give a new one.")
+        raise InvalidCommandError(problem, name=state.name)
+    return state.value
+
+
+def _edited(planned: SettingState | None, value: Any) -> Any:
+    """A plain value keeps the conditions of the plan, and not those that the setting has now."""
+    if (
+        planned is None
+        or isinstance(value, Conditional)
+        or changeable_setting(planned.name).is_secret
+    ):
+        return value
+    return replace(planned.conditional or Conditional(value), value=value)
+
+
+def _plan_of_texts(texts: Mapping[str, str | None]) -> ChangePlan:
+    values = {name: text for name, text in texts.items() if text is not None}
+    return ChangePlan({}, tuple(sorted(texts.keys() - values)), texts=values)
+
+
+def _moment(at: float | None) -> datetime | None:
+    return datetime.fromtimestamp(at, timezone.utc) if at else None
+
+
+# -- for programs
+
+
+def cancel_schedule(
+    schedule_id: int,
+    *,
+    user: object = "",
+    comment: str = "",
+    origin: str = Origin.PYTHON,
+    request_id: str | None = None,
+    timeout_seconds: float | None = None,
+) -> Answer:
+    """Cancel a scheduled change. Raises NotPendingError, and the errors of `config.set`."""
+    who = {"user": user, "comment": comment, "origin": origin}
+    plan = plan_cancel(schedule_id)
+    return plan.propose(**who, request_id=request_id, timeout_seconds=timeout_seconds)
+
+
+@hides_secrets
+def edit_schedule(
+    schedule_id: int,
+    values: Mapping[str, Any] | None = None,
+    *,
+    apply_at: datetime | EllipsisType | None = ...,
+    expires_at: datetime | EllipsisType | None = ...,
+    **options: Any,
+) -> Answer:
+    """Replace a scheduled change, or a running temporary value, in one change.
+
+    What is not given stays as planned. `apply_at=None` makes the change now, and `expires_at=None`
+    makes it permanent. The index of the answer is the new `schedule_id`. It takes the options of
+    `cancel_schedule`, and raises as that does.
+    """
+    if answer := _first_answer(options):
+        return answer
+    plan = plan_edit(schedule_id, values, apply_at=apply_at, expires_at=expires_at)
+    return plan.propose(**options)
+
+
+def end_now(schedule_id: int, **options: Any) -> Answer:
+    """End a running temporary value: the earlier one returns at once. Like `cancel_schedule`."""
+    return _first_answer(options) or plan_end(schedule_id).propose(**options)
+
+
+def keep_for_good(schedule_id: int, **options: Any) -> Answer:
+    """Make a running temporary value permanent. Like `cancel_schedule`."""
+    return _first_answer(options) or plan_keep(schedule_id).propose(**options)
+
+
+def _first_answer(options: Mapping[str, Any]) -> Answer | None:
+    """Catch up, and return the answer if this is a retry: its plan is no longer pending."""
+    proposals.catch_up(options.get("timeout_seconds"))
+    return proposals.earlier_answer(options.get("request_id"))

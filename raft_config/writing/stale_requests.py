@@ -1,0 +1,45 @@
+"""Whether an open request can still be approved, or something has changed since it was filed."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from django.utils.translation import gettext as _
+
+from .. import history
+from ..live.cache import latest
+from ..schema import declared
+from ..state_machine import CancelSchedule, ChangeRequest
+
+
+def outdated_among(requests: Sequence[ChangeRequest]) -> dict[int, str]:
+    """Why each is out of date, by number; "" if it is not. More requests take no more queries."""
+    if not requests:
+        return {}
+    loaded, oldest = latest(), history.oldest_index()
+    last = history.latest({name for request in requests for name in request.names})
+    cancels = any(map(_removed_by, requests))
+    scheduled = {each.schedule_id for each in history.scheduled()} if cancels else set()
+
+    def reason(request: ChangeRequest) -> str:
+        for name in request.names:
+            if name not in declared():
+                return _("%s is not declared on this node.") % name
+            change, set_at = last.get(name), loaded.index_of(name)
+            if change and change.index > request.number:
+                facts = {"name": name, "user": change.note.user or change.note.origin}
+                return _("%(name)s was changed by %(user)s since.") % facts
+            # A reset leaves no index behind, so only the history can rule one out.
+            if set_at > request.number or (oldest > request.number and not set_at):
+                return _("The history no longer shows whether %s was changed since.") % name
+        if not scheduled.issuperset(_removed_by(request)):
+            return _("The scheduled change was made or cancelled since.")
+        return ""
+
+    return {request.number: reason(request) for request in requests}
+
+
+def _removed_by(request: ChangeRequest) -> tuple[int, ...]:
+    """The scheduled changes that it cancels or replaces."""
+    command = request.command
+    return (command.schedule_id,) if isinstance(command, CancelSchedule) else command.replaces

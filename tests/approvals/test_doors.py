@@ -1,0 +1,181 @@
+"""Reviews, requests and answers in the admin, the API and on the command line."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+from django.contrib.auth.models import Permission
+from django.core.files.base import ContentFile
+from django.db import connection
+from django.test.utils import CaptureQueriesContext
+
+from raft_config import approvals, config, history, rollouts
+from raft_config.schema import Setting
+
+from ..admin.conftest import EDIT, HISTORY, LIST, Browser, markup_of, text_of
+from ..api.conftest import Api
+from ..cli.conftest import run
+from ..support.single_node import stop_periodic_check
+from .conftest import SETTINGS, ask, person
+
+REQUESTS = f"{LIST}requests/"
+
+
+def test_each_door_tells_author_and_approver_what_a_request_ends(ada, bob):
+    with approvals.without_approval("Trial"):
+        rollouts.start("PRICE", 8, [("10 %", "1d")])
+    warning = "This change ends the roll-out of PRICE, and its guard."
+    author = Api(Browser(ada).client).put("PRICE/", {"value": 12, "comment": "Why"}).data
+    number, approver = author["change_request"], Browser(bob)
+
+    assert author["consequences"][0]["text"] == warning
+    assert warning in run("set", "PRICE=12", "--user=ada", "--comment=Why").lines
+    assert warning in approver.text(f"{REQUESTS}{number}/")
+    shown = Api(approver.client).get(f"change-requests/{number}/").data
+    assert shown["consequences"] == author["consequences"]
+    assert f"    {warning}" in run("requests").lines
+    assert warning in run("approve", number, "--user=bob").lines
+
+
+def test_admin_shows_the_review_and_asks_for_a_reason(ada):
+    browser = Browser(ada)
+    review = browser.send(LIST, 200, value__BANNER="Sale", LIMIT="6")
+    assert "Review: BANNER, LIMIT" in text_of(review)
+    assert "approv" not in text_of(review)
+    again = browser.send_again(review, 200)
+    assert "Give the reason for this change." in text_of(again)
+    assert config.BANNER == ""
+    assert "Saved:" in text_of(browser.send_again(again, comment="Summer"))
+    (index,) = {each.index for each in history.changes(text="Summer")}
+    assert "Give the reason" in text_of(browser.send(f"{HISTORY}{index}/revert/", 200))
+    assert (config.BANNER, config.LIMIT) == ("Sale", 6)
+    assert "Saved:" in text_of(browser.send(LIST, LIMIT="7"))
+
+
+def test_more_open_requests_take_no_more_queries(bob, client):
+    def queries():
+        """Some are only made now and then, to fill a cache."""
+        pages = [LIST, REQUESTS, HISTORY, "/api/settings/change-requests/"]
+        return {page: min(queries_once(page) for _ in range(3)) for page in pages}
+
+    def queries_once(page):
+        stop_periodic_check()
+        with CaptureQueriesContext(connection) as captured:
+            assert client.get(page).status_code == 200
+        return len(captured)
+
+    client.force_login(bob)
+    ask(PRICE=11)
+    with_one = queries()
+    for price in range(12, 16):
+        ask(PRICE=price, LIMIT=price)
+    assert queries() == with_one
+
+
+def test_one_editor_requests_and_another_approves(ada, bob):
+    author, approver = Browser(ada), Browser(bob)
+    review = author.send(LIST, 200, value__PRICE="12", value__TOKEN="hunter2")
+    assert "In force as soon as it is approved" in text_of(review)
+    assert 'value="Request approval"' in markup_of(review)
+    shown = text_of(author.send_again(review, comment="<b>Costs</b> rose"))
+    assert "Nothing is changed yet" in shown
+    assert shown.count("ada requests") == 2
+    assert "waiting for you" not in shown
+    assert "Requests 1 waiting for you" in approver.text(HISTORY)
+
+    (request,) = approvals.open_requests()
+    page = f"{REQUESTS}{request.number}/"
+    assert 'value="approved"' not in markup_of(author.get(page))
+    assert "is your own" in text_of(author.send(page, 200, _answer="approved"))
+    assert "PRICE 10 (default) 12" in approver.text(page)
+    for markup in (markup_of(approver.get(each)) for each in (page, REQUESTS, HISTORY)):
+        assert "&lt;b&gt;Costs" in markup
+        assert "hunter2" not in markup
+
+    both = f"Request {request.number} of ada was approved by bob."
+    assert both in text_of(approver.send(page, _answer="approved", comment="Fine"))
+    assert (config.PRICE, config.TOKEN) == (12, "hunter2")
+    assert f"Fine {both}" in author.text(f"{HISTORY}?user=bob")
+    assert f"answers request {request.number}" in author.text("/admin/raft_config/logentry/")
+    assert f"{both} Fine" in author.text(page)
+    assert "waiting for you" not in approver.text(LIST)
+
+
+def test_pages_show_files_and_why_a_request_is_out_of_date_but_nothing_hidden(bob):
+    number = ask(TERMS=ContentFile(b"Pay first.", "terms.txt"), LIMIT=6)
+    page, approver = f"{REQUESTS}{number}/", Browser(bob)
+    (link,) = re.findall(r'href="([^"]*terms.txt)"', markup_of(approver.get(page)))
+    assert approver.get(link).getvalue() == b"Pay first."
+    config.set("LIMIT", 7, user="cleo")
+    assert "Out of date: LIMIT was changed by cleo since." in approver.text(REQUESTS)
+    assert 'value="approved"' not in markup_of(approver.get(page))
+    assert "waiting for you" not in approver.text(LIST)
+
+    half = Browser(person("half", "approve_group_payment"))
+    assert "settings that you may not see" in half.text(page)
+    assert [each for each in (page, REQUESTS, HISTORY, LIST) if "LIMIT" in half.text(each)] == []
+    assert b"LIMIT" not in Api(half.client).get("change-requests/").content
+    ask(PRICE=12)
+    outsider = Browser(person("eve", "view_group_look"))
+    outsider.get(f"{REQUESTS}{number + 2}/", 404)
+    assert Api(outsider.client).get(f"change-requests/{number + 2}/").status_code == 404
+
+
+def test_emergency_takes_a_permission_of_its_own_in_the_admin_and_the_api():
+    editor = person("eve", "change_storedvalue")
+    browser, button = Browser(editor), {"_without_approval": "1", "comment": "Incident 7"}
+    api, body = Api(browser.client), {"value": 13, "without_approval": "Incident 8"}
+    review = browser.send(f"{EDIT}?name=PRICE", 200, value__PRICE="12")
+    assert "emergency" not in text_of(review)
+    browser.send_again(review, 403, **button)
+    assert (api.put("PRICE/", body).status_code, config.PRICE) == (403, 10)
+
+    editor.user_permissions.add(Permission.objects.get(codename="skip_approval"))
+    assert "In an emergency" in text_of(browser.send_again(review, 200, _without_approval="1"))
+    browser.send_again(review, **button)
+    assert api.put("PRICE/", body).status_code == 200
+    assert run("set", "PRICE=14", "--without-approval", "Incident 9").code == 0
+    comments = [each.note.comment for each in history.changes()]
+    assert comments == [f"Without approval: Incident {number}" for number in (9, 8, 7)]
+    assert api.put("PRICE/", {"value": 15, "comment": "The emergency is over"}).status_code == 202
+
+
+def test_api_files_shows_and_answers_a_request(ada, bob):
+    author, approver = Api(Browser(ada).client), Api(Browser(bob).client)
+    body = {"values": {"PRICE": 12, "TOKEN": "hunter2"}, "comment": "Why", "request_id": "once"}
+    first, retry = author.patch("", body), author.patch("", body)
+    number = first.data["change_request"]
+    assert (retry.status_code, retry.data) == (
+        202,
+        {"index": number, "request_id": "once", "change_request": number},
+    )
+    (row,) = approver.get("change-requests/").data["change_requests"]
+    assert row["values"] == {"PRICE": {"value": 12}, "TOKEN": {"value": "********"}}
+    assert (row["user"], row["comment"], row["can_approve"]) == ("ada", "Why", True)
+
+    path = f"change-requests/{number}/"
+    assert author.post(path, {"answer": "approve"}).data["code"] == "permission_denied"
+    assert approver.post(path, {"answer": "decline", "comment": "No"}).status_code == 200
+    assert approver.post(path, {"answer": "approve"}).data["code"] == "stale_request"
+    assert author.patch("", body).data["code"] == "stale_request"
+    row = author.get(path).data
+    assert (row["status"], row["answer"]["user"], config.PRICE) == ("declined", "bob", 10)
+
+
+def test_command_line_tells_a_script_that_nothing_is_changed_yet(bob):
+    ended = run("set", "PRICE=12", "--user=ada", "--comment=Why", "--apply-at=+1h", "--json")
+    number = ended.json["change_request"]
+    assert ended.code == 7
+    assert run("requests", "--json").json[0]["changes"] == {"PRICE": {"to": 12}}
+    assert "In force from" in run("requests").lines[2]
+    assert run("approve", number, "--user=ada").code == 1
+    assert run("approve", number, "--user=bob").code == 0
+    assert run("withdraw", number, "--user=ada").code == 5
+    assert f"Approved by bob (request {number})" in run("schedule").out
+
+
+@pytest.mark.parametrize("url", [LIST, HISTORY])
+def test_project_without_either_option_sees_nothing_of_it(ada, deploy, url):
+    deploy(dict.fromkeys(SETTINGS) | {"LIMIT": Setting(5)})
+    assert "equest" not in Browser(ada).text(url)

@@ -1,0 +1,561 @@
+"""What a node does for the test, through each of its doors. This runs in the node's process.
+
+Values are as in JSON; a picture is its bytes when it is set, and their digest when it is read.
+Times are seconds since the epoch.
+"""
+
+from __future__ import annotations
+
+import io
+import json
+import re
+import sys
+from base64 import b64encode
+from contextlib import suppress
+from datetime import date, datetime, timezone
+from hashlib import sha256
+from importlib import import_module
+from pathlib import Path
+
+import time_machine
+from django.apps import apps
+from django.contrib.auth.models import User
+from django.core.files.uploadedfile import SimpleUploadedFile
+from django.core.management import CommandError, call_command
+from django.template.loader import get_template
+from django.test import Client
+from django.urls import reverse
+
+from raft_config import Conditional, config, exceptions, history, proposals, replicate
+from raft_config.signals import config_changed
+
+from ..support.html_forms import read_form
+from .model import MASK
+
+API = "/api/settings/"
+LIST = "/admin/raft_config/storedvalue/"
+EDITOR = f"{LIST}edit/?group="
+HISTORY = "/admin/raft_config/change/"
+SCHEDULES = "/admin/raft_config/scheduledchange/"
+
+RESTORED = "raft_config:cluster"
+"""The line of the history that says that a backup was restored."""
+
+AUTHOR = {"user": "ada", "comment": "Why"}
+
+CHANGES = (
+    "set_values",
+    "set_conditions",
+    "reset",
+    "switch",
+    "roll_out",
+    "move_rollout",
+    "cancel",
+    "edit_plan",
+    "end_now",
+    "go_back",
+)
+
+VISITORS = [User(username=f"user{number}") for number in range(24)]
+STAFF = User(username="staff", is_staff=True)
+
+client, approver = Client(), Client()
+heard = []
+
+
+def prepare():
+    for name in ("ada", "bob"):
+        User.objects.create_superuser(name)
+    log_in()
+    reverse("admin:index")
+    for page in ("base", "list", "editor"):
+        get_template(f"raft_config/admin/{page}.html")
+
+
+def log_in():
+    for each, name in ((client, "ada"), (approver, "bob")):
+        each.cookies.clear()
+        each.force_login(User.objects.get(username=name))
+        session = each.session
+        session.set_expiry(datetime(9000, 1, 1, tzinfo=timezone.utc))
+        session.save()
+
+
+def set_clock(now):
+    time_machine.travel(now).start()
+
+
+def listen():
+    def receiver(*, name, new_value, **_):
+        heard.append((name, _as_json(new_value)))
+
+    config_changed.connect(receiver, weak=False)
+    config.all()
+
+
+def receive(message):
+    """The one target of all nodes, whose folders lie side by side."""
+    with Path("..", "messages").open("a") as file:
+        print(json.dumps(message), file=file)
+
+
+def send_notifications():
+    """Beside the leader's driver, which sends them too."""
+    return _cli("notify", "--send", accepted=(0, 5, 6))
+
+
+# -- the doors
+
+
+def manage(*words, accepted=(0,)):
+    """What a command prints."""
+    out = io.StringIO()
+    try:
+        call_command(*words, stdout=out, stderr=out, skip_checks=True)
+    except CommandError as error:
+        assert error.returncode in accepted, f"{error}\n{out.getvalue()}"  # noqa: PT017 - any will do
+    except SystemExit as error:
+        assert error.code in accepted, out.getvalue()  # noqa: PT017 - likewise
+    return out.getvalue()
+
+
+def _cli(*words, **options):
+    return json.loads(manage("raft_config", *words, "--json", **options))
+
+
+def _api(method, path="", data=None):
+    body = "" if data is None else json.dumps(data)
+    response = client.generic(method, API + path, body, content_type="application/json")
+    assert response.status_code in (200, 202), response.content
+    return response.json()
+
+
+def _press_save(page, typed=None, *, shown=None):
+    """Send the form of a page as a browser does. None is a box that is not ticked."""
+    shown = shown or client.get(page)
+    assert shown.status_code == 200, shown.content
+    fields = read_form(shown.content.decode()) | (typed or {})
+    return client.post(page, {name: each for name, each in fields.items() if each is not None})
+
+
+def _admin(page, typed=None, **options):
+    response = _press_save(page, typed, **options)
+    if b'name="_offer"' in response.content:  # the review warns of another plan: save as it is
+        response = _press_save(page, shown=response)
+    assert response.status_code == 302, response.content.decode().partition('id="content"')[2]
+
+
+# -- values, as each door takes them
+
+
+def _as_json(value):
+    if hasattr(value, "read"):
+        return sha256(value.read()).hexdigest()
+    return value.isoformat() if isinstance(value, date) else value
+
+
+def _as_given(value):
+    if isinstance(value, bytes):
+        return f"data:image/svg+xml;name=logo.svg;base64,{b64encode(value).decode()}"
+    return value
+
+
+def _as_typed(value):
+    if isinstance(value, bytes):
+        return ["", SimpleUploadedFile("logo.svg", value, "image/svg+xml")]
+    return {True: "on", False: None}[value] if isinstance(value, bool) else str(value)
+
+
+def _assignments(given):
+    """The words for `set`. A secret comes from standard input."""
+    for name, value in given.items():
+        is_secret = config.as_dict()[name] == MASK
+        if is_secret:
+            sys.stdin = io.TextIOWrapper(io.BytesIO(value.encode()))
+        yield f"{name}={'-' if is_secret else value}"
+
+
+def _times(at, until):
+    given = {"apply_at": at, "expires_at": until}
+    return {
+        name: datetime.fromtimestamp(each, timezone.utc) for name, each in given.items() if each
+    }
+
+
+def _times_as_text(at, until):
+    return {name: each.isoformat() for name, each in _times(at, until).items()}
+
+
+def _time_options(at, until):
+    return [
+        f"--{name.replace('_', '-')}={each}" for name, each in _times_as_text(at, until).items()
+    ]
+
+
+def _time_fields(at, until):
+    fields = {name: each[:16] for name, each in _times_as_text(at, until).items()}
+    return {**fields, "when": "temporarily" if until else "later" if at else "now"}
+
+
+# -- changing
+
+
+def set_values(door, values, at, until):
+    given = {name: _as_given(value) for name, value in values.items()}
+    if door == "python":
+        config.update(given, **AUTHOR, **_times(at, until))
+    elif door == "api":
+        _api("PATCH", "", {"values": given, **_times_as_text(at, until)})
+    elif door == "cli":
+        _cli("set", *_assignments(given), *_time_options(at, until))
+    else:
+        typed = {f"value-{name}": _as_typed(value) for name, value in values.items()}
+        # The list has inputs only for plain settings.
+        is_plain = not (at or until) and "raft-state" not in _read_page(LIST)
+        _admin(LIST if is_plain else EDITOR, typed | _time_fields(at, until))
+
+
+def set_conditions(door, name, conditional, at, until):
+    value, when = conditional
+    if door == "python":
+        config.set(name, Conditional(value, when), **AUTHOR, **_times(at, until))
+    elif door == "api":
+        cases = [{"if": condition, "value": each} for condition, each in when]
+        _api("PUT", f"{name}/", {"value": value, "when": cases, **_times_as_text(at, until)})
+    elif door == "cli":
+        cases = [word for condition, each in when for word in ("--when", condition, str(each))]
+        _cli("set", name, str(value), *(cases or ["--for-everybody"]), *_time_options(at, until))
+    else:
+        page = f"{LIST}visitors/?name={name}"
+        shown = client.get(page)
+        typed = {each: "" for each in read_form(shown.content.decode()) if each.startswith("if-")}
+        for number, (condition, each) in enumerate(when):
+            typed |= {f"if-{number}": condition, f"then-{number}": _as_typed(each)}
+        typed |= {f"value-{name}": _as_typed(value), **_time_fields(at, until)}
+        _admin(page, typed, shown=shown)
+
+
+def reset(door, names, at):
+    if door == "python":
+        proposals.propose({}, reset=names, **AUTHOR, **_times(at, None))
+    elif door == "admin":
+        _admin(EDITOR, {f"reset-{name}": "on" for name in names} | _time_fields(at, None))
+    elif door == "api" or at:
+        _api("PATCH", "", {"reset": names, **_times_as_text(at, None)})
+    else:
+        _cli("reset", *names)
+
+
+def switch(door, name, off):
+    action = "switch-off" if off else "resume"
+    if door == "python":
+        (config.switch_off if off else config.resume)(name, **AUTHOR)
+    elif door == "api":
+        _api("POST", f"{name}/{action}/", {})
+    elif door == "cli":
+        _cli(action, name)
+    else:
+        _admin(f"{LIST}{action}/?name={name}")
+
+
+def roll_out(door, name, value, steps, has_guard):
+    if door == "python":
+        import_module("raft_config.rollouts").start(name, value, steps, guard=has_guard, **AUTHOR)
+    elif door == "api":
+        sent = [{"if": condition, "duration": duration} for condition, duration in steps]
+        _api("POST", f"{name}/rollout/", {"value": value, "steps": sent, "guard": has_guard})
+    elif door == "cli":
+        words = [word for each in steps for word in ("--step", *each)]
+        _cli("rollout", name, str(value), *words, *["--no-guard"] * (not has_guard))
+    else:
+        typed = {"value": _as_typed(value), "if-2": "", "guard": _as_typed(has_guard)}
+        for number, (condition, duration) in enumerate(steps):
+            typed |= {f"if-{number}": condition, f"for-{number}": duration}
+        page = f"{LIST}rollout/?name={name}"
+        _admin(page, shown=_press_save(page, typed))
+
+
+def move_rollout(door, name, action):
+    if door == "python":
+        functions = {"next": "next_step", "take-back": "take_back", "continue": "unpause"}
+        getattr(import_module("raft_config.rollouts"), functions.get(action, action))(
+            name, **AUTHOR
+        )
+    elif door == "api":
+        _api("PATCH", f"{name}/rollout/", {"action": action})
+    elif door == "cli":
+        _cli("rollout", name, f"--{action}")
+    else:
+        _admin(f"{LIST}rollout/?name={name}", {"action": action})
+
+
+def cancel(door, at):
+    number = _number_of(at)
+    if door == "python":
+        proposals.cancel_schedule(number, **AUTHOR)
+    elif door == "api":
+        _api("DELETE", f"schedules/{number}/")
+    elif door == "cli":
+        _cli("cancel", str(number))
+    else:
+        _admin(f"{SCHEDULES}{number}/cancel/")
+
+
+def edit_plan(door, due_at, values, until):
+    """Give the plan that is due then other values, and another end."""
+    number, given = _number_of(due_at), {name: _as_given(value) for name, value in values.items()}
+    if door == "python":
+        proposals.edit_schedule(number, given, **_times(None, until), **AUTHOR)
+    elif door == "api":
+        _api("PATCH", f"schedules/{number}/", {"values": given, **_times_as_text(None, until)})
+    elif door == "cli":
+        _cli("edit", str(number), *_assignments(given), *_time_options(None, until))
+    else:
+        typed = {f"value-{name}": _as_typed(value) for name, value in values.items()}
+        _admin(f"{SCHEDULES}{number}/edit/", typed | _time_fields(None, until))
+
+
+def end_now(door, due_at):
+    number = _number_of(due_at)
+    if door == "python":
+        proposals.end_now(number, **AUTHOR)
+    elif door == "api":
+        _api("POST", f"schedules/{number}/end/", {})
+    elif door == "cli":
+        _cli("end", str(number))
+    else:
+        _admin(f"{SCHEDULES}{number}/end/")
+
+
+def _number_of(due_at):
+    (number,) = (row.schedule_id for row in history.scheduled() if row.apply_at == due_at)
+    return number
+
+
+def go_back(door, action, index):
+    """`action` is "revert" or "restore"."""
+    force = {"force": True} if action == "revert" else {}
+    if door == "python":
+        plans = import_module("raft_config.writing.plan")
+        getattr(plans, f"plan_{action}")(index).propose(**AUTHOR)
+    elif door == "admin":
+        _admin(f"{HISTORY}{index}/{action}/")
+    elif door == "api":
+        _api("POST", f"{action}/", {"index": index, **force})
+    else:
+        _cli(action, str(index), *(f"--{each}" for each in force))
+
+
+def request(door, values, at, until):
+    """Return the number of the request that the change becomes."""
+    before = _open_numbers()
+    given = {name: _as_given(value) for name, value in values.items()}
+    if door == "python":
+        with suppress(exceptions.AwaitingApprovalError):
+            config.update(given, **AUTHOR, **_times(at, until))
+    elif door == "api":
+        _api("PATCH", "", {"values": given, "comment": "Why", **_times_as_text(at, until)})
+    elif door == "cli":
+        words = [*_assignments(given), *_time_options(at, until), "--user=ada", "--comment=Why"]
+        _cli("set", *words, accepted=(7,))
+    else:
+        typed = {f"value-{name}": _as_typed(value) for name, value in values.items()}
+        review = _press_save(EDITOR, typed | _time_fields(at, until))
+        _admin(EDITOR, {"comment": "Why"}, shown=review)
+    (number,) = _open_numbers() - before
+    return number
+
+
+def answer(door, number, action):
+    """Return whether the answer was accepted."""
+    user, browser = ("ada", client) if action == "withdraw" else ("bob", approver)
+    if door == "python":
+        with suppress(exceptions.StaleRequestError):
+            getattr(import_module("raft_config.approvals"), action)(number, user=user)
+    elif door == "api":
+        url = f"{API}change-requests/{number}/"
+        response = browser.post(url, {"answer": action}, content_type="application/json")
+        assert response.status_code in (200, 409), response.content
+    elif door == "cli":
+        manage("raft_config", action, str(number), f"--user={user}", accepted=(0, 5))
+    else:
+        page = f"{LIST}requests/{number}/"
+        status = {"approve": "approved", "decline": "declined", "withdraw": "withdrawn"}[action]
+        browser.post(page, read_form(browser.get(page).content.decode()) | {"_answer": status})
+    return number not in _open_numbers()
+
+
+def is_refused(name, *arguments):
+    """Whether the door refuses that change, with a message."""
+    try:
+        globals()[name](*arguments)
+    except (AssertionError, exceptions.InvalidCommandError):
+        return True
+    return False
+
+
+def _open_numbers():
+    return {each.number for each in import_module("raft_config.approvals").open_requests()}
+
+
+def _open_requests():
+    """Why each one is out of date, if it is."""
+    found = _api("GET", "change-requests/")["change_requests"]
+    return {each["number"]: each["outdated"] for each in found}
+
+
+def export(door):
+    return _api("GET", "export/") if door == "api" else json.loads(manage("raft_config", "export"))
+
+
+def import_file(door, content, prune):
+    """Return whether the file was accepted."""
+    text = json.dumps(content)
+    if door == "api":
+        url = f"{API}import/?prune={prune}"
+        return client.post(url, text, content_type="application/json").status_code == 200
+    if door == "admin":
+        page, file = f"{LIST}import/", SimpleUploadedFile("settings.json", text.encode())
+        review = _press_save(page, {"file": file, "prune": _as_typed(prune)})
+        return _press_save(page, shown=review).status_code == 302
+    Path("settings.json").write_text(text, "utf-8")
+    words = ("import", "settings.json", "--json", *["--prune"] * prune)
+    return '"index"' in manage("raft_config", *words, accepted=(0, 1))
+
+
+def sell(article):
+    return replicate("stock", {"article": article, "count": 1})
+
+
+# -- reading
+
+
+def catch_up():
+    """Wait until this node has every change that was made so far."""
+    config.read(next(iter(config.all())), consistency="linearizable")
+
+
+def has_leader():
+    return config.meta.leader_id is not None
+
+
+def what_was_heard():
+    return heard
+
+
+def forget_what_was_heard():
+    heard.clear()
+
+
+def _seconds(text):
+    return text and datetime.fromisoformat(text.replace("Z", "+00:00")).timestamp()
+
+
+def due_times():
+    return [_seconds(each["apply_at"]) for each in _api("GET", "schedules/")["schedules"]]
+
+
+def read_timed_work():
+    """The roll-outs, and the deadlines of the requests whose end is not in the log yet."""
+    stored = import_module("raft_config.storage.rows").whole_schedule("default")
+    return _cli("rollout"), [each.apply_at for each in stored if each.is_request]
+
+
+def read_timeline(door, name):
+    """What a door says that visitors will get, and from when.
+
+    The admin's bar has its values as text, so this checks them against those of Python.
+    """
+    if door == "api":
+        spans = _api("GET", f"{name}/timeline/")["timeline"]
+    elif door == "cli":
+        spans = _cli("timeline", name)[name]
+    else:
+        spans = import_module("raft_config.history.timeline_text").timeline_data(
+            history.timeline(name)
+        )
+    if door == "admin":
+        bar = re.findall(r"raft-width.*?<bdi>(.*?)</bdi>", _read_page(f"{LIST}edit/?name={name}"))
+        for shown, span in zip(bar, spans if spans[1:] else (), strict=True):
+            value = span.get("rolls_out", span["value"])
+            words = {True: "on", False: "off"}[value] if isinstance(value, bool) else str(value)
+            assert " ".join(words.split()) in shown, f"the bar says {bar}, and not {spans}"
+    return [{**span, "start": _seconds(span["start"]) or 0} for span in spans]
+
+
+def read_states():
+    """What `history.states` says of each setting: whether it is off, its end, and so on."""
+    return {
+        name: {
+            "value": _as_json(state.value),
+            "is off": state.is_off,
+            "end": state.end and (state.end.at, _as_json(state.end.returns.value)),
+            "planned": [(each.at, _as_json(each.sets.value), each.until) for each in state.planned],
+            "steps ahead": len(state.rollout.steps) - state.rollout.step - 1
+            if state.rollout and not state.setting.is_secret
+            else None,
+            "requests": [each.number for each in state.requests],
+        }
+        for name, state in import_module("raft_config.history.states").current_states().items()
+    }
+
+
+def last_change():
+    return max((each.index for each in history.latest(config.all()).values()), default=0)
+
+
+def read_in_python(visitors=None):
+    def values_for(user):
+        context = config.context(user=user)
+        return {name: _as_json(getattr(context, name)) for name in names}
+
+    names, stock = list(config.all()), ()
+    if apps.is_installed("demo_site"):
+        stock = apps.get_model("demo_site.StockItem").objects.values_list("article", "left")
+    return {
+        "everybody": {name: _as_json(value) for name, value in config.all().items()},
+        "staff": values_for(STAFF),
+        "visitors": [values_for(each) for each in VISITORS[:visitors]],
+        "stock": dict(stock),
+    }
+
+
+def read_setting(name):
+    return {
+        "everybody": config[name],
+        "staff": config.context(user=STAFF)[name],
+        "visitors": [config.context(user=visitor)[name] for visitor in VISITORS[:4]],
+    }
+
+
+def read_history():
+    changes = _api("GET", "history/?limit=500")["changes"]
+    return [each for each in changes if each["name"] != RESTORED]
+
+
+def read_in_api():
+    return {
+        "settings": _api("GET")["settings"],
+        "schedules": _api("GET", "schedules/")["schedules"],
+        "requests": _open_requests(),
+    }
+
+
+def read_in_cli():
+    return {
+        "settings": _cli("list"),
+        "schedules": _cli("schedule"),
+        "stale": _cli("stale", accepted=(0, 6)),
+    }
+
+
+def read_in_admin():
+    """The list, and the form of the group if a row has a state in place of its input."""
+    page = _read_page(LIST)
+    return page + _read_page(EDITOR) if "raft-state" in page else page
+
+
+def _read_page(url):
+    response = client.get(url)
+    assert response.status_code == 200
+    return response.content.decode()

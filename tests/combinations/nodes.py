@@ -1,0 +1,152 @@
+"""Starts and stops the nodes of one example.
+
+Node a is the only voter, and the others are learners: they forward changes and get the log and
+snapshots, but no election has to be waited for. The simulator and `tests/faults` test elections.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from contextlib import suppress
+from multiprocessing.connection import Client
+from pathlib import Path
+
+from benchmarks.nodes import free_ports
+
+from ..support import servers
+
+ROOT = Path(__file__).resolve().parents[2]
+PATIENCE_SECONDS = 30
+START = 4_102_444_800
+"""Minute 0 of the model, in seconds since the epoch."""
+
+
+def eventually(check, seconds=PATIENCE_SECONDS, errors=AssertionError):
+    """The result of `check`, as soon as it no longer fails."""
+    deadline = time.monotonic() + seconds
+    while time.monotonic() < deadline:
+        with suppress(errors):
+            return check()
+        time.sleep(0.005)
+    return check()
+
+
+def code_of_model(model):
+    """The keys of encryption, and the arguments of `site.declaration` for each setting."""
+    keys = [f"encryption key number {each} of tests/combinations" for each in model.keys]
+    return keys, [
+        (each.name, each.type, each.former_names, each.is_secret, each.needs_approval)
+        for each in model.declared.values()
+    ]
+
+
+class Project:
+    """The code in a folder, from which nodes are started."""
+
+    def __init__(self, code=ROOT, **config):
+        self.config = config
+        self.folder = Path(tempfile.mkdtemp(prefix="together"))  # short, for the sockets
+        self.template = self.folder / "template.sqlite3"
+        if servers.KIND != "sqlite":
+            self.template = self.folder.name
+            servers.create_database(servers.KIND, self.template)
+        environment = {**os.environ, "PYTHONPATH": str(ROOT)}
+        environment.pop("DJANGO_SETTINGS_MODULE", None)
+        self._process = subprocess.Popen(  # noqa: S603 - our own module
+            [sys.executable, "-m", "tests.combinations.site", str(self.template)],
+            cwd=code,
+            env=environment,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+        )
+        assert self._process.stdout.readline() == "ready\n"
+
+    def new_database(self, folder):
+        if servers.KIND == "sqlite":
+            return str(shutil.copy(self.template, folder / "db.sqlite3"))
+        name = f"{self.template}_{folder.name}"
+        servers.create_database(servers.KIND, name, self.template)
+        return name
+
+    def fork(self, order):
+        print(json.dumps(order), file=self._process.stdin, flush=True)
+        return int(self._process.stdout.readline())
+
+    def close(self):
+        self._process.communicate()
+        shutil.rmtree(self.folder)
+
+
+class Node:
+    """`node.NAME(...)` calls that function of `doors` in the node's process."""
+
+    def __init__(self, project, node_id, **config):
+        self.project, self.node_id = project, node_id
+        self.folder = Path(tempfile.mkdtemp(prefix=node_id, dir=project.folder))
+        self.database = project.new_database(self.folder)
+        self.port = free_ports(1)
+        self.url = f"http://127.0.0.1:{self.port}/raft"
+        self.config = {
+            "NODE_ID": node_id,
+            "URL": self.url,
+            "SECRETS": ["the nodes of tests/combinations share this"],
+            "STATE_MACHINES": {"stock": "demo_site.stock.Stock"},
+            "WRITE_TIMEOUT_SECONDS": PATIENCE_SECONDS,
+            "MAX_CLOCK_SKEW_SECONDS": 10**9,  # the clocks jump one after the other
+            **project.config,
+            **config,
+        }
+        self._pid = self._calls = None
+
+    def start(self, model):
+        """Run the code that the model has deployed."""
+        socket = self.folder / "socket"
+        keys, settings = code_of_model(model)
+        self._pid = self.project.fork(
+            {
+                "folder": str(self.folder),
+                "database": self.database,
+                "socket": str(socket),
+                "port": self.port,
+                "now": START + 60 * model.now,
+                "config": {**self.config, "ENCRYPTION_KEYS": keys},
+                "settings": settings,
+            }
+        )
+        self._calls = eventually(lambda: Client(str(socket)), errors=OSError)
+        return self
+
+    def stop(self):
+        if self._calls is None:
+            return
+        os.kill(self._pid, signal.SIGKILL)
+        with suppress(EOFError, OSError):
+            self._calls.recv()  # until it has gone
+        self._calls.close()
+        self._calls = None
+
+    def remove(self):
+        self.stop()
+        shutil.rmtree(self.folder)
+        if servers.KIND != "sqlite":
+            servers.drop_database(servers.KIND, self.database)
+
+    def __getattr__(self, name):
+        if name.startswith("_"):
+            raise AttributeError(name)
+
+        def call(*arguments):
+            self._calls.send((name, arguments))
+            result, error = self._calls.recv()
+            assert not error, f"{name}{arguments} failed on node {self.node_id}:\n{error}"
+            return result
+
+        return call

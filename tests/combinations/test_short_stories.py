@@ -1,0 +1,146 @@
+"""Stories on a node in this process. A failure prints the steps of each story that has failed."""
+
+from __future__ import annotations
+
+from contextlib import closing
+
+import pytest
+
+from raft_config.live.cache import latest
+from raft_config.rollouts import changes
+from raft_config.state_machine import State
+from raft_config.storage.local.rollback_detection import RollbackDetector
+
+from ..support import servers
+from .local import LocalNode, LocalSteps, NodeWithApprover
+from .short_stories import ACTIONS, MORE_ACTIONS, PLANS, STATES, ShortStories
+from .test_random_steps import draw_stories
+
+pytestmark = pytest.mark.skipif(servers.KIND != "sqlite", reason="it copies SQLite databases")
+
+ALL_DOORS = ("python", "api", "cli", "admin", "api")
+"""An odd number of them, so that an action does not always meet the same one."""
+
+
+@pytest.fixture(autouse=True)
+def _site(transactional_db, tmp_path, monkeypatch, settings):
+    settings.TIME_ZONE = "UTC"
+    monkeypatch.chdir(tmp_path)
+    # Each story begins with an older copy of the database.
+    monkeypatch.setattr(
+        "raft_config.node.runtime.rollback_detector_of", lambda _: RollbackDetector()
+    )
+
+    monkeypatch.setattr("raft_config.node.journal.Journal.flush", lambda *_: None)  # for speed
+
+
+def report(stories):
+    print(f"{stories.count} stories")  # noqa: T201 - for `pytest -s`
+    if stories.failures:
+        texts = (f"{story}{error!r}" for story, error in stories.failures)
+        pytest.fail("\n\n".join(texts), pytrace=False)
+
+
+@pytest.fixture
+def tell(tmp_path):
+    def tell(setting, first, seconds, actions, *, doors=("python",), needs_approval=False):
+        with closing((NodeWithApprover if needs_approval else LocalNode)(tmp_path)) as node:
+            stories = ShortStories(node, setting, doors, needs_approval=needs_approval)
+            stories.tell_all(first, seconds, actions)
+        report(stories)
+        assert stories.count >= len(actions) / 3
+
+    return tell
+
+
+@pytest.mark.parametrize("first", STATES)
+def test_each_pair_of_states_with_each_action(tell, first):
+    tell("limit", first, [*STATES][[*STATES].index(first) + 1 :], ACTIONS)
+
+
+@pytest.mark.parametrize("first", PLANS)
+@pytest.mark.parametrize(
+    ("more", "doors"), [(1, ("python",)), pytest.param(2, ALL_DOORS, marks=pytest.mark.long)]
+)
+def test_visitors_get_what_was_said_of_overlapping_plans_in_each_order(
+    tmp_path, first, more, doors
+):
+    with closing(LocalNode(tmp_path)) as node:
+        stories = ShortStories(node, "limit", doors)
+        stories.tell_plans(first, more)
+    report(stories)
+    assert stories.count >= 3
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("first", ["", *STATES])
+@pytest.mark.parametrize("setting", ["limit", "flag", "note"])
+def test_each_pair_in_both_orders_through_all_doors(tell, setting, first):
+    tell(setting, first, STATES if first else (), ACTIONS | MORE_ACTIONS, doors=ALL_DOORS)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("first", STATES)
+@pytest.mark.parametrize("setting", ["limit", "flag"])
+def test_each_pair_ends_the_same_if_every_change_needs_an_approval(tell, setting, first):
+    tell(setting, first, STATES, ACTIONS, needs_approval=True)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("first_seed", range(1, 11))
+def test_random_stories_with_all_settings(tmp_path, first_seed):
+    """Those of the search on real nodes, at a tenth of the cost."""
+    with closing(LocalNode(tmp_path)) as node:
+        empty = node.save()
+
+        def tell(story):
+            node.load(empty)
+            print("# A new story")  # noqa: T201 - pytest shows it after a failure
+            with closing(LocalSteps(node)) as steps:
+                steps.follow(story)
+
+        draw_stories(tell, first_seed, examples=8, steps=50)
+
+
+def _act_unless_off(name, action, act=changes.act, **options):
+    return 0 if name in latest().off else act(name, action, **options)
+
+
+PLANTED = {
+    "a take-back does nothing while the setting is off": (
+        ("raft_config.rollouts.changes.act", _act_unless_off),
+        ("in a roll-out", "switched off", "take back"),
+    ),
+    "a temporary value returns to another temporary one": (
+        ("raft_config.state_machine.State.lasting_text", State.text_of),
+        ("temporary", "requested", "approve"),
+    ),
+    "a switch-off keeps a temporary value": (
+        ("raft_config.node.upkeep.ends_while_off", lambda *_: ()),
+        ("temporary", "renamed", "switch"),
+    ),
+    "the timeline leaves out the second plan": (
+        ("raft_config.history.forecast.Timeline.spans", property(lambda self: self.changes[:2])),
+        ("scheduled", "renamed", "schedule"),
+    ),
+    "nobody is told that a value is cut short": (
+        ("raft_config.writing.trial.Trial.clashes", lambda *_: ()),
+        ("scheduled with an end", "renamed", "schedule"),
+    ),
+    "nobody is told that an end is dropped": (
+        ("raft_config.writing.consequences._Change.dropped_ends", lambda *_: ()),
+        ("temporary", "scheduled", "set"),
+    ),
+}
+"""Each with what is replaced, and the two states and the action that show it."""
+
+
+@pytest.mark.parametrize("bug", PLANTED)
+def test_planted_bug_is_caught(tmp_path, monkeypatch, bug):
+    replacement, (first, second, action) = PLANTED[bug]
+    monkeypatch.setattr(*replacement)
+    with closing(LocalNode(tmp_path)) as node:
+        stories = ShortStories(node, "limit", ["python"])
+        stories.tell_all(first, [second], {action: ACTIONS[action]})
+    assert stories.failures
+    assert all(isinstance(error, AssertionError) for _story, error in stories.failures)

@@ -1,0 +1,224 @@
+"""Settings are exported to a file, and imported completely or not at all."""
+
+from __future__ import annotations
+
+from decimal import Decimal
+
+import pytest
+from django.core.exceptions import ValidationError
+from django.core.validators import MaxValueValidator
+
+from raft_config.exceptions import ConflictError, InvalidCommandError, InvalidImportError
+from raft_config.exchange import import_export
+from raft_config.models import StoredValue
+from raft_config.schema import Setting
+from raft_config.storage import stored_settings
+from raft_config.writing.proposals import propose
+
+pytestmark = pytest.mark.django_db(transaction=True)
+
+SETTINGS = {
+    "SITE_NAME": Setting("Shop"),
+    "MAX_ITEMS": Setting(20, validators=(MaxValueValidator(100),)),
+    "TAX": Setting(Decimal("0.19")),
+    "PLANS": Setting([]),
+}
+
+
+@pytest.fixture(autouse=True)
+def node(settings, tmp_path):
+    settings.RAFT_CONFIG = {
+        "CLUSTER_ID": "shop",
+        "SETTINGS": SETTINGS,
+        "VERSION_FILE": str(tmp_path / "version"),
+    }
+
+
+def file_of(**values):
+    """A file as `export` writes it, of (type, value) pairs."""
+    return {
+        "format": 1,
+        "settings": {name: {"type": kind, "value": raw} for name, (kind, raw) in values.items()},
+    }
+
+
+def stored():
+    """What is set, as values."""
+    found = stored_settings("default")[1].items()
+    return {name: SETTINGS[name].decode(value.text) for name, value in found}
+
+
+def apply(plan):
+    return propose(plan.values, reset=plan.reset, expected=plan.expected)
+
+
+# -- export
+
+
+def test_export_has_only_set_values_with_their_types():
+    index = propose({"MAX_ITEMS": 30, "TAX": Decimal("0.070")}).index
+    assert import_export.export() == {
+        "format": 1,
+        "cluster_id": "shop",
+        "index": index,
+        "secrets": False,
+        "settings": {
+            "MAX_ITEMS": {"type": "int", "value": 30},
+            "TAX": {"type": "decimal", "value": "0.070"},
+        },
+    }
+
+
+def test_export_of_names_holds_these_and_refuses_one_that_is_not_declared():
+    propose({"MAX_ITEMS": 30, "SITE_NAME": "Deli"})
+    assert import_export.export(["MAX_ITEMS", "TAX"])["settings"].keys() == {"MAX_ITEMS"}
+    with pytest.raises(InvalidCommandError, match="no setting MAX_ITEM,"):
+        import_export.export(["MAX_ITEM"])
+
+
+def test_export_leaves_out_undeclared_names():
+    StoredValue.objects.create(name="GONE", text='{"type":"int","value":1}', index=1)
+    assert import_export.export()["settings"] == {}
+
+
+# -- import
+
+
+def test_export_can_be_imported_unchanged():
+    propose({"SITE_NAME": "Käse & Co", "TAX": Decimal("0.070"), "PLANS": [{"b": 1, "a": None}]})
+    before = {name: value.text for name, value in stored_settings("default")[1].items()}
+    text = import_export.to_text(import_export.export())
+    propose({}, reset=list(SETTINGS))
+    apply(import_export.plan_import(import_export.from_text(text)))
+    assert {name: value.text for name, value in stored_settings("default")[1].items()} == before
+
+
+def test_import_plans_only_differences_and_lists_undeclared_names():
+    propose({"SITE_NAME": "Deli", "PLANS": [1]})
+    plan = import_export.plan_import(
+        file_of(
+            SITE_NAME=("text", "Deli"),
+            PLANS=("json", [True]),
+            MAX_ITEMS=("int", 30),
+            COLOR=("text", "red"),
+        )
+    )
+    assert plan.values == {"PLANS": [True], "MAX_ITEMS": 30}
+    assert (plan.reset, plan.unchanged, plan.unknown) == ((), ("SITE_NAME",), ("COLOR",))
+    assert not plan.is_empty
+
+
+def test_prune_refuses_a_file_in_which_no_name_is_known():
+    config_map = {"kind": "ConfigMap", "data": {"MAX_ITEMS": "40"}}
+    with pytest.raises(
+        InvalidImportError, match=r"no name in the file is a setting \(data, kind\)"
+    ):
+        import_export.plan_import(config_map, prune=True)
+
+
+def test_prune_keeps_values_of_undeclared_names():
+    StoredValue.objects.create(name="GONE", text='{"type":"int","value":1}', index=1)
+    assert import_export.plan_import(file_of(), prune=True).is_empty
+
+
+def test_import_is_refused_if_somebody_changed_one_of_its_names_meanwhile():
+    index = propose({"SITE_NAME": "Deli"}).index
+    plan = import_export.plan_import(file_of(MAX_ITEMS=("int", 30), SITE_NAME=("text", "Bar")))
+    assert plan.expected == {"MAX_ITEMS": 0, "SITE_NAME": index}
+    propose({"SITE_NAME": "Cinema"})
+    with pytest.raises(ConflictError, match="SITE_NAME"):
+        apply(plan)
+    assert stored() == {"SITE_NAME": "Cinema"}
+
+
+def test_one_wrong_value_refuses_the_whole_file_and_every_wrong_name_is_listed():
+    with pytest.raises(InvalidImportError, match=r"^Nothing was imported: .*TAX: ") as raised:
+        import_export.plan_import(
+            file_of(MAX_ITEMS=("int", 101), TAX=("float", 0.5), SITE_NAME=("text", "Deli"))
+        )
+    assert raised.value.problems.keys() == {"MAX_ITEMS", "TAX"}
+    assert "less than or equal to 100" in raised.value.problems["MAX_ITEMS"]
+    assert "'float'" in raised.value.problems["TAX"]
+
+
+@pytest.mark.parametrize(
+    ("data", "problem"),
+    [
+        ([], "holds no settings"),
+        ({"settings": {"MAX_ITEMS": 30}}, "not one that raft_config exports"),
+        ({"format": True, "settings": {}}, "format True"),
+        ({"format": 2, "settings": {}}, "this release reads 1"),
+        ({"format": 1, "settings": []}, "must be an object"),
+        ({"format": 1, "settings": {}, "prune": True}, "'prune'"),
+        ({"format": 1, "settings": {"MAX_ITEMS": 30}}, "MAX_ITEMS: is not of the form"),
+        ({"format": 1, "settings": {"MAX_ITEMS": {"type": "int"}}}, "MAX_ITEMS: is not of the"),
+        ({"format": 1, "settings": {"MAX_ITEMS": float("nan")}}, "finite"),
+    ],
+)
+def test_file_of_another_form_is_refused_with_the_reason(data, problem):
+    with pytest.raises(InvalidImportError, match=problem):
+        import_export.plan_import(data)
+
+
+@pytest.mark.parametrize("text", ["", "{", '{"format": 1, "format": 1}', "[" * 10_000])
+def test_text_that_is_not_strict_json_is_refused(text):
+    with pytest.raises(InvalidImportError, match=r"^Nothing was imported: the file "):
+        import_export.from_text(text)
+
+
+# -- files of other releases and nodes
+
+
+def redeclare(settings, **declared):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {**SETTINGS, **declared}}
+
+
+def test_former_name_is_exported_and_imported_as_the_present_one(settings):
+    propose({"MAX_ITEMS": 30})
+    settings.RAFT_CONFIG = {
+        **settings.RAFT_CONFIG,
+        "SETTINGS": {"PAGE_SIZE": Setting(20, renamed_from=("MAX_ITEMS",))},
+    }
+    exported = import_export.export()
+    assert exported["settings"] == {"PAGE_SIZE": {"type": "int", "value": 30}}
+    assert import_export.plan_import(exported).unchanged == ("PAGE_SIZE",)
+    assert import_export.plan_import(exported, prune=True).is_empty
+    plan = import_export.plan_import(file_of(MAX_ITEMS=("int", 40)))
+    assert (plan.values, plan.unknown) == ({"PAGE_SIZE": 40}, ())
+    apply(plan)
+    assert import_export.export()["settings"] == {"PAGE_SIZE": {"type": "int", "value": 40}}
+    both = file_of(MAX_ITEMS=("int", 1), PAGE_SIZE=("int", 2))
+    assert import_export.plan_import(both).values == {"PAGE_SIZE": 2}
+
+
+def test_import_leaves_out_settings_from_the_environment(settings, monkeypatch):
+    propose({"SITE_NAME": "Deli"})
+    monkeypatch.setenv("SHOP_SITE_NAME", "Bar")
+    redeclare(settings, SITE_NAME=Setting("Shop", env="SHOP_SITE_NAME"))
+    plan = import_export.plan_import(file_of(SITE_NAME=("text", "Pub"), MAX_ITEMS=("int", 30)))
+    assert (plan.values, plan.from_environment) == ({"MAX_ITEMS": 30}, ("SITE_NAME",))
+    assert import_export.plan_import(file_of(), prune=True).is_empty
+
+
+def test_values_that_do_not_fit_together_are_refused_before_anything_is_proposed(settings):
+    def clean(values):
+        if values["MAX_ITEMS"] > 50 and values["SITE_NAME"] == "Shop":
+            raise ValidationError({"MAX_ITEMS": "Too many for a shop."})
+        if values["MAX_ITEMS"] == 13:
+            raise ValidationError("Bad luck.")
+
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CLEAN": clean}
+    propose({"SITE_NAME": "Store"})
+    with pytest.raises(InvalidImportError, match="imported: MAX_ITEMS: Too many for a shop"):
+        import_export.plan_import(file_of(MAX_ITEMS=("int", 60)), prune=True)
+    with pytest.raises(InvalidImportError, match="imported: Bad luck"):
+        import_export.plan_import(file_of(MAX_ITEMS=("int", 13)))
+    assert import_export.plan_import(file_of(MAX_ITEMS=("int", 60))).values == {"MAX_ITEMS": 60}
+
+
+@pytest.mark.parametrize("argument", ["on_progress", "heard"])
+def test_progress_is_reported_under_both_names_of_the_argument(argument):
+    calls = []
+    listener = {argument: lambda done, total: calls.append((done, total))}
+    import_export.plan_import({"SITE_NAME": "Store", "MAX_ITEMS": 30}, **listener)
+    assert calls == [(0, 2), (1, 2)]

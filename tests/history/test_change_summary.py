@@ -1,0 +1,168 @@
+"""A change is told in the same sentence by the history, a notification and the command line."""
+
+from decimal import Decimal
+
+import pytest
+from django.utils.html import strip_tags
+
+from raft_config import Conditional, Setting, config, history, rollouts
+from raft_config.admin.differences import HtmlStyle
+from raft_config.history.change_summary import summarize
+from raft_config.notify.messages import Message
+from raft_config.state_machine import Note
+from raft_config.state_machine.switching import off_text
+from raft_config.writing.command_builder import encoded
+from tests.cli.conftest import run
+
+WHOLESALE, TESTERS = "group is Wholesale", "group is Beta testers"
+USERS = ", ".join(f"customer{number}" for number in range(30))
+
+
+@pytest.fixture(autouse=True)
+def site(settings, tmp_path, transactional_db):
+    settings.RAFT_CONFIG = {
+        "SETTINGS": {
+            "FLAG": Setting(default=False),
+            "FEE": Setting(Decimal("4.90")),
+            "SIZE": Setting(20),
+            "NOTE": Setting(""),
+            "KEY": Setting("the default secret", secret=True),
+        },
+        "ENCRYPTION_KEYS": ["for the tests only, and long enough for that"],
+        "VERSION_FILE": str(tmp_path / "version"),
+    }
+
+
+def stored(name, value):
+    if isinstance(value, tuple):
+        value = Conditional(*value)
+    return None if value is None else encoded({name: value})[name]
+
+
+def last(name):
+    change = history.latest([name])[name]
+    return summarize(name, change.old, change.new)
+
+
+@pytest.mark.parametrize(
+    ("name", "old", "new", "sentence"),
+    [
+        ("FEE", None, Decimal("0.00"), "4.90 (default) → 0.00"),
+        ("FEE", Decimal("0.00"), None, "0.00 → 4.90 (default)"),
+        ("SIZE", None, 20, "20 (default) → 20"),
+        ("SIZE", 5, 5, "5, as before"),
+        ("NOTE", "small", "letters", "small → letters"),
+        ("KEY", None, "hunter2", "default → ********"),
+        ("KEY", "hunter2", "hunter3", "******** → ********"),
+        ("FLAG", None, (False, {TESTERS: True}), "Added Beta testers: on"),
+        (
+            "FLAG",
+            (False, {WHOLESALE: True, "25 %": True}),
+            (False, {"50 %": True}),
+            "Share 25 % → 50 %; removed Wholesale",
+        ),
+        (
+            "FLAG",
+            (False, {"staff and 5 %": True}),
+            (False, {"staff and 9 %": True}),
+            "Share 5 % → 9 % for staff",
+        ),
+        ("FLAG", (False, {"staff": True}), True, "Removed staff; off → on"),
+        ("FLAG", (False, {"staff": True}), None, "Removed staff; back to the default"),
+        (
+            "SIZE",
+            (20, {WHOLESALE: 40}),
+            (25, {WHOLESALE: 45}),
+            "For Wholesale: 40 → 45; for everybody else: 20 → 25",
+        ),
+        (
+            "SIZE",
+            (20, {WHOLESALE: 40, "staff": 1}),
+            (20, {"staff": 1, WHOLESALE: 40}),
+            "Rules reordered",
+        ),
+        ("SIZE", (20, {"staff": 1}), (20, {"staff": 1}), "The same rules as before"),
+        (
+            "SIZE",
+            (20, {"user is ada": 1}),
+            (20, {"user is one of ada, bob": 1}),
+            "Rule user is ada → user is one of ada, bob",
+        ),
+        (
+            "SIZE",
+            (20, {f"user is one of {USERS}": 1}),
+            (20, {f"user is one of {USERS}, eve": 1}),
+            "Rule … customer27, customer28, customer29[+ , eve]",
+        ),
+        (
+            "FLAG",
+            (False, {"5 %": True}, "one salt"),
+            (False, {"5 %": True}, "another"),
+            "Other visitors are in the shares",
+        ),
+    ],
+)
+def test_sentence_says_what_happened(name, old, new, sentence):
+    assert summarize(name, stored(name, old), stored(name, new)) == sentence
+
+
+def test_switch_is_named_and_what_it_keeps_is_not():
+    rules, more = stored("SIZE", (20, {"staff": 1})), stored("SIZE", (20, {"staff": 2}))
+    off = off_text(rules, rules)
+    assert summarize("SIZE", rules, off) == "Switched off"
+    assert summarize("SIZE", off, rules) == "Resumed"
+    assert summarize("SIZE", off, off_text(more, more)) == "For staff: 1 → 2; still switched off"
+    during_sale = off_text(rules, stored("SIZE", 5))
+    assert summarize("SIZE", during_sale, off) == "5 → 20; still switched off"
+
+
+def test_many_changed_rules_are_counted():
+    rules = stored("SIZE", (20, {f"user is u{number}": 1 for number in range(14)}))
+    assert summarize("SIZE", rules, stored("SIZE", 20)).endswith("removed u9; and 4 more")
+
+
+def test_value_of_a_removed_setting_or_of_another_type_is_shown_as_it_is_stored():
+    assert summarize("GONE", None, stored("SIZE", 5)) == "default → 5"
+    assert summarize("SIZE", stored("NOTE", "many"), stored("SIZE", 5)) == '"many" → 5'
+    assert summarize("NOTE", stored("KEY", "hunter2"), stored("NOTE", "open")) == "******** → open"
+
+
+def test_html_escapes_values_and_conditions():
+    new = stored("NOTE", ("<b>", {"group is <i>": "%(old)s <u>"}))
+    html = summarize("NOTE", None, new, HtmlStyle())
+    assert not any(tag in html for tag in ("<b>", "<i>", "<u>"))
+    assert strip_tags(html) == (
+        "Added &lt;i&gt;: %(old)s &lt;u&gt;; for everybody else: “” (default) →to &lt;b&gt;"
+    )
+
+
+def test_each_turn_of_a_rollout_is_named():
+    said = []
+    for action in (
+        lambda name: rollouts.start(name, 30, [("10 %", "1h"), ("50 %", "1h")]),
+        *(rollouts.pause, rollouts.unpause, rollouts.next_step, rollouts.take_back),
+        lambda name: rollouts.start(name, 30, [("10 %", "1h")]),
+        rollouts.next_step,
+    ):
+        action("SIZE")
+        said.append(last("SIZE"))
+    assert said == [
+        "Roll-out started; added 10 %: 30",
+        "Roll-out paused",
+        "Roll-out continued",
+        "Share 10 % → 50 %",
+        "Roll-out taken back; removed 50 %; back to the default",
+        "Roll-out started; added 10 %: 30",
+        "Roll-out finished; removed 10 %; 20 → 30",
+    ]
+
+
+def test_admin_notification_and_command_line_use_the_same_sentence(admin_client):
+    config.set("SIZE", Conditional(20, {WHOLESALE: 40, "25 %": 30}))
+    config.set("SIZE", Conditional(20, {"50 %": 30}))
+    change, sentence = history.changes()[0], "Share 25 % → 50 %; removed Wholesale"
+    page = strip_tags(admin_client.get("/admin/raft_config/change/").content.decode())
+    assert f"SIZE {sentence}" in page.replace("→to", "→")
+    message = Message("setting.changed", 1, Note(0), {"SIZE": (change.old, change.new)})
+    assert f"SIZE: {sentence}" in message.text.splitlines()
+    assert run("history").lines[0].endswith(f"SIZE: {sentence}".replace("→", "->"))

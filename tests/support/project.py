@@ -1,0 +1,55 @@
+"""A small project in a folder, whose commands run in processes of their own."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+
+SETTINGS = """
+from pathlib import Path
+from raft_config.storage import sqlite_database
+HERE = Path(__file__).parent
+SECRET_KEY = "x"
+INSTALLED_APPS = ["django.contrib.auth", "django.contrib.contenttypes", "raft_config"]
+DATABASES = {"default": sqlite_database(HERE / "db.sqlite3")}
+RAFT_CONFIG = {"SETTINGS": {"MAX_ITEMS": (20,), "SITE_NAME": ("Shop",)}}
+"""
+
+HEADER = """
+import threading, unittest
+from unittest import mock
+from django.db import transaction
+from django.test import *
+from raft_config import config, history
+from raft_config.exceptions import InvalidCommandError, NoTestDatabaseError
+"""
+
+
+class Project:
+    def __init__(self, folder):
+        self.folder = folder
+        self.configure()
+
+    def configure(self, lines=""):
+        self.write("site_settings.py", SETTINGS + lines)
+
+    def write(self, name, text):
+        path = self.folder / name
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(text)
+
+    def run(self, module, *words, code=0):
+        """All that `python -m module` prints."""
+        ended = subprocess.run(  # noqa: S603 - our own command line
+            [sys.executable, "-m", module, *words],
+            cwd=self.folder,
+            env={"PYTHONPATH": f"{ROOT}:{self.folder}", "DJANGO_SETTINGS_MODULE": "site_settings"},
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            timeout=240,
+            check=False,
+        )
+        assert ended.returncode == code, ended.stdout
+        return ended.stdout

@@ -1,0 +1,253 @@
+"""Conditions that mean what they say: warnings, verdicts, named users and nodes."""
+
+import pytest
+from django.contrib.auth.models import Group, Permission, User
+from django.utils import translation
+
+from raft_config import Conditional, Setting, config
+from raft_config.live.explanation import described_visitor, explain, explain_conditions
+from raft_config.live.visitors import VISITOR_COOKIE
+from raft_config.models import StoredValue
+from raft_config.schema.conditions import Clause, parse_condition
+from raft_config.schema.conditions.localized import COMPARISONS
+from raft_config.state_machine import Command, version_needed
+from raft_config.writing.advice import attributes, warnings_about
+from tests.cli.conftest import run
+
+from ..live.test_conditional import respond
+
+
+@pytest.fixture(autouse=True)
+def site(settings, tmp_path, transactional_db):
+    """Adds keys to RAFT_CONFIG."""
+    settings.RAFT_CONFIG = {
+        "NODE_ID": "b",
+        "SETTINGS": {"FLAG": Setting(default=False)},
+        "CONTEXT": lambda _request: dict.fromkeys(("plan", "orders", "tenant")),
+        "VERSION_FILE": str(tmp_path / "version"),
+    }
+    return lambda **keys: setattr(settings, "RAFT_CONFIG", settings.RAFT_CONFIG | keys)
+
+
+@pytest.fixture
+def ada():
+    user = User.objects.create(username="ada", last_name="pro", is_staff=True)
+    user.groups.add(Group.objects.create(name="Beta testers"))
+    return user
+
+
+def verdicts(name, conditional, visitor):
+    return list(explain_conditions(name, conditional, visitor).verdicts)
+
+
+def flag(*conditions):
+    return Conditional(value=False, when=dict.fromkeys(conditions, True))
+
+
+# -- warnings
+
+
+@pytest.mark.usefixtures("ada")
+def test_likely_mistakes_are_named_with_the_nearest_match():
+    meant = {
+        "orders is greater than 10": "orders more than 10",
+        "orders is >10": "orders more than 10",
+        "orders is not under 10": "orders at least 10",
+        "user is staff": "staff",
+        "user is not anonymous": "authenticated",
+        "user is in group testers": "group is testers",
+        "user is one of ada\nbob": "user is one of ada, bob",
+        "plan is one of pro; team": "plan is one of pro, team",
+        "plan is one of [pro, team]": "plan is one of pro, team",
+        "plan is in pro, team": "plan is one of pro, team",
+        "language is German": "de",
+        "language is Deutsch": "de",
+        "group is beta-testers": "Beta testers",
+        "user is ADA": "ada",
+        "node is bb": "b",
+    }
+    found = {typed: warnings_about(flag(typed)) for typed in meant}
+    hints = {typed: [each.partition(" Did ")[2] for each in found[typed]] for typed in meant}
+    assert hints == {typed: [f"you mean “{each}”?"] for typed, each in meant.items()}
+    assert "two meanings" in warnings_about(flag("orders at least 1.000"))[0]
+
+
+@pytest.mark.usefixtures("ada")
+def test_sound_conditions_get_no_warning():
+    sound = (
+        "user is ada",
+        "group is Beta testers",
+        "language is one of DE, pt_BR, zh",
+        "node is b",
+    )
+    others = ("plan is over the top", "orders at least 2.10.1", "user ends with .ch", "10 %")
+    assert warnings_about(flag(*sound, *others)) == []
+
+
+def test_command_line_and_python_warn_too(caplog):
+    assert (
+        "Did you mean “de”?" in run("set", "FLAG", "off", "--when", "language is German", "on").out
+    )
+    config.FLAG = flag("group is testers")
+    assert caplog.messages == ["“testers” is no group that this node knows."]
+
+
+def test_only_those_who_see_users_learn_that_one_is_missing(ada):
+    assert warnings_about(flag("user is bob"), ada) == []
+    ada.user_permissions.add(Permission.objects.get(codename="view_user"))
+    found = warnings_about(flag("user is bob"), User.objects.get())
+    assert found == ["“bob” is no user that this node knows."]
+
+
+@pytest.mark.usefixtures("ada")
+def test_each_comparison_of_the_list_can_be_written_and_read():
+    found = {each.name: each for each in attributes()}
+    assert found["group"].choices == {"Beta testers": "Beta testers"}
+    assert found["node"].choices == {"b": "b"}
+    with translation.override("de"):
+        assert {each.name: each for each in attributes()}["language"].choices["fr"] == "Französisch"
+    assert found["plan"].operators == tuple(COMPARISONS)
+    for operator in COMPARISONS:
+        clause = Clause("plan", operator, () if operator in {"", "not"} else ("1",))
+        assert parse_condition(str(clause)).clauses == (clause,)
+
+
+# -- verdicts
+
+
+def test_each_unsaved_rule_gets_a_verdict(ada):
+    rules = flag("superuser", "5 % of tenant", "1 %", "2.5 %", "90 %", "staff")
+    found = verdicts("FLAG", rules, described_visitor("ada", ["tenant=acme"]))
+    assert [(each.decides, each.reason) for each in found] == [
+        (False, "“superusers” does not hold for ada"),
+        (False, "the tenant of ada is at 76 %, outside 5 %"),
+        (False, "ada is at 41 %, outside 1 %"),
+        (False, "ada is at 41.9 %, outside 1\N{EN DASH}3.5 %"),
+        (True, "ada is at 41.9 %, within 3.5\N{EN DASH}93.5 %"),
+        (False, "an earlier condition decides"),
+    ]
+    config.FLAG = rules
+    assert explain("FLAG", described_visitor("ada", ["tenant=acme"])).verdicts == tuple(found)
+
+
+def test_verdict_uses_the_salt_that_the_setting_will_keep(ada):
+    config.FLAG = Conditional(value=False, when={"1 %": True}, salt="former")
+    found = verdicts("FLAG", flag("50 %"), described_visitor("ada", []))
+    assert found != verdicts(
+        "FLAG", Conditional(0, {"50 %": 1}, "FLAG"), described_visitor("ada", [])
+    )
+    config.FLAG = flag("50 %")
+    assert list(explain("FLAG", described_visitor("ada", [])).verdicts) == found
+
+
+def test_asker_who_may_not_see_users_gets_the_same_answer_for_any_name(ada):
+    config.FLAG = flag("staff", "group is Beta testers")
+    asker = User.objects.create(username="eve")
+    found = {str(explain("FLAG", described_visitor(name, [], asker))) for name in ("ada", "nobody")}
+    text = "Cannot tell: on if “staff” holds for {0}; on if {0} is in Beta testers; else off"
+    assert found == {text.format("ada"), text.format("nobody")}
+
+
+def test_answer_is_certain_if_no_open_condition_could_change_it(ada):
+    named = described_visitor("ada", ["language=de"], User.objects.create(username="eve"))
+    cases = {
+        flag("staff and language is fr"): True,
+        flag("staff", "language is de"): True,
+        flag("not staff"): False,
+        flag("site is example.com"): False,
+        flag("staff and 0.001 %"): True,
+        flag("staff and 99.99 %", "0.001 %"): False,
+    }
+    assert {each: explain_conditions("FLAG", each, named).is_certain for each in cases} == cases
+
+
+def test_explanation_names_what_it_has_assumed():
+    config.FLAG = flag("staff", "language is de")
+    assert explain("FLAG", described_visitor("", [])).assumed == (
+        "not logged in",
+        "language is en-us",
+    )
+    assert explain("FLAG", described_visitor("", ["language=fr", "staff=no"])).assumed == ()
+
+
+def test_explanation_says_when_the_conditions_fail(site, ada):
+    config.FLAG = flag("plan is pro")
+    site(USER_CONTEXT=lambda user: user.missing)
+    assert "cannot be decided" in str(explain("FLAG", described_visitor("ada", [])))
+
+
+# -- named users
+
+
+def test_attributes_of_a_user_are_the_same_with_and_without_a_request(site, ada):
+    site(CONTEXT=None, USER_CONTEXT=lambda user: {"plan": lambda: user.last_name})
+    config.FLAG = flag("plan is not pro")
+    assert config.context(user=ada).FLAG is False
+    assert respond(lambda: config.FLAG, ada).content == b"False"
+    assert respond(lambda: config.FLAG).content == b"True"
+    assert run("explain", "FLAG", "--user", "ada").out == "FLAG = false  (no condition holds)\n"
+
+
+def test_attribute_that_could_not_be_asked_is_named(ada, caplog):
+    config.FLAG = flag("plan is not pro")
+    assert config.context(user=ada, plan="pro").FLAG is False
+    assert not caplog.messages
+    for _ in range(2):
+        assert config.context(user=ada).FLAG is True
+    (message,) = caplog.messages
+    assert "FLAG need plan, which could not be asked" in message
+    assert "could not be asked: plan" in run("explain", "FLAG", "--user", "ada", "-v2").out
+
+
+def test_argument_that_is_no_user_is_an_error(ada):
+    for wrong in (ada.pk, User.objects.all(), {"username": "ada"}):
+        with pytest.raises(TypeError, match="is no user"):
+            config.context(user=wrong)
+    with pytest.raises(TypeError, match="write user="):
+        config.context(ada)
+
+
+# -- nodes
+
+
+def test_node_is_a_canary_also_outside_requests(site):
+    config.FLAG = Conditional(
+        value=False, when={"not staff and 5 % of plan": False, "node is b": True}
+    )
+    assert config.FLAG is True
+    assert respond(lambda: config.FLAG).content == b"True"
+    assert run("get", "FLAG").out == "false\n"  # as `set` takes it
+    config.FLAG = flag("node is c", "not staff")
+    assert config.FLAG is False
+
+
+def test_projects_own_attribute_node_keeps_its_meaning(site):
+    site(CONTEXT=lambda _request: {"node": "leaf"})
+    config.FLAG = flag("node is not b")
+    assert respond(lambda: config.FLAG).content == b"True"
+    assert config.FLAG is False
+    assert needed_version() == 2
+
+
+def needed_version():
+    return version_needed(Command("id", {"FLAG": StoredValue.objects.get(name="FLAG").text}))
+
+
+def test_new_forms_need_members_of_this_release(monkeypatch):
+    monkeypatch.setattr("raft_config.node.node.Node.all_speak", lambda *_: False)
+    old = ("orders is greater than 10", "10 %", "orders at least 2.0-rc1", "user is ada")
+    new = ("orders > 10", "plan contains o", "10 % of tenant", "node is b", "orders before 2.0-M1")
+    found = {}
+    for text in (*old, *new):
+        config.FLAG = flag(text)
+        found[text] = needed_version()
+    assert found == {**dict.fromkeys(old, 2), **dict.fromkeys(new, 3)}
+
+
+def test_visitors_cookie_goes_where_that_of_the_session_goes(settings):
+    settings.SESSION_COOKIE_DOMAIN, settings.SESSION_COOKIE_PATH = ".shop.example", "/shop/"
+    settings.SESSION_COOKIE_SAMESITE, settings.SESSION_COOKIE_SECURE = "None", True
+    config.FLAG = flag("50 %")
+    cookie = respond(lambda: config.FLAG).cookies[VISITOR_COOKIE]
+    found = [cookie[each] for each in ("domain", "path", "samesite", "secure")]
+    assert found == [".shop.example", "/shop/", "None", True]
