@@ -22,7 +22,7 @@ WEB_THREADS = 100
 """More than changes under way at once, or those would keep the news of a new leader waiting."""
 STOP_SECONDS = 8.0
 PREPARE_SECONDS = 120.0
-LOOK_SECONDS = 0.05
+PROCESS_POLL_SECONDS = 0.05
 
 WEB = "web"
 RAFT = "raft"
@@ -115,7 +115,7 @@ def manage(
             while child.running and not is_stopped():
                 if time.monotonic() > deadline:
                     raise DemoError(f"The nodes were not ready after {PREPARE_SECONDS:g} s.")
-                time.sleep(LOOK_SECONDS)
+                time.sleep(PROCESS_POLL_SECONDS)
             if child.process.returncode:
                 raise DemoError(
                     f"Node {child.node_id} could not be prepared; {log} ends:\n{tail(log)}"

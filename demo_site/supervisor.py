@@ -21,7 +21,7 @@ from .cluster import DEFAULT_DATA_DIR, Cluster, DemoError, Node
 from .processes import RAFT, WEB, Child
 
 LEADER_SECONDS = 60.0
-LOOK_SECONDS = 0.2
+SUPERVISOR_POLL_SECONDS = 0.2
 
 CLOCK = slice(len("2026-01-01 "), len("2026-01-01 12:00:00,000"))
 """Where the time stands in a line of events.log; the day is left out on the terminal."""
@@ -65,7 +65,7 @@ class Supervisor:
                 self.say(overview(self.cluster, self.children, statuses, leader["node_id"]))
             while not self.stopping:
                 self._look()
-                time.sleep(LOOK_SECONDS)
+                time.sleep(SUPERVISOR_POLL_SECONDS)
         finally:
             self.say(f"Stopping {len(self.children)} processes ...")
             processes.stop(list(self.children.values()))
@@ -148,7 +148,7 @@ class Supervisor:
                 shown = line
             if time.monotonic() - began > LEADER_SECONDS:
                 raise DemoError(f"No leader after {LEADER_SECONDS:g} s.\n{self._log_tails()}")
-            time.sleep(LOOK_SECONDS)
+            time.sleep(SUPERVISOR_POLL_SECONDS)
         return {}
 
     def _open_shop(self, leader_id: str) -> None:
@@ -169,7 +169,7 @@ class Supervisor:
         while not self.stopping and time.monotonic() < deadline:
             if all(each.get("changed") for each in self._statuses().values()):
                 return
-            time.sleep(LOOK_SECONDS)
+            time.sleep(SUPERVISOR_POLL_SECONDS)
 
     def _statuses(self) -> dict[str, Mapping[str, Any]]:
         return {node.node_id: self._status(node) for node in self.cluster.nodes}

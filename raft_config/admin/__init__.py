@@ -4,8 +4,8 @@
 but most never show a page, so a page's code is imported with its first request.
 
 That request passes `PageAdmin.serve`, which checks the CSRF token and the login, and decrypts the
-secrets that the last page has carried. Every change is a `ChangePlan`, described by `Outlook` and
-saved by `SavingView`.
+secrets that the last page has carried. Every change is a `ChangePlan`, described by `ChangePreview`
+and saved by `SavingView`.
 
 Who may see and change which setting is decided in `raft_config.permissions`.
 The text of an error, such as a conflict, is in `raft_config.exceptions`; `problems` adds advice.

@@ -19,7 +19,7 @@ from ..live.setting_state import state_in
 from ..schema import declared, display
 from ..schema.differences import SAME
 from ..state_machine import Value
-from ..writing.consequences import Consequence, Kind
+from ..writing.consequences import Consequence, ConsequenceKind
 from ..writing.plan import ChangePlan
 from ..writing.trial import Present
 from .changes import Step, coming_step
@@ -45,7 +45,7 @@ class _LineStyle(Style):
 WORDING: Final = Wording(time=lambda at: in_words(moment(at)), value=_short)
 
 
-class Outlook:
+class ChangePreview:
     """The effects of a plan with its start and end, given what is already scheduled."""
 
     def __init__(
@@ -54,7 +54,7 @@ class Outlook:
         self.plan, self.period = replace(plan, **period._asdict()), period
         differences, self.consequences = self.plan.effects(user, WORDING, Present(stored))
         if any(period) and (problem := missing_driver()):
-            self.consequences.append(Consequence(Kind.NOT_ON_TIME, "", problem))
+            self.consequences.append(Consequence(ConsequenceKind.NOT_ON_TIME, "", problem))
         self.texts = {each.name: each.new for each in differences}
         """The new stored texts by name, None for a reset."""
         self.replaced = {
@@ -68,8 +68,10 @@ class Outlook:
         """The warnings, except the one about a muted node: `SavingView.save` adds that."""
         return self.warnings_except()
 
-    def warnings_except(self, *kinds: Kind) -> list[str]:
-        found = (said for said in self.consequences if said.kind not in (Kind.MUTED, *kinds))
+    def warnings_except(self, *kinds: ConsequenceKind) -> list[str]:
+        found = (
+            said for said in self.consequences if said.kind not in (ConsequenceKind.MUTED, *kinds)
+        )
         return [said.text for said in found if said.is_warning]
 
     def steps(self) -> list[Step]:
@@ -88,8 +90,10 @@ class Outlook:
     def sentence(self) -> str:
         """The consequences other than warnings; "" for a permanent change that applies at once."""
         # Unless another plan interferes, the period and the returning value are the whole timeline.
-        is_involved = any(said.clash or said.kind is Kind.OVERWRITTEN for said in self.consequences)
-        left_out = Kind.RETURNS if is_involved else Kind.TIMELINE
+        is_involved = any(
+            said.clash or said.kind is ConsequenceKind.OVERWRITTEN for said in self.consequences
+        )
+        left_out = ConsequenceKind.RETURNS if is_involved else ConsequenceKind.TIMELINE
         found = (said for said in self.consequences if said.kind is not left_out)
         return " ".join(said.text for said in found if not said.is_warning)
 

@@ -11,7 +11,7 @@ from .. import history
 from ..writing.gate import needing_approval
 from ..writing.plan import ChangePlan
 from ..writing.schedule_changes import Replacement, plan_continuations
-from .change_preview import WORDING, Outlook
+from .change_preview import WORDING, ChangePreview
 
 CHOSEN_OFFER: Final = "_offer"
 """The name of the buttons. Each sends the key of its offer."""
@@ -28,10 +28,10 @@ class Offer(NamedTuple):
     """Further changes to schedule; an entry of the log can schedule only one."""
 
 
-def offers_for(outlook: Outlook) -> list[Offer]:
+def offers_for(preview: ChangePreview) -> list[Offer]:
     """To let the longer value go on afterwards, and to replace the other plan."""
-    plan, offers = outlook.plan, []
-    clashes = [said.clash for said in outlook.consequences if said.clash]
+    plan, offers = preview.plan, []
+    clashes = [said.clash for said in preview.consequences if said.clash]
     # Each continuation would be a request of its own, which could be approved without the others.
     for clash in () if needing_approval(plan.names) else clashes:
         if continuations := plan_continuations(plan, clash):

@@ -22,7 +22,7 @@ from ..state_machine import Origin
 from ..writing.plan import ChangePlan
 from .base import PageAdmin
 from .carried_input import sealed
-from .change_preview import Outlook
+from .change_preview import ChangePreview
 from .changes import stored_values
 from .forms.why_and_when import CommentForm, Period
 from .problems import CHANGED_MEANWHILE, PageProblem, error_page_if_forgotten
@@ -64,7 +64,7 @@ class PlanReview(SavingView):
         if self.request.POST["expected"] != self._expected():
             return self.show(CHANGED_MEANWHILE)
         request_id = self.form.request_id(self.comment, sorted(self.plan.expected.items()))
-        return self.save_plan(self.outlook, request_id, self.outlook.sentence())
+        return self.save_plan(self.preview, request_id, self.preview.sentence())
 
     def review_of(self, names: Sequence[str]) -> Review | None:
         """Leave out settings that are only switched off: that needs no reason and no approval."""
@@ -93,7 +93,7 @@ class PlanReview(SavingView):
             **dict.fromkeys(plan.unknown, _("There is no such setting.")),
         }
         self.plan = plan.only({*plan.names} - plan.unreadable.keys())
-        self.outlook = Outlook(self.plan, Period(), stored_values(), self.request.user)
+        self.preview = ChangePreview(self.plan, Period(), stored_values(), self.request.user)
 
     def _expected(self) -> str:
         return json.dumps(self.plan.expected, sort_keys=True)
@@ -106,8 +106,8 @@ class PlanReview(SavingView):
             typed=list(sealed([*self.carries.items(), ("expected", self._expected())])),
             button=self.button,
             review=self.review_of(self.plan.names),
-            steps=self.outlook.steps(),
-            consequences=self.outlook.consequences,
+            steps=self.preview.steps(),
+            consequences=self.preview.consequences,
             left_out=list(self.left_out.items()),
             overridden=self.plan.changed_since,
             sees_all=permissions.views_all(self.request.user),

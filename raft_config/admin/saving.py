@@ -26,10 +26,10 @@ from ..schema import setting_of
 from ..state_machine import Origin
 from ..writing import gate
 from ..writing.command_builder import username_of
-from ..writing.consequences import Kind, if_muted
+from ..writing.consequences import ConsequenceKind, if_muted
 from ..writing.plan import ChangePlan
 from .base import PageAdmin
-from .change_preview import WORDING, Outlook
+from .change_preview import WORDING, ChangePreview
 from .csrf import is_confirmation
 from .forms.why_and_when import CommentForm
 from .problems import INVALID, PageProblem, not_stored, problem_of, visible_errors
@@ -153,23 +153,25 @@ class SavingView:
 
     def save_plan(
         self,
-        outlook: Outlook,
+        preview: ChangePreview,
         request_id: str,
         effect: str = "",
         afterwards: Sequence[ChangePlan] = (),
     ) -> HttpResponseBase:
         """Propose the plan. The message says what has changed, with a link to undo it."""
-        names, period = outlook.plan.names, outlook.period
+        names, period = preview.plan.names, preview.period
 
         def propose(**options: Any) -> str:
-            index = outlook.plan.propose(**options).index
+            index = preview.plan.propose(**options).index
             user = options["user"]
             logger.info("User %.300r changed %s at index %d", user, ", ".join(names), index)
-            said, warnings = effect, outlook.warnings
+            said, warnings = effect, preview.warnings
             if afterwards and self._schedule_all(afterwards, options):
                 said = " ".join(timeline_in_words(timeline(name), WORDING) for name in names)
-                warnings = outlook.warnings_except(
-                    Kind.CUT_SHORT, Kind.OVERWRITTEN, Kind.END_DROPPED
+                warnings = preview.warnings_except(
+                    ConsequenceKind.CUT_SHORT,
+                    ConsequenceKind.OVERWRITTEN,
+                    ConsequenceKind.END_DROPPED,
                 )
             for warning in warnings:
                 messages.warning(self.request, warning)
@@ -182,7 +184,7 @@ class SavingView:
             if query := self.page.list_query(self.request):
                 url += f"?{urlencode({'list': query})}"
             # A value may end with a full stop of its own.
-            saved = f"{text % '; '.join(outlook.lines()).removesuffix('.')} {said}".strip()
+            saved = f"{text % '; '.join(preview.lines()).removesuffix('.')} {said}".strip()
             return format_html('{} <a class="raft-undo" href="{}">{}</a>', saved, url, undo)
 
         return self.save(propose, names, request_id)

@@ -13,11 +13,11 @@ from typing import Any
 from rest_framework import serializers as s
 
 from ..live.setting_state import state_in
-from ..rollouts.guard import Outcome
+from ..rollouts.guard import GuardOutcome
 from ..rollouts.progress import STATES
 from ..schema import Conditional, Setting, for_everybody
 from ..schema.formatting import json_value, written_text
-from ..writing.consequences import Kind
+from ..writing.consequences import ConsequenceKind
 from .fields import Instant, Serializer
 from .inputs import CaseSerializer, StepSerializer
 
@@ -190,7 +190,7 @@ class TimelineSerializer(IndexedSerializer):
 
 
 class ConsequenceSerializer(Serializer):
-    kind = s.CharField(help_text=", ".join(f"`{each}`" for each in Kind))
+    kind = s.CharField(help_text=", ".join(f"`{each}`" for each in ConsequenceKind))
     name = s.CharField(allow_null=True, help_text="null if it is about the whole change.")
     text = s.CharField()
     is_warning = s.BooleanField(help_text="Whether it may not be what was meant.")
@@ -337,7 +337,9 @@ class RolloutSerializer(Serializer):
     due_at = s.DateTimeField(allow_null=True, help_text="When the time of the step is over.")
     waiting_for = s.CharField(allow_blank=True, help_text="Why it stands although it is due.")
     guard = s.BooleanField()
-    verdict = s.CharField(help_text="Of the guard: " + ", ".join(f"`{each}`" for each in Outcome))
+    verdict = s.CharField(
+        help_text="Of the guard: " + ", ".join(f"`{each}`" for each in GuardOutcome)
+    )
     reason = s.CharField(allow_blank=True, help_text="For the verdict, with its numbers.")
     new = CountsSerializer(help_text="The requests of this step with the new value.")
     old = CountsSerializer()

@@ -93,7 +93,7 @@ def drive_or_raise(node: Node, seconds: float, *, as_standby: bool = False) -> N
     comparison.run_if_due()
     if node.config.notify and node.does_work_of_leader():
         send_notifications()
-    if refresher_of(node.config).outlook(waits=False).has_rollout:
+    if refresher_of(node.config).poll_result(waits=False).has_rollout:
         supervise_rollouts()
     node.run_for(seconds, as_standby=as_standby)
 

@@ -30,7 +30,7 @@ from ..node.node import Node, get_node
 from ..process.connections import own_connections
 from ..rollouts.batch import batch, stored_rollouts
 from ..rollouts.changes import NEXT, TAKE_BACK, command_for
-from ..rollouts.guard import Outcome
+from ..rollouts.guard import GuardOutcome
 from ..rollouts.needs import point_of
 from ..rollouts.progress import RolloutStatus, status
 from ..schema import present_names, setting_of
@@ -43,7 +43,7 @@ from ..writing.command_builder import Author, note_of
 
 logger = logging.getLogger("raft_config")
 
-LOOK_SECONDS: Final = 3.0
+SUPERVISE_SECONDS: Final = 3.0
 
 PATIENCE_SECONDS: Final = 60.0
 """How long a step may be overdue before people are told: a node may only be restarting."""
@@ -70,7 +70,7 @@ def supervise() -> None:
                 logger.exception("Roll-outs are not looked after; this is tried again")
         else:
             _problems.note_success()
-        time.sleep(LOOK_SECONDS)
+        time.sleep(SUPERVISE_SECONDS)
 
 
 def look_after(node: Node, now: float, known: dict[str, Rollout]) -> bool:
@@ -84,7 +84,7 @@ def look_after(node: Node, now: float, known: dict[str, Rollout]) -> bool:
     known.clear()
     known.update(found)
     ids = [each.id for each in looked_at.values()]
-    due = [each for each in ids if tallies.claim(each + COUNTS, now, LOOK_SECONDS)]
+    due = [each for each in ids if tallies.claim(each + COUNTS, now, SUPERVISE_SECONDS)]
     batch.store(looked_at.values(), now, due)
     for name, rollout in looked_at.items():
         # This process may not use the stored value, for example in another release of the site.
@@ -92,7 +92,7 @@ def look_after(node: Node, now: float, known: dict[str, Rollout]) -> bool:
         setting = setting_of(name)
         if setting is None or setting.secret or setting.is_from_environment:
             continue
-        if tallies.claim(rollout.id + GUARD, now, LOOK_SECONDS):
+        if tallies.claim(rollout.id + GUARD, now, SUPERVISE_SECONDS):
             node.copies.require_original()
             seen = status(present_names().get(name, name))
             if seen and seen.rollout == rollout:
@@ -105,7 +105,7 @@ def _judge(node: Node, seen: RolloutStatus, now: float) -> None:
     if seen.share is not None:
         tallies.restrain_earlier_release(rollout.id, rollout.step)
         seen = replace(seen, progress=_gathered(node, seen, now))
-        if seen.verdict.outcome is Outcome.FAILS and not seen.progress.verdict:
+        if seen.verdict.outcome is GuardOutcome.FAILS and not seen.progress.verdict:
             verdict = _("Taken back: %s") % seen.verdict.reason
             seen = replace(seen, progress=replace(seen.progress, verdict=verdict))
         elif seen.is_held:
@@ -217,7 +217,7 @@ def _clear_marker(node: Node, now: float) -> bool:
         return True
     state, tallies = machine.settings(), Tallies(node.config.database)
     is_needed = any(state_in(name, text).rollout for name, text in state.texts())
-    if is_needed or not tallies.claim(ROLLOUTS, now, LOOK_SECONDS):
+    if is_needed or not tallies.claim(ROLLOUTS, now, SUPERVISE_SECONDS):
         return False
     tallies.forget(now - KEPT_SECONDS)
     # A roll-out that begins meanwhile sets the record again, and this is refused.

@@ -1,7 +1,7 @@
 """Lets the web processes of a single node do its driver's work, at no cost while there is none.
 
 Each process looks at the node's row once a second anyway, and the same query says when work is due
-next (`queries.Outlook`). Only then is the driver imported, and run for a moment. Any number of
+next (`queries.PollResult`). Only then is the driver imported, and run for a moment. Any number of
 processes may do so at once: the row's lock puts them in order, and each change is made once.
 
 So any new kind of timed work must add its due time to that query, and work that a deployment causes
@@ -87,20 +87,20 @@ class TimedWork:
         config = get_config()
         refresher = refresher_of(config)
         watcher.listen()  # in a web process that has had no request
-        outlook = refresher.outlook()
+        poll_result = refresher.poll_result()
         if refresher.problem is not None:
             return
         version = refresher.file.version()
         if config.notify and version:  # not before `migrate`
             send_notifications(self._delay_seconds)
-        if outlook.has_rollout:
+        if poll_result.has_rollout:
             supervise_rollouts()
         if time.monotonic() < self._retry_at:
             return
-        due_in = outlook.work_at - time.time()
+        due_in = poll_result.work_at - time.time()
         if due_in < -self._delay_seconds:
             refresher.expire()  # another process may have done it since the last look
-            if refresher.outlook().work_at > time.time():
+            if refresher.poll_result().work_at > time.time():
                 return
         elif self._has_driven or not (version and _has_upkeep(config)):
             return

@@ -38,7 +38,7 @@ class Address(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Kind:
+class TargetKind:
     """A kind of target. `notify.channels` has the code that delivers to each kind."""
 
     read: Callable[[Any], Address]
@@ -100,11 +100,11 @@ def _callable(given: Any) -> Address:
     return Address(call, path)
 
 
-KINDS: Final[Mapping[str, Kind]] = {
-    "WEBHOOK": Kind(_url, is_secret=True, keys=("SECRET", "HEADERS"), interval_seconds=0.1),
-    "SLACK": Kind(_url, is_secret=True, keys=("HEADERS",), interval_seconds=1.0),
-    "MAIL": Kind(_mail_addresses, is_secret=False, interval_seconds=1.0),
-    "CALL": Kind(_callable, is_secret=False),
+KINDS: Final[Mapping[str, TargetKind]] = {
+    "WEBHOOK": TargetKind(_url, is_secret=True, keys=("SECRET", "HEADERS"), interval_seconds=0.1),
+    "SLACK": TargetKind(_url, is_secret=True, keys=("HEADERS",), interval_seconds=1.0),
+    "MAIL": TargetKind(_mail_addresses, is_secret=False, interval_seconds=1.0),
+    "CALL": TargetKind(_callable, is_secret=False),
 }
 """The kinds, by the key of a NOTIFY entry that holds the address."""
 

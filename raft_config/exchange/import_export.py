@@ -30,7 +30,7 @@ from ..conf import get_config
 from ..conf.translation import localized_message
 from ..exceptions import InvalidCommandError, InvalidImportError, noop
 from ..live.cache import latest
-from ..live.setting_state import state_of
+from ..live.setting_state import setting_state_of
 from ..live.tracebacks import hides_secrets
 from ..live.visitors import check_attributes
 from ..schema import SchemaError, Setting, declared, resolve
@@ -74,7 +74,7 @@ def export(
         masked = {name for name in chosen if settings[name].is_secret}
         chosen -= masked - permissions.changeable(user).keys()
     identity, found = stored_settings(get_config().database)
-    states = (state_of(name, found) for name in sorted(chosen & resolve(found).keys()))
+    states = (setting_state_of(name, found) for name in sorted(chosen & resolve(found).keys()))
     texts = {
         state.name: without_rollout(with_contents(state.value_text or "{}"))
         | ({SWITCHED_OFF: True} if state.is_off else {})
@@ -127,7 +127,7 @@ def plan_import(
         problem = _("no name in the file is a setting (%s), so every setting would be reset")
         raise InvalidImportError(problem % Truncator(", ".join(unknown)).chars(100))
     stored = stored_settings(get_config().database)[1]
-    states = {name: state_of(name, stored) for name in settings}
+    states = {name: setting_state_of(name, stored) for name in settings}
     switch = {
         name: bool(each.is_off)
         for name, each in given.items()

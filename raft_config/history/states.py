@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from ..conf import get_config
 from ..live.cache import latest
-from ..live.setting_state import SettingState, state_of
+from ..live.setting_state import SettingState, setting_state_of
 from ..node.node import get_node
 from ..process.refresher import refresher_of
 from ..schema import declared, present_names
@@ -31,7 +31,7 @@ def current_states(
         for name in {present.get(name, name) for name in touched}:
             about[name].append(each)
     wanted = declared() if names is None else names
-    return {name: state_of(name, stored, about.get(name, ())) for name in wanted}
+    return {name: setting_state_of(name, stored, about.get(name, ())) for name in wanted}
 
 
 def current_state(name: str) -> SettingState:

@@ -239,7 +239,7 @@ def note_migrated(*, using: str, **_: object) -> None:
         if using != config.database:
             return
         state.forget()
-        identity = query_committed(config, partial(queries.stored_outlook, using)).identity
+        identity = query_committed(config, partial(queries.poll_node, using)).identity
         refresher = refresher_of(config)
         # If another user runs the migrations, the servers could not open a file made here.
         if refresher.file.exists(identity.incarnation):

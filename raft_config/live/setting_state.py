@@ -1,8 +1,8 @@
 """All that is true of one setting at one moment, as one frozen object.
 
 A setting can be temporary, scheduled, switched off, in a roll-out, requested and renamed, all at
-once. Storage keeps that in a wrapped text and in rows of the schedule. `state_of` reads both, and
-all other code uses the result instead of parsing stored texts.
+once. Storage keeps that in a wrapper and in rows of the schedule. `setting_state_of` reads both,
+and all other code uses the result instead of parsing stored texts.
 
 `states` gives the settings of this node, and `before_and_after` those of a row of the history.
 """
@@ -190,7 +190,7 @@ class SettingState:
             return setting.default, error.with_traceback(None)
 
 
-def state_of(
+def setting_state_of(
     name: str, stored: Mapping[str, Value], pending: Iterable[Pending] = ()
 ) -> SettingState:
     """The state of a setting, from stored values and the schedule, by present or former names."""
@@ -232,7 +232,7 @@ def state_of(
 
 def state_in(name: str, text: str | None) -> SettingState:
     """What one stored text says by itself; None is the default. It has no end and no schedule."""
-    return state_of(name, {} if text is None else {name: Value(text, 0)})
+    return setting_state_of(name, {} if text is None else {name: Value(text, 0)})
 
 
 def before_and_after(change: Record) -> tuple[SettingState, SettingState]:

@@ -13,7 +13,7 @@ from typing import TypeVar
 
 from ..core.state import NodeState
 
-LOOK_SECONDS = 0.005
+FILE_POLL_SECONDS = 0.005
 """How often one of the waiting threads looks at the version file."""
 
 POLL_SECONDS = 0.05
@@ -100,6 +100,6 @@ class LatestState:
             self._waiting += 1
             try:
                 if self.seen is state:
-                    self._changed.wait(min(self._waiting * LOOK_SECONDS, POLL_SECONDS))
+                    self._changed.wait(min(self._waiting * FILE_POLL_SECONDS, POLL_SECONDS))
             finally:
                 self._waiting -= 1

@@ -55,7 +55,7 @@ from .copies import Standing
 from .dispatcher import HELD_SECONDS, PeerDispatcher, Transport
 from .fetching import PATIENCE_SECONDS, Fetcher, answers_fetch
 from .group_commit import Answered, GroupCommit
-from .latest_state import LOOK_SECONDS
+from .latest_state import FILE_POLL_SECONDS
 from .node import Node, unsupported_error
 from .reachability import ReachabilityCheck
 from .read_index import LinearizableReads
@@ -226,7 +226,7 @@ class RaftNode(Node):
                 return (state.role.heard_at or 0.0) >= woken_at
             return state.is_leader and not is_waking(state, self.config.timing, self.clock())
 
-        return self.latest.wait_for(has_leader, seconds, poll_seconds=LOOK_SECONDS)
+        return self.latest.wait_for(has_leader, seconds, poll_seconds=FILE_POLL_SECONDS)
 
     # -- as leader
 
@@ -336,7 +336,7 @@ class RaftNode(Node):
             return not is_waking(state, self.config.timing, self.clock())
 
         return is_awake(self._known_state()) or bool(
-            self.latest.wait_for(is_awake, seconds, poll_seconds=LOOK_SECONDS)
+            self.latest.wait_for(is_awake, seconds, poll_seconds=FILE_POLL_SECONDS)
         )
 
     def _accepted(self, state: NodeState, effect: Accepted | Refused) -> Accepted:

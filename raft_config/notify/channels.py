@@ -57,7 +57,7 @@ PERMANENT_SMTP_CODES: Final = range(500, 600)
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class DeliveryResult:
     """The result of one attempt. Its texts are stored and shown, so they never contain a URL."""
 
     problem: str = ""
@@ -72,24 +72,24 @@ class Outcome:
     """The recipients that will never get it, while others have it."""
 
 
-DELIVERED: Final = Outcome()
+DELIVERED: Final = DeliveryResult()
 
 _running: Final[dict[str, set[object]]] = {}
 """The attempts of this process, by target. One that was given up may still run."""
 on_fork(in_child=_running.clear)
 
 
-def deliver(target: Target, message: Message, reached: Sequence[str] = ()) -> Outcome:
+def deliver(target: Target, message: Message, reached: Sequence[str] = ()) -> DeliveryResult:
     """Make one attempt, without the recipients that an earlier one has `reached`.
 
     Only the type of an error is reported, because its message may contain the URL.
     """
     running, alias = _running.setdefault(target.name, set()), get_config().database
     if len(running) >= MAX_RUNNING:
-        return Outcome("earlier attempts have not ended", reached=reached)
+        return DeliveryResult("earlier attempts have not ended", reached=reached)
 
     @fork_gate.passing()
-    def attempt() -> Outcome:
+    def attempt() -> DeliveryResult:
         running.add(attempt)
         try:
             return CHANNELS[target.kind](target, message, reached)
@@ -104,7 +104,7 @@ def deliver(target: Target, message: Message, reached: Sequence[str] = ()) -> Ou
         if target.kind == "CALL" and not isinstance(error, TimeoutError):
             logger.exception("The callable of %s has failed", target.name)
         cause = error.reason if isinstance(error, URLError) else error
-        return Outcome(
+        return DeliveryResult(
             type(cause if isinstance(cause, Exception) else error).__name__, reached=reached
         )
 
@@ -112,7 +112,7 @@ def deliver(target: Target, message: Message, reached: Sequence[str] = ()) -> Ou
 # -- over HTTP
 
 
-def _webhook(target: Target, message: Message, _reached: Sequence[str]) -> Outcome:
+def _webhook(target: Target, message: Message, _reached: Sequence[str]) -> DeliveryResult:
     body = message.as_json(MAX_BODY_BYTES)
     status, outcome = _post(target, body, _signature(target, message, body))
     if status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE and len(body) > SMALL_BODY_BYTES:
@@ -130,8 +130,8 @@ def _signature(target: Target, message: Message, body: str) -> dict[str, str]:
     return headers | {"webhook-signature": " ".join(f"v1,{each}" for each in signatures)}
 
 
-def _slack(target: Target, message: Message, _reached: Sequence[str]) -> Outcome:
-    def post(text: str) -> tuple[int, Outcome]:
+def _slack(target: Target, message: Message, _reached: Sequence[str]) -> DeliveryResult:
+    def post(text: str) -> tuple[int, DeliveryResult]:
         plain = {"mrkdwn": False, "unfurl_links": False, "unfurl_media": False}
         return _post(target, json.dumps({"text": _for_chat(text), **plain}), {})
 
@@ -155,7 +155,7 @@ def _fits_in_chat(text: str) -> bool:
     return len(_for_chat(text).encode("utf-16-le")) <= 2 * MAX_CHAT_CHARACTERS
 
 
-def _post(target: Target, body: str, own_headers: Mapping[str, str]) -> tuple[int, Outcome]:
+def _post(target: Target, body: str, own_headers: Mapping[str, str]) -> tuple[int, DeliveryResult]:
     """POST the body; return the status and the outcome. Avoids `requests`, which logs the URL."""
     headers = {"User-Agent": "raft-config", **dict(target.headers), **own_headers}
     headers["Content-Type"] = "application/json"
@@ -168,7 +168,9 @@ def _post(target: Target, body: str, own_headers: Mapping[str, str]) -> tuple[in
     except HTTPError as error:
         error.close()
         seconds = _seconds_in(error.headers.get("Retry-After", ""))
-        return error.code, Outcome(f"HTTP {error.code}", seconds, error.code == HTTPStatus.GONE)
+        return error.code, DeliveryResult(
+            f"HTTP {error.code}", seconds, error.code == HTTPStatus.GONE
+        )
 
 
 def _seconds_in(retry_after: str) -> float:
@@ -192,7 +194,7 @@ class _NoRedirects(urllib.request.HTTPRedirectHandler):
 # -- by mail
 
 
-def _mail(target: Target, message: Message, reached: Sequence[str]) -> Outcome:
+def _mail(target: Target, message: Message, reached: Sequence[str]) -> DeliveryResult:
     """Send a mail. A deferred address is tried again; a refused one does not block the others."""
     waiting = {_envelope(each): each for each in target.address if _envelope(each) not in reached}
     if not waiting:
@@ -204,17 +206,17 @@ def _mail(target: Target, message: Message, reached: Sequence[str]) -> Outcome:
         # The thread ends just after the attempt is given up.
         is_sent, refusals = send_noting_refusals(mail, ANSWER_SECONDS * 1.1)
         if not is_sent:
-            return Outcome("the mail backend has sent nothing", reached=reached)
+            return DeliveryResult("the mail backend has sent nothing", reached=reached)
         reached = [*reached, *sorted(waiting.keys() - map(_envelope, refusals))]
     except SMTPRecipientsRefused as error:  # nobody has got it
         refusals = error.recipients
     except SMTPResponseException as error:
-        return Outcome(f"SMTP {error.smtp_code}", reached=reached)
+        return DeliveryResult(f"SMTP {error.smtp_code}", reached=reached)
     codes = {_envelope(address): code for address, (code, _text) in refusals.items()}
     said = ", ".join(f"SMTP {code} for {address}" for address, code in codes.items())
     if reached and all(code in PERMANENT_SMTP_CODES for code in codes.values()):
-        return Outcome(refused=said)
-    return Outcome(said, reached=reached)
+        return DeliveryResult(refused=said)
+    return DeliveryResult(said, reached=reached)
 
 
 def _envelope(address: str) -> str:
@@ -226,13 +228,13 @@ def _envelope(address: str) -> str:
 # -- in this process
 
 
-def _call(target: Target, message: Message, _reached: Sequence[str]) -> Outcome:
+def _call(target: Target, message: Message, _reached: Sequence[str]) -> DeliveryResult:
     call = load_callable(target.address, name_of("NOTIFY"))
     (async_to_sync(call) if iscoroutinefunction(call) else call)(message.as_data())
     return DELIVERED
 
 
-CHANNELS: Final[Mapping[str, Callable[[Target, Message, Sequence[str]], Outcome]]] = {
+CHANNELS: Final[Mapping[str, Callable[[Target, Message, Sequence[str]], DeliveryResult]]] = {
     "WEBHOOK": _webhook,
     "SLACK": _slack,
     "MAIL": _mail,

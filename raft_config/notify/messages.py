@@ -40,7 +40,7 @@ from ..state_machine import (
     RequestStatus,
 )
 from ..storage.rows import records_of
-from ..writing.consequences import Consequence, Kind
+from ..writing.consequences import Consequence, ConsequenceKind
 from .wording import changed_value, coming_value, one_line
 
 PAGE: Final = 20
@@ -227,7 +227,7 @@ def _with_consequences(message: Message) -> Message:
     found = requests.consequences_of(message.request.number, wording=Wording(time=_local))
     names = {"", *message.changes}
     # A doubtful condition can reveal which users exist, so only the request's page shows it.
-    shown = [each for each in found if each.kind is not Kind.DOUBTFUL_CONDITION]
+    shown = [each for each in found if each.kind is not ConsequenceKind.DOUBTFUL_CONDITION]
     return replace(message, consequences=[each for each in shown if each.name in names])
 
 

@@ -24,7 +24,7 @@ from ..process.forks import on_fork
 from ..process.refresher import refresher_of
 from ..process.threads import start_thread
 from ..state_machine import REWRITE_VERSION
-from .channels import ANSWER_SECONDS, Outcome, deliver
+from .channels import ANSWER_SECONDS, DeliveryResult, deliver
 from .messages import Message, messages, next_entries
 from .muting import is_muted, is_site_new
 from .positions import Position, begin, positions, store
@@ -88,7 +88,7 @@ def _keep_interval(target: Target, position: Position) -> None:
     time.sleep(max(0.0, min(interval, position.sent_at + interval - time.time())))
 
 
-def _note_failure(target: Target, position: Position, outcome: Outcome) -> Position:
+def _note_failure(target: Target, position: Position, outcome: DeliveryResult) -> Position:
     failures = position.failures + 1
     pause = max(min(2**failures, LONGEST_PAUSE_SECONDS), outcome.retry_after_seconds)
     if outcome.is_gone:

@@ -17,7 +17,7 @@ from ..state_machine import Value
 from ..storage import queries
 from ..storage.local.files import is_in_memory, last_write
 from ..storage.local.version_file import TOKEN, VERSION, VersionFile, Words, new_token
-from ..storage.queries import Identity, Outlook
+from ..storage.queries import Identity, PollResult
 from ..storage.vendors import vendor_class
 from .site_connection import RunQuery
 
@@ -38,7 +38,7 @@ class Loader:
     """Runs the queries for the `Refresher`, which decides when, and on which connection."""
 
     def __init__(self, alias: str, file: VersionFile) -> None:
-        self.outlook = Outlook()
+        self.poll_result = PollResult()
         self.stored: Stored | None = None
         self.confirmed_at = -math.inf
         """When the database last confirmed the values."""
@@ -55,7 +55,7 @@ class Loader:
         words, stored = self._file.words, self.stored
         return stored is not None and stored.words is words and stored.token == words[TOKEN]
 
-    def poll(self, run: RunQuery, timed: Callable[[Callable[[], Outlook]], Outlook]) -> Keep:
+    def poll(self, run: RunQuery, timed: Callable[[Callable[[], PollResult]], PollResult]) -> Keep:
         """Query the node's row. On SQLite, skip the query unless its files were written to."""
         words = self._file.words
         token, published = words[TOKEN], words[VERSION]
@@ -63,12 +63,12 @@ class Loader:
         written = (last_write(self._alias), token) if self.is_file else object()
         if written == self._last_write or is_in_memory(connections[self._alias]):
             return self._follow_file
-        query = partial(timed, partial(queries.stored_outlook, self._alias))
-        outlook = run(query, lambda found: found.identity.version >= published)
+        query = partial(timed, partial(queries.poll_node, self._alias))
+        poll_result = run(query, lambda found: found.identity.version >= published)
 
         def keep() -> None:
-            found, (seen, seen_token) = outlook.identity, self._seen
-            self.outlook, self._seen, self._last_write = outlook, (found, token), written
+            found, (seen, seen_token) = poll_result.identity, self._seen
+            self.poll_result, self._seen, self._last_write = poll_result, (found, token), written
             # Compare the whole identity: a restored dump may have the same version but other
             # values.
             is_unpublished = found != seen and words[TOKEN] == seen_token

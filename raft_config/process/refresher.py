@@ -37,7 +37,7 @@ from ..conf import RaftConfig
 from ..conf.isolation import refuse_real_database
 from ..exceptions import NoTestDatabaseError
 from ..storage.local.version_file import MOVED, TOKEN, VersionFile, version_file_of
-from ..storage.queries import Outlook
+from ..storage.queries import PollResult
 from .forks import fork_gate, notice_fork, on_fork
 from .loader import Keep, Loader, Stored
 from .outages import OutageLog
@@ -109,16 +109,16 @@ class Refresher:
         self._refresh(with_values=True)
         return self._loader.stored
 
-    def outlook(self, *, waits: bool = True) -> Outlook:
+    def poll_result(self, *, waits: bool = True) -> PollResult:
         """What the current poll has found, or else the last one."""
         with suppress(AppRegistryNotReady, NoTestDatabaseError):
             self._refresh(with_values=False, waits=waits)
-        return self._loader.outlook
+        return self._loader.poll_result
 
     def token(self) -> int:
         """Differs from an earlier one if any process of the node has applied something since."""
         if not self._is_current(with_values=False):
-            self.outlook()
+            self.poll_result()
         return self.file.token()
 
     @property
@@ -133,7 +133,7 @@ class Refresher:
 
     def query(self, query: Callable[[], Found]) -> Found:
         """Run a short query the way a read does. Raises its errors, or TimeoutError."""
-        self.outlook()
+        self.poll_result()
         if not isinstance(self.state, Silent):
             with suppress(NeedsPollerError):
                 return run_here(self._alias, query, any_result)

@@ -29,11 +29,11 @@ from ..state_machine import Command, StrEnum, encode_command, has_conditions
 from ..writing import gate, proposals
 from ..writing.command_builder import Author, encoded, known_setting
 from ..writing.plan import ChangePlan, Encoded
-from .guard import Outcome
+from .guard import GuardOutcome
 from .progress import OFF, RolloutStatus, status
 
 
-class Action(StrEnum):
+class RolloutAction(StrEnum):
     """What can be done with a roll-out that is under way."""
 
     PAUSE = "pause"
@@ -42,7 +42,7 @@ class Action(StrEnum):
     TAKE_BACK = "take-back"
 
 
-PAUSE, CONTINUE, NEXT, TAKE_BACK = ACTIONS = tuple(Action)
+PAUSE, CONTINUE, NEXT, TAKE_BACK = ACTIONS = tuple(RolloutAction)
 
 _ENTRY_OVERHEAD_BYTES: Final = 4 * MAX_COMMENT_CHARACTERS + 2000
 """Room for what an entry has besides the value: its comment, and its names."""
@@ -226,7 +226,7 @@ def _plan_for(found: RolloutStatus, action: str) -> ChangePlan:
     rollout = replace(rollout, step=rollout.step + 1, is_paused=False)
     values = {name: widened(present, rollout.steps[rollout.step].condition, value)}
     summary = f"{rollout.step_in_words}."
-    if found.verdict.outcome is Outcome.DEFERS:
+    if found.verdict.outcome is GuardOutcome.DEFERS:
         rollout = replace(rollout, deferred_steps=(*rollout.deferred_steps, found.rollout.step))
         summary += " " + _("The step before had too few requests to judge, and no sign of harm.")
     return replace(plan, values=values, rollouts={name: rollout}, summary=summary)

@@ -47,7 +47,7 @@ HALF: Final = 0.5
 """A new value that fails this fraction of its requests never passes, however bad the old one is."""
 
 
-class Outcome(str, Enum):
+class GuardOutcome(str, Enum):
     """What the guard makes of a step."""
 
     UNWATCHED = "unwatched"  # nothing is counted, and the step passes when its time is over
@@ -137,7 +137,7 @@ VISITORS: Final = "visitors"
 class Verdict(NamedTuple):
     """An outcome, its reason with the numbers that decided, and the key of their `Figure`."""
 
-    outcome: Outcome
+    outcome: GuardOutcome
     reason: str = ""
     key: str = ""
 
@@ -167,16 +167,18 @@ def judge(tally: Tally, rollout: Rollout, *, gap: str = "", can_defer: bool = Fa
     of_clients = found if clients == tally else compared(clients)
     verdict = _doubt(clients, of_clients, rollout) or _doubt(tally, found, rollout)
     if not verdict and gap:
-        verdict = Verdict(Outcome.WAITS, gap)
+        verdict = Verdict(GuardOutcome.WAITS, gap)
     elif not verdict:
         verdict = _lack(clients, of_clients, rollout.min_requests)
         # Without any request, nothing shows that the guard could watch the next step.
         if verdict and can_defer and (tally.new.requests or tally.old.requests):
-            verdict = verdict._replace(outcome=Outcome.DEFERS)
+            verdict = verdict._replace(outcome=GuardOutcome.DEFERS)
     if verdict and is_open and verdict.key == FAILED.key:
         note = _("That includes requests which have no answer yet.")
         return verdict._replace(reason=f"{verdict.reason} {note}")
-    return verdict or Verdict(Outcome.PASSES, _("The counts show that the new value does no harm."))
+    return verdict or Verdict(
+        GuardOutcome.PASSES, _("The counts show that the new value does no harm.")
+    )
 
 
 def _harm(tally: Tally, found: Mapping[Measure, Comparison], rollout: Rollout) -> Verdict | None:
@@ -184,13 +186,13 @@ def _harm(tally: Tally, found: Mapping[Measure, Comparison], rollout: Rollout) -
     if failures.evidence >= PROOF * steps:
         weighted = _("With busy visitors counting less, that is %(new)s against %(old)s.")
         reason = f"{counts_in_words(tally)} {weighted % _facts(FAILED, failures)}"
-        return Verdict(Outcome.FAILS, reason, FAILED.key)
+        return Verdict(GuardOutcome.FAILS, reason, FAILED.key)
     for measure, rates in found.items():
         is_proven = rates.evidence >= PROOF_TO_HOLD * steps and measure.is_notable(rates)
         if is_proven or _is_plain(tally, measure, rates, rollout.min_requests):
-            return Verdict(Outcome.HELD, _both(measure, rates), measure.key)
+            return Verdict(GuardOutcome.HELD, _both(measure, rates), measure.key)
     if (groups := sizes(tally)).evidence >= PROOF_TO_HOLD * steps:
-        return Verdict(Outcome.HELD, _mismatch(groups), VISITORS)
+        return Verdict(GuardOutcome.HELD, _mismatch(groups), VISITORS)
     return None
 
 
@@ -211,14 +213,14 @@ def _doubt(tally: Tally, found: Mapping[Measure, Comparison], rollout: Rollout) 
     for measure, rates in found.items():
         if rates.evidence >= DOUBT and measure.is_notable(rates):
             reason = _("The new value seems to be worse, but it is too early to say.")
-            return Verdict(Outcome.DOUBTS, f"{reason} {_both(measure, rates)}", measure.key)
+            return Verdict(GuardOutcome.DOUBTS, f"{reason} {_both(measure, rates)}", measure.key)
     # One stuck client can make half of the requests of a small share, so allow for that. But not at
     # the last share: that client could be the largest customer, and the value goes to everybody
     # next.
     may_be_one_client = found[FAILED].new.value < HALF and has_later_share(rollout)
     if tally.new.failed >= HALF * tally.new.requests > 0 and not may_be_one_client:
         reason = _("At least half of the requests fail with the new value.")
-        return Verdict(Outcome.DOUBTS, f"{reason} {counts_in_words(tally)}", FAILED.key)
+        return Verdict(GuardOutcome.DOUBTS, f"{reason} {counts_in_words(tally)}", FAILED.key)
     return None
 
 
@@ -229,7 +231,7 @@ def _lack(tally: Tally, found: Mapping[Measure, Comparison], min_requests: int) 
             "No request has been counted in this step. The guard counts web requests that read the "
             "setting, but not tasks or commands."
         )
-        return Verdict(Outcome.WAITS, reason, VISITORS)
+        return Verdict(GuardOutcome.WAITS, reason, VISITORS)
     if min(new := visitors(tally.new), old := visitors(tally.old)) < MIN_VISITORS:
         reason = _(
             "Too few visitors: %(new)s with the new value and %(old)s with the old one. Each value "
@@ -237,17 +239,17 @@ def _lack(tally: Tally, found: Mapping[Measure, Comparison], min_requests: int) 
         )
         if any(bucket.lowest_mark >= MARKS for bucket in tally.new.buckets):
             reason += " " + _("A client without cookies, such as a health check, counts once.")
-        return Verdict(Outcome.WAITS, _filled(reason, new, old, MIN_VISITORS), VISITORS)
+        return Verdict(GuardOutcome.WAITS, _filled(reason, new, old, MIN_VISITORS), VISITORS)
     if min(new := tally.new.requests, old := tally.old.requests) < min_requests:
         reason = _(
             "Too few requests: %(new)s with the new value and %(old)s with the old one. Each value "
             "needs at least %(needed)s."
         )
-        return Verdict(Outcome.WAITS, _filled(reason, new, old, min_requests), VISITORS)
+        return Verdict(GuardOutcome.WAITS, _filled(reason, new, old, min_requests), VISITORS)
     for measure, rates in found.items():
         if not measure.is_shown_harmless(rates, min_requests):
             reason = _("More requests are needed to show that the new value does no harm.")
-            return Verdict(Outcome.WAITS, f"{reason} {_both(measure, rates)}", measure.key)
+            return Verdict(GuardOutcome.WAITS, f"{reason} {_both(measure, rates)}", measure.key)
     return None
 
 
@@ -267,7 +269,7 @@ def figures(tally: Tally, verdict: Verdict) -> tuple[Figure, ...]:
     clients = tally.by_client
     new, old = _number(visitors(clients.new)), _number(visitors(clients.old))
     rows = [(VISITORS, _("Visitors, about"), new, old)]
-    shows_harm = verdict.outcome in (Outcome.HELD, Outcome.FAILS)
+    shows_harm = verdict.outcome in (GuardOutcome.HELD, GuardOutcome.FAILS)
     for measure, rates in compared(tally if shows_harm else clients).items():
         facts = _facts(measure, rates)
         rows.append((measure.key, facts["what"], facts["new"], facts["old"]))

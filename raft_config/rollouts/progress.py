@@ -15,7 +15,7 @@ from ..conf import get_config
 from ..history import records
 from ..live.cache import latest
 from ..live.rollout import Rollout
-from ..live.setting_state import before_and_after, is_take_back, state_of
+from ..live.setting_state import before_and_after, is_take_back, setting_state_of
 from ..models import Change
 from ..schema import Setting, declared, display_text, resolve
 from ..schema.formatting import written_text
@@ -24,7 +24,7 @@ from ..state_machine import Origin, Record, StrEnum
 from ..storage.buckets import Tally
 from ..storage.tallies import CURRENT_SECONDS, Progress, Tallies
 from . import guard
-from .guard import Outcome, Verdict
+from .guard import GuardOutcome, Verdict
 from .needs import Estimate, estimate
 from .shares import can_defer, watched_share
 
@@ -56,13 +56,15 @@ STATES: Final = {
 }
 
 ADVICE: Final = {
-    Outcome.WAITS: gettext_lazy("Let it wait, or take the next step without evidence."),
-    Outcome.DOUBTS: gettext_lazy("Let it wait for more requests, or take it back."),
-    Outcome.HELD: gettext_lazy("If that is intended, take the next step. If not, take it back."),
+    GuardOutcome.WAITS: gettext_lazy("Let it wait, or take the next step without evidence."),
+    GuardOutcome.DOUBTS: gettext_lazy("Let it wait for more requests, or take it back."),
+    GuardOutcome.HELD: gettext_lazy(
+        "If that is intended, take the next step. If not, take it back."
+    ),
 }
 
-_OF_HARM: Final = (Outcome.HELD, Outcome.FAILS)
-_GOING_ON: Final = (Outcome.PASSES, Outcome.DEFERS, Outcome.UNWATCHED)
+_OF_HARM: Final = (GuardOutcome.HELD, GuardOutcome.FAILS)
+_GOING_ON: Final = (GuardOutcome.PASSES, GuardOutcome.DEFERS, GuardOutcome.UNWATCHED)
 
 SEARCHED_CHANGES: Final = 100
 """How many changes of a setting are searched for its last roll-out."""
@@ -93,10 +95,10 @@ class RolloutStatus:
     def __post_init__(self) -> None:
         verdict, found = self._judged(), Estimate()
         is_live = self.state in (RUNNING, PAUSED)
-        if is_live and verdict.outcome is Outcome.DEFERS:
+        if is_live and verdict.outcome is GuardOutcome.DEFERS:
             note = _("The guard watches the next step too, so this one need not wait for more.")
             verdict = verdict._replace(reason=f"{verdict.reason} {note}")
-        elif is_live and verdict.outcome is Outcome.WAITS and self.share and not self._gap:
+        elif is_live and verdict.outcome is GuardOutcome.WAITS and self.share and not self._gap:
             found = estimate(self.tally, self.rollout, self.share, self.progress.points)
             verdict = verdict._replace(reason=f"{verdict.reason} {found.sentence}".strip())
         object.__setattr__(self, "verdict", verdict)
@@ -105,13 +107,13 @@ class RolloutStatus:
     def _judged(self) -> Verdict:
         progress, hold = self.progress, self.progress.hold
         if progress.verdict:
-            return Verdict(Outcome.FAILS, progress.verdict, guard.FAILED.key)
+            return Verdict(GuardOutcome.FAILS, progress.verdict, guard.FAILED.key)
         if self.share is None:
-            return Verdict(Outcome.UNWATCHED)
+            return Verdict(GuardOutcome.UNWATCHED)
         defers = can_defer(self.rollout, parse_cases(self.text)[2])
         found = guard.judge(self.tally, self.rollout, gap=self._gap, can_defer=defers)
         if hold and hold.step == self.rollout.step and found.outcome not in _OF_HARM:
-            return Verdict(Outcome.HELD, hold.reason, hold.key)
+            return Verdict(GuardOutcome.HELD, hold.reason, hold.key)
         return found
 
     @property
@@ -158,7 +160,7 @@ class RolloutStatus:
     @property
     def is_held(self) -> bool:
         """Whether the new value makes a difference that a person has to judge."""
-        return self.verdict.outcome is Outcome.HELD and not self.is_over
+        return self.verdict.outcome is GuardOutcome.HELD and not self.is_over
 
     @property
     def obstacle(self) -> str:
@@ -212,7 +214,7 @@ class RolloutStatus:
 
 def status(name: str) -> RolloutStatus | None:
     """The roll-out of a declared setting that is under way, or else its last one, if any."""
-    setting, alias = state_of(name, latest().stored), get_config().database
+    setting, alias = setting_state_of(name, latest().stored), get_config().database
     index, rows = setting.index, records.recent(name, SEARCHED_CHANGES)
     if rollout := setting.rollout:
         state = OFF if setting.is_off else PAUSED if rollout.is_paused else RUNNING
@@ -234,7 +236,7 @@ def status(name: str) -> RolloutStatus | None:
 def under_way() -> list[RolloutStatus]:
     """The roll-outs of declared settings that are not over; no query if there are none."""
     stored = latest().stored
-    names = [name for name in resolve(stored) if state_of(name, stored).rollout]
+    names = [name for name in resolve(stored) if setting_state_of(name, stored).rollout]
     found = map(status, (name for name in names if not declared()[name].secret))
     return [each for each in found if each and not each.is_over]
 

@@ -161,7 +161,7 @@ class Identity(NamedTuple):
     values_hash: int = 0
 
 
-class Outlook(NamedTuple):
+class PollResult(NamedTuple):
     """What a process asks once a second."""
 
     identity: Identity = Identity()
@@ -172,7 +172,7 @@ class Outlook(NamedTuple):
 
 _NODE = 'FROM "raft_config_node"'  # it has one row at most
 _VERSION = f'SELECT "last_applied" {_NODE}'
-_OUTLOOK = f"""
+_POLL = f"""
     SELECT "incarnation", "last_applied", "values_hash", (
         SELECT MIN("apply_at") FROM "raft_config_scheduledchange"
         WHERE NOT EXISTS (SELECT 1 FROM "raft_config_storedvalue" WHERE "name" = %(seal)s)
@@ -194,11 +194,13 @@ def stored_version(alias: str) -> int:
     return int(rows[0][0]) if rows else 0
 
 
-def stored_outlook(alias: str) -> Outlook:
+def poll_node(alias: str) -> PollResult:
     """The node's identity and its next timed work, in one query."""
-    rows = _reader(alias).select_untraced(_OUTLOOK, {"seal": SEAL, "rollouts": ROLLOUTS})
+    rows = _reader(alias).select_untraced(_POLL, {"seal": SEAL, "rollouts": ROLLOUTS})
     *identity, work_at, has_rollout = rows[0] if rows else (None, False)
-    return Outlook(Identity(*identity), math.inf if work_at is None else work_at, bool(has_rollout))
+    return PollResult(
+        Identity(*identity), math.inf if work_at is None else work_at, bool(has_rollout)
+    )
 
 
 def stored_settings(

@@ -17,7 +17,7 @@ from ..conf import did_you_mean, get_config
 from ..exceptions import InvalidCommandError, noop
 from ..history.states import current_states
 from ..live.cache import latest, may_have_conditions
-from ..live.setting_state import state_in, state_of
+from ..live.setting_state import setting_state_of, state_in
 from ..live.value_set import Loaded
 from ..live.visitors import check_attributes, has_new_forms
 from ..node.node import get_node
@@ -169,7 +169,7 @@ def _in_force() -> dict[str, Any]:
 def _rolled_out() -> dict[str, Any]:
     """The values that everybody has once the running roll-outs are finished."""
     loaded = latest()
-    rollouts = {name: state_of(name, loaded.stored).rollout for name in loaded.conditional}
+    rollouts = {name: setting_state_of(name, loaded.stored).rollout for name in loaded.conditional}
     return {name: state_in(name, each.value).value for name, each in rollouts.items() if each}
 
 

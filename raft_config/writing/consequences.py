@@ -41,7 +41,7 @@ from .rule_warnings import redundancy_warnings, rules_matter
 from .trial import Clash, Present, Trial, is_node_muted, tried
 
 
-class Kind(StrEnum):
+class ConsequenceKind(StrEnum):
     """What a consequence is about. The API and --json name it."""
 
     PERIOD = "period"
@@ -81,14 +81,22 @@ class Kind(StrEnum):
     """This node sends no notification of the change."""
 
 
-_INTENDED: Final = frozenset({Kind.PERIOD, Kind.CANCELS, Kind.ROLLOUT, Kind.RETURNS, Kind.TIMELINE})
+_INTENDED: Final = frozenset(
+    {
+        ConsequenceKind.PERIOD,
+        ConsequenceKind.CANCELS,
+        ConsequenceKind.ROLLOUT,
+        ConsequenceKind.RETURNS,
+        ConsequenceKind.TIMELINE,
+    }
+)
 
 
 @dataclass(frozen=True, slots=True)
 class Consequence:
     """One thing that follows from a change."""
 
-    kind: Kind
+    kind: ConsequenceKind
     name: str
     """The setting; "" if it is about the whole change."""
     text: str
@@ -146,7 +154,7 @@ def if_muted(present: Present | None = None) -> list[Consequence]:
         "This node is muted, so no notification is sent. `manage.py raft_config notify` says what "
         "to do."
     )
-    return [Consequence(Kind.MUTED, "", text)]
+    return [Consequence(ConsequenceKind.MUTED, "", text)]
 
 
 def if_approval_needed(names: Iterable[str], switch: Mapping[str, bool]) -> list[Consequence]:
@@ -154,12 +162,12 @@ def if_approval_needed(names: Iterable[str], switch: Mapping[str, bool]) -> list
     if is_emergency() or not (waiting := names_that_wait(names, switch)):
         return []
     text = _("A change of %s needs the approval of a second person.") % ", ".join(waiting)
-    return [Consequence(Kind.NEEDS_APPROVAL, "", text)]
+    return [Consequence(ConsequenceKind.NEEDS_APPROVAL, "", text)]
 
 
 def of_timeline(timeline: Timeline, wording: Wording) -> Consequence:
     text, bar = timeline_in_words(timeline, wording), bar_of(timeline, wording)
-    return Consequence(Kind.TIMELINE, timeline.name, text, timeline=timeline, bar=bar)
+    return Consequence(ConsequenceKind.TIMELINE, timeline.name, text, timeline=timeline, bar=bar)
 
 
 def effects_of(
@@ -183,7 +191,7 @@ def effects_of(
     if command.values and not command.expires_at:
         was_temporary = records.were_temporary(command.values, present.temporary_changes)
     found = [
-        Consequence(Kind.CANCELS, "", _("Replaces scheduled change %d.") % schedule_id)
+        Consequence(ConsequenceKind.CANCELS, "", _("Replaces scheduled change %d.") % schedule_id)
         for schedule_id in command.replaces
     ]
     if command.makes_schedule:
@@ -222,14 +230,16 @@ def effects_of_cancelling(
         text = _("Cancels the end of temporary change %d: its values are kept for good.")
     else:
         text = _("Cancels scheduled change %d: it will not set these values.")
-    whole = Consequence(Kind.CANCELS, "", text % schedule_id)
+    whole = Consequence(ConsequenceKind.CANCELS, "", text % schedule_id)
     return Effects(differences, [whole, *found, *if_muted(present)])
 
 
 def _period(command: Command, wording: Wording, *, holds: bool) -> Consequence:
     start, end = command.apply_at, command.expires_at
     if not holds:
-        return Consequence(Kind.PERIOD, "", asked_period_in_words(start, end, wording), start)
+        return Consequence(
+            ConsequenceKind.PERIOD, "", asked_period_in_words(start, end, wording), start
+        )
     if not end:
         text = _("In force from %(start)s.")
     elif start:
@@ -237,7 +247,7 @@ def _period(command: Command, wording: Wording, *, holds: bool) -> Consequence:
     else:
         text = _("In force at once, until %(end)s.")
     text = without_double_stop(text % wording.period(start, end))
-    return Consequence(Kind.PERIOD, "", text, start)
+    return Consequence(ConsequenceKind.PERIOD, "", text, start)
 
 
 @dataclass(frozen=True, slots=True)
@@ -270,31 +280,35 @@ class _Change:
         """Whether visitors get the value for the whole time that was asked for."""
         return not (self.after.is_off or self.trial.timeline.gaps(self.trial.own))
 
-    def _say(self, kind: Kind, text: str, **facts: object) -> Consequence:
+    def _say(self, kind: ConsequenceKind, text: str, **facts: object) -> Consequence:
         return Consequence(kind, self.name, text % {"name": self.name, **facts})
 
-    def _at(self, kind: Kind, text: str, span: Span) -> Consequence:
+    def _at(self, kind: ConsequenceKind, text: str, span: Span) -> Consequence:
         value, at = self.wording.quoted(span.state), self.wording.time(span.start or 0)
         said = self._say(kind, text, value=value, at=at)
-        return replace(said, at=span.start, then=None if kind is Kind.END_DROPPED else span.state)
+        return replace(
+            said, at=span.start, then=None if kind is ConsequenceKind.END_DROPPED else span.state
+        )
 
     def of_rollout(self) -> Iterator[Consequence]:
         old, new = self.before.rollout, self.after.rollout
         if new and self.after.is_off:
-            yield self._say(Kind.HIDDEN, _("The roll-out of %(name)s waits until it is resumed."))
+            yield self._say(
+                ConsequenceKind.HIDDEN, _("The roll-out of %(name)s waits until it is resumed.")
+            )
         elif new and (new != old or self.before.is_off):
             yield from self._steps(new)
         elif old and not new and self.command.expires_at:
             text = _("The roll-out of %(name)s and its guard stop until this change ends.")
-            yield self._say(Kind.ROLLOUT_ENDED, text)
+            yield self._say(ConsequenceKind.ROLLOUT_ENDED, text)
         elif old and not new and old.is_finished_by(self.after.value_text):
-            yield self._say(Kind.ROLLOUT, _("The roll-out of %(name)s is finished."))
+            yield self._say(ConsequenceKind.ROLLOUT, _("The roll-out of %(name)s is finished."))
         elif old and not new:
             yield self._ends_rollout()
 
     def _ends_rollout(self) -> Consequence:
         text = _("This change ends the roll-out of %s, and its guard.") % self.name
-        return Consequence(Kind.ROLLOUT_ENDED, self.name, text)
+        return Consequence(ConsequenceKind.ROLLOUT_ENDED, self.name, text)
 
     def _steps(self, rollout: Rollout) -> Iterator[Consequence]:
         final = state_in(self.name, rollout.value)
@@ -311,27 +325,27 @@ class _Change:
             f"{phrase(parse_condition(each.condition))} ({each.duration})" for each in to_come
         )
         facts = {"steps": ", ".join(listed), "value": self.wording.quoted(final)}
-        said = self._say(Kind.ROLLOUT, text, **facts)
+        said = self._say(ConsequenceKind.ROLLOUT, text, **facts)
         needs = requirement(rollout, self.after.value_text or "")
         yield replace(said, text=f"{said.text} {needs}".strip(), then=final)
         for gap in unwatched_steps(rollout, self.after.value_text or ""):
-            yield Consequence(Kind.UNGUARDED, self.name, gap)
+            yield Consequence(ConsequenceKind.UNGUARDED, self.name, gap)
 
     def of_visitors(self, *, keeps_conditions: bool) -> Iterator[Consequence]:
         """Why not every visitor gets the value that is set."""
         if not self.sets_value or (self.after.rollout and not self.after.is_off):
             return
         for text in redundancy_warnings(self.name, self.after.conditional):
-            yield Consequence(Kind.REDUNDANT_RULE, self.name, text)
+            yield Consequence(ConsequenceKind.REDUNDANT_RULE, self.name, text)
         keeps_conditions = keeps_conditions and rules_matter(self.after.conditional)
         if self.after.is_off and self.name not in self.command.switch:
             text = _("%(name)s stays switched off for everybody until it is resumed.")
-            yield self._say(Kind.HIDDEN, text)
+            yield self._say(ConsequenceKind.HIDDEN, text)
         elif keeps_conditions and self.name not in self.command.switch:
             text = _("%(name)s keeps its conditions, so some visitors get another value.")
             if self.after.value is not True:
                 text += " " + _("To stop that, switch it off for everybody.")
-            yield self._say(Kind.CONDITIONS_KEPT, text)
+            yield self._say(ConsequenceKind.CONDITIONS_KEPT, text)
 
     def doubts(self, reader: Any) -> Iterator[Consequence]:
         """Warnings about likely mistakes in the conditions, or in the steps of a roll-out."""
@@ -341,7 +355,7 @@ class _Change:
         else:
             found = warnings_about(self.after.conditional, reader)
         for doubt in found:
-            yield Consequence(Kind.DOUBTFUL_CONDITION, self.name, doubt)
+            yield Consequence(ConsequenceKind.DOUBTFUL_CONDITION, self.name, doubt)
 
     def what_follows(self) -> Iterator[Consequence]:
         """The first scheduled change or expiry that replaces the value."""
@@ -353,21 +367,21 @@ class _Change:
                 "A scheduled change sets %(name)s to %(value)s (%(at)s). Visitors get that only "
                 "once it is resumed."
             )
-            yield self._at(Kind.HIDDEN, text, span)
+            yield self._at(ConsequenceKind.HIDDEN, text, span)
         elif not span.is_return:
             text = _("Another scheduled change sets %(name)s to %(value)s (%(at)s).")
             if self.after.rollout:
                 text += " " + _("That ends the roll-out, if it is still under way.")
-            yield self._at(Kind.OVERWRITTEN, text, span)
+            yield self._at(ConsequenceKind.OVERWRITTEN, text, span)
         elif not self.sets_value:
             text = _("%(name)s is temporary, and still goes back to %(value)s (%(at)s).")
-            yield self._at(Kind.RETURNS, text, span)
+            yield self._at(ConsequenceKind.RETURNS, text, span)
         elif len(self.command.values) == 1:
             text = _("Then back to %(value)s, unless somebody has changed it.")
-            yield self._at(Kind.RETURNS, text, span)
+            yield self._at(ConsequenceKind.RETURNS, text, span)
         else:
             text = _("Then %(name)s goes back to %(value)s, unless somebody has changed it.")
-            yield self._at(Kind.RETURNS, text, span)
+            yield self._at(ConsequenceKind.RETURNS, text, span)
 
     def dropped_ends(self) -> Iterator[Consequence]:
         """The ends of temporary values that would happen without the change, and now do not."""
@@ -378,10 +392,10 @@ class _Change:
                 continue
             if self.command.expires_at and sale.schedule_id not in self.command.replaces:
                 text = _("This replaces a temporary value of %(name)s, and its end (%(at)s).")
-                yield self._at(Kind.END_DROPPED, text, end)
+                yield self._at(ConsequenceKind.END_DROPPED, text, end)
             elif not (self.command.expires_at or end.state.has_value_of(self.after)):
                 text = _("This value stays: %(name)s no longer goes back to %(value)s (%(at)s).")
-                yield self._at(Kind.END_DROPPED, text, end)
+                yield self._at(ConsequenceKind.END_DROPPED, text, end)
             is_kept = self.command.expires_at or self.after.rollout
             if end.state.rollout and not (is_kept or self.before.rollout):
                 yield self._ends_rollout()
@@ -390,9 +404,9 @@ class _Change:
         """The values, its own among them, that it keeps from holding for the time asked for."""
         for clash in self.trial.clashes(self.command.replaces) if self.sets_value else ():
             text = gaps_in_words(clash.plan, clash.gaps, self.wording)
-            yield Consequence(Kind.CUT_SHORT, self.name, text, clash=clash)
+            yield Consequence(ConsequenceKind.CUT_SHORT, self.name, text, clash=clash)
 
     def was_temporary(self) -> Iterator[Consequence]:
         if not self.before.has_value_of(self.after):
             text = _("The last time that %(name)s had this value, it was temporary. Now it stays.")
-            yield self._say(Kind.WAS_TEMPORARY, text)
+            yield self._say(ConsequenceKind.WAS_TEMPORARY, text)

@@ -30,7 +30,7 @@ from ..history.states import current_states
 from ..history.timeline_text import PLAIN, Wording
 from ..live.cache import latest
 from ..live.rollout import Rollout
-from ..live.setting_state import before_and_after, state_in, state_of
+from ..live.setting_state import before_and_after, setting_state_of, state_in
 from ..live.tracebacks import hides_secrets
 from ..live.visitors import check_attributes
 from ..node.node import get_node
@@ -46,7 +46,14 @@ from .command_builder import (
     with_conditions,
     with_former_names,
 )
-from .consequences import Consequence, Effects, Kind, effects_of, if_approval_needed, of_timeline
+from .consequences import (
+    Consequence,
+    ConsequenceKind,
+    Effects,
+    effects_of,
+    if_approval_needed,
+    of_timeline,
+)
 from .differences import Difference, text_to_show
 from .encryption_keys import require_known_keys
 from .trial import Present
@@ -332,7 +339,7 @@ class Restoration(ChangePlan):
         differences, consequences = super().effects_with(made, present, reader, wording)
         visible = declared() if reader is None else permissions.viewable(reader)
         for name in sorted({name for row in present.schedule for name in row.values} & {*visible}):
-            state = present.state_of(name)
+            state = present.setting_state_of(name)
             if later := [
                 plan.schedule_id for plan in state.planned if plan.schedule_id > self.index
             ]:
@@ -340,7 +347,9 @@ class Restoration(ChangePlan):
                     "A restore does not cancel what was scheduled for %(name)s since (%(ids)s)."
                 )
                 facts = {"name": name, "ids": ", ".join(map(str, later))}
-                consequences.append(Consequence(Kind.STILL_SCHEDULED, name, text % facts))
+                consequences.append(
+                    Consequence(ConsequenceKind.STILL_SCHEDULED, name, text % facts)
+                )
                 if name not in self.names:
                     consequences.append(of_timeline(timeline_of(state, time.time()), wording))
         return Effects(differences, consequences)
@@ -411,7 +420,7 @@ def _going_back(
     rollouts: dict[str, Rollout] = {}
     resets = []
     for name in filter(settings.__contains__, (*texts, *reset)):
-        then, now = state_in(name, texts.get(name)), state_of(name, loaded.stored)
+        then, now = state_in(name, texts.get(name)), setting_state_of(name, loaded.stored)
         if then.is_off != now.is_off:
             switch[name] = then.is_off
         if (then.is_off or now.is_off) and then.value_text == now.value_text:

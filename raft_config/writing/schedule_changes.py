@@ -19,7 +19,7 @@ from .. import history
 from ..exceptions import ConflictError, InvalidCommandError, NotPendingError, noop
 from ..history.timeline_text import PLAIN, Wording
 from ..live.cache import latest
-from ..live.setting_state import SettingState, state_in, state_of
+from ..live.setting_state import SettingState, setting_state_of, state_in
 from ..live.tracebacks import hides_secrets
 from ..schema import Conditional
 from ..state_machine import (
@@ -243,7 +243,7 @@ def planned_times(row: Scheduled) -> tuple[datetime | None, datetime | None]:
 def planned_states(row: Scheduled) -> dict[str, SettingState]:
     """The values that a plan sets or, for a running temporary one, has set."""
     if is_end(row):
-        return {name: state_of(name, latest().stored) for name in row.values}
+        return {name: setting_state_of(name, latest().stored) for name in row.values}
     return {name: state_in(name, text) for name, text in row.values.items()}
 
 

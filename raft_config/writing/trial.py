@@ -13,7 +13,7 @@ from django.db import Error as DatabaseFailure
 
 from ..history import records
 from ..history.forecast import Span, Timeline, machine_state_of, timeline_in
-from ..live.setting_state import SettingState, state_in, state_of
+from ..live.setting_state import SettingState, setting_state_of, state_in
 from ..node.node import get_node
 from ..schema import resolve
 from ..state_machine import (
@@ -58,15 +58,15 @@ class Present:
     def is_muted(self) -> bool:
         return is_node_muted()
 
-    def state_of(self, name: str) -> SettingState:
+    def setting_state_of(self, name: str) -> SettingState:
         """A setting with its schedule."""
-        return state_of(name, self.values, self._pending.get(name, ()))
+        return setting_state_of(name, self.values, self._pending.get(name, ()))
 
     def has_conditions_of(self, name: str, text: str) -> bool:
         """Whether `text` has conditions, all of which the setting has now or after an expiry."""
         if not (cases := state_in(name, text).cases):
             return False
-        state = self.state_of(name)
+        state = self.setting_state_of(name)
         return all(case in (*state.cases, *state.lasting.cases) for case in cases)
 
     @cached_property
@@ -137,7 +137,7 @@ def _lost(plan: Span, gaps: list[Span]) -> float:
 
 def tried(command: Command | CancelSchedule, name: str, present: Present) -> Trial:
     """Try the part of a command that is about one setting."""
-    state, now = machine_state_of(present.state_of(name)), get_node().clock()
+    state, now = machine_state_of(present.setting_state_of(name)), get_node().clock()
     without = timeline_in(state, name, now)
     index = 1 + max([state.index_of(name), *state.scheduled])
     if isinstance(command, Command):

@@ -52,7 +52,7 @@ def test_one_query_finds_out_that_nothing_is_due(django_assert_num_queries):
     let_a_second_pass()
     with django_assert_num_queries(int(connection.vendor == "sqlite")):  # else on its own one
         TimedWork().do_what_is_due()
-    assert 3000 < refresher_of(get_config()).outlook().work_at - time.time() <= 3600
+    assert 3000 < refresher_of(get_config()).poll_result().work_at - time.time() <= 3600
 
 
 def test_new_release_corrects_what_is_stored_without_a_write(settings):

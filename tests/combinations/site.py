@@ -50,7 +50,7 @@ def prepare(template: str) -> None:
     if supervisor := sys.modules.get(
         "raft_config.background.rollout_supervisor"
     ):  # not in an earlier release
-        supervisor.LOOK_SECONDS = 0.5
+        supervisor.SUPERVISE_SECONDS = 0.5
         # A restart sets the clock back, and the next look would wait for up to this long.
         sys.modules["raft_config.storage.tallies"].CURRENT_SECONDS = 2.0
     call_command("migrate", verbosity=0)

@@ -10,7 +10,7 @@ from typing_extensions import Self
 
 from .cluster import FaultyCluster, State, leader_in
 
-LOOK_SECONDS = 0.05
+WATCH_POLL_SECONDS = 0.05
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +44,7 @@ class Watch:
         self._thread.join()
 
     def _watch(self) -> None:
-        while not self._ends.wait(LOOK_SECONDS):
+        while not self._ends.wait(WATCH_POLL_SECONDS):
             self.look()
 
     def look(self) -> Look:

@@ -12,7 +12,7 @@ from typing import NamedTuple
 from raft_config.live.rollout import Rollout, Step
 from raft_config.rollouts.batch import tallies_of
 from raft_config.rollouts.counting import Counted
-from raft_config.rollouts.guard import FAILED, Outcome, judge
+from raft_config.rollouts.guard import FAILED, GuardOutcome, judge
 from raft_config.rollouts.shares import can_defer
 from raft_config.schema import Conditional
 from raft_config.storage.buckets import Tally
@@ -56,12 +56,12 @@ def roll_out(random, kind, change, has_outage, defers):
             site, change, replace(rollout, step=step), outage, hours_left
         ):
             failed = failed_before + tally.new.failed
-            is_held |= verdict.outcome is Outcome.HELD
-            if verdict.outcome is Outcome.FAILS:
+            is_held |= verdict.outcome is GuardOutcome.HELD
+            if verdict.outcome is GuardOutcome.FAILS:
                 return Result(TAKEN_BACK, failed)
             if is_held and (verdict.key != FAILED.key or hour >= STEP_HOURS):
                 return Result(HELD, failed)
-            if verdict.outcome in (Outcome.PASSES, Outcome.DEFERS) and hour >= STEP_HOURS:
+            if verdict.outcome in (GuardOutcome.PASSES, GuardOutcome.DEFERS) and hour >= STEP_HOURS:
                 break
         else:
             return Result(WAITING, failed)

@@ -131,7 +131,7 @@ def test_nothing_that_a_test_has_set_is_read_in_the_next(node, monkeypatch):
 
 
 def test_migrating_other_apps_first_fails_for_no_missing_table(node, monkeypatch):
-    monkeypatch.setattr(queries, "stored_outlook", _fail)
+    monkeypatch.setattr(queries, "poll_node", _fail)
     _end_as_a_test_that_wrote()
 
 

@@ -35,7 +35,7 @@ def stored():
 
 
 def test_step_of_this_process_wakes_a_thread_that_would_sleep_on(stored, monkeypatch):
-    monkeypatch.setattr(latest_state, "LOOK_SECONDS", 30)
+    monkeypatch.setattr(latest_state, "FILE_POLL_SECONDS", 30)
     monkeypatch.setattr(latest_state, "POLL_SECONDS", 30)
     with ThreadPoolExecutor() as pool:
         waiting = pool.submit(stored.wait, FOR_LONG, poll_seconds=FOR_LONG)

@@ -30,7 +30,7 @@ def database(settings, tmp_path, node, monkeypatch):
     monkeypatch.setattr(SQLite, "is_file", False)
     monkeypatch.setattr(poll_connection, "is_under_test", lambda: False)
     monkeypatch.setattr(module, "POLL_SECONDS", 3600)  # the test says when a second has passed
-    for name in ("stored_outlook", "stored_settings"):
+    for name in ("poll_node", "stored_settings"):
         monkeypatch.setattr(queries, name, found.before(getattr(queries, name)))
     module.refreshers.clear()
     assert config.LIMIT == 20

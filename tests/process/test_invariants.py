@@ -36,9 +36,9 @@ def delay_next_answer(monkeypatch, name):
 
 
 def test_poll_is_trusted_from_when_it_was_sent_and_not_from_its_answer(database, monkeypatch):
-    was_made, may_arrive = delay_next_answer(monkeypatch, "stored_outlook")
+    was_made, may_arrive = delay_next_answer(monkeypatch, "poll_node")
     let_a_second_pass()
-    refresher().outlook(waits=False)
+    refresher().poll_result(waits=False)
     assert was_made.wait(PATIENCE_SECONDS)
     sent_by = time.monotonic()
     may_arrive.set()
@@ -55,14 +55,14 @@ def test_token_changes_before_a_poll_is_trusted(database, monkeypatch):
 
     monkeypatch.setattr(Refresher, "__setattr__", note)
     change_in_another_container(30)
-    refresher().outlook()
+    refresher().poll_result()
     assert tokens == [refresher().file.token()] != [before]
 
 
 def test_change_that_is_announced_during_a_poll_is_read_at_once(database, monkeypatch):
-    was_made, may_arrive = delay_next_answer(monkeypatch, "stored_outlook")
+    was_made, may_arrive = delay_next_answer(monkeypatch, "poll_node")
     let_a_second_pass()
-    refresher().outlook(waits=False)
+    refresher().poll_result(waits=False)
     assert was_made.wait(PATIENCE_SECONDS)
     change_in_another_container(30)  # which expires, as an announcement does
     may_arrive.set()

@@ -214,9 +214,9 @@ def test_database_that_fails_slowly_is_waited_for_once(database, monkeypatch):
 def test_change_arrives_after_a_cleaner_has_removed_the_version_file(database, tmp_path):
     (tmp_path / "v").unlink()
     let_a_second_pass()
-    refresher().outlook()  # the worker's poll, which maps a new file
+    refresher().poll_result()  # the worker's poll, which maps a new file
     change_in_another_container(30)
-    refresher().outlook()
+    refresher().poll_result()
     assert config.LIMIT == 30
 
 
@@ -227,9 +227,9 @@ def test_server_that_is_behind_what_this_machine_knows_is_left(database):
 
 
 def test_read_by_a_wrapper_of_queries_does_not_wait_for_itself(database, monkeypatch):
-    query, inner = queries.stored_outlook, []
+    query, inner = queries.poll_node, []
     monkeypatch.setattr(
-        queries, "stored_outlook", lambda alias: inner.append(config.LIMIT) or query(alias)
+        queries, "poll_node", lambda alias: inner.append(config.LIMIT) or query(alias)
     )
     change_in_another_container(30)
     assert (config.LIMIT, inner) == (30, [20])

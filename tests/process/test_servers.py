@@ -122,11 +122,11 @@ class Kept(sentry_sdk.transport.Transport):
         batches = [each.payload.json["items"] for each in envelope.items if each.type == "span"]
         spans.extend(span for batch in batches for span in batch)
 
-def count(alias, look=queries.stored_outlook):
+def count(alias, look=queries.poll_node):
     looks.release()
     return look(alias)
 
-queries.stored_outlook = count
+queries.poll_node = count
 sentry_sdk.init(dsn="http://key@127.0.0.1/1", transport=Kept, traces_sample_rate=1.0)
 response = get_wsgi_application()(RequestFactory().get("/").environ, lambda *_: None)
 list(response), response.close()

@@ -26,7 +26,7 @@ from raft_config.node.node import get_node
 from raft_config.rollouts import changes
 from raft_config.schema import Setting
 from raft_config.state_machine import ROLLOUTS, FireSchedule
-from raft_config.storage.queries import stored_outlook
+from raft_config.storage.queries import poll_node
 from raft_config.writing import proposals
 from tests.cli.conftest import run
 
@@ -174,7 +174,7 @@ def test_counting_makes_no_query_no_entry_and_no_history(supervisor, monkeypatch
 
 def test_supervisor_is_only_called_while_a_rollout_is_under_way(supervisor):
     def is_called():
-        return stored_outlook(get_config().database)[2]
+        return poll_node(get_config().database)[2]
 
     config.CHECKOUT = Conditional(False, {"10 %": True})
     assert (is_called(), supervisor.look(), RolloutCounts.objects.count()) == (False, False, 0)

@@ -94,7 +94,7 @@ def test_read_in_a_large_import_uses_the_connection_that_has_the_lock(
         if is_poll_waiting:
             with pytest.MonkeyPatch.context() as patch:  # as the worker's, which has no lock
                 patch.setattr(sqlite.SQLite, "locks_out_readers", lambda _: False)
-                refresher.outlook(waits=False)
+                refresher.poll_result(waits=False)
         assert (config.LIMIT, refresher.problem) == (20, None)
     refresher.poller.stop(60)
 

@@ -8,7 +8,7 @@ from django.http import HttpResponse
 from django.test import RequestFactory
 
 from raft_config import config
-from raft_config.background.rollout_supervisor import LOOK_SECONDS, look_after
+from raft_config.background.rollout_supervisor import SUPERVISE_SECONDS, look_after
 from raft_config.live.visitors import VISITOR_COOKIE
 from raft_config.middleware import settings_for_visitor
 from raft_config.node.node import get_node
@@ -45,6 +45,6 @@ class Supervisor:
     def __init__(self):
         self.skipped, self.known = 0.0, {}
 
-    def look(self, after=LOOK_SECONDS):
+    def look(self, after=SUPERVISE_SECONDS):
         self.skipped += after
         return look_after(get_node(), time.time() + self.skipped, self.known)

@@ -36,7 +36,7 @@ def store_elsewhere(value):
 def stop_periodic_check():
     """For tests that count queries: once a second, a process compares its version with the row."""
     refresher = refresher_of(get_config())
-    refresher.outlook()
+    refresher.poll_result()
     refresher.fresh_until = math.inf
 
 

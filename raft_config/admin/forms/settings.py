@@ -19,7 +19,7 @@ from django import forms
 from django.http import QueryDict
 from django.utils.translation import gettext_lazy as _
 
-from ...live.setting_state import state_of
+from ...live.setting_state import setting_state_of
 from ...schema import Setting
 from ...state_machine import Value
 from ...writing.plan import ChangePlan
@@ -73,7 +73,9 @@ class SettingsForm(WhenForm):
     def present(self) -> dict[str, Shown]:
         """What a freshly loaded page would show."""
         settings = self.settings.items()
-        return {name: shown_of(each, state_of(name, self.stored)) for name, each in settings}
+        return {
+            name: shown_of(each, setting_state_of(name, self.stored)) for name, each in settings
+        }
 
     def overtaken(self, names: Iterable[str]) -> list[str]:
         """Those of the names that somebody has changed since the page was shown."""

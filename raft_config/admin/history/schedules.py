@@ -20,7 +20,7 @@ from ...history.timeline_text import gaps_in_words
 from ...node.node import get_node
 from ...state_machine import Scheduled
 from ...writing import proposals
-from ...writing.consequences import Kind
+from ...writing.consequences import ConsequenceKind
 from ...writing.schedule_changes import Cancellation, find_scheduled, is_end, plan_end
 from ..base import PageAdmin
 from ..change_preview import WORDING, missing_driver
@@ -121,7 +121,9 @@ class CancelPage(SavingView):
             problem,
             is_end=self.is_end,
             steps=[coming_step(*difference) for difference in differences],
-            consequences=[said for said in consequences if said.kind is not Kind.CANCELS],
+            consequences=[
+                said for said in consequences if said.kind is not ConsequenceKind.CANCELS
+            ],
             review=self.review_of(self.plan.names),
         )
 

@@ -33,7 +33,7 @@ from ...writing.files import store_contents
 from ...writing.plan import ChangePlan
 from ..base import PageAdmin
 from ..carried_input import SEALED, fields_of, fits, sealed
-from ..change_preview import ASKS_FOR_EFFECT, Outlook, plain_text, quoted
+from ..change_preview import ASKS_FOR_EFFECT, ChangePreview, plain_text, quoted
 from ..changes import Step, coming_step, named, stored_values
 from ..forms.settings import CHOICE, VALUE, SettingsForm
 from ..forms.why_and_when import Period
@@ -147,35 +147,35 @@ class Editor(SavingView):
         if not form.is_valid():
             return self._conflict() if form.is_undecided else self.show()
         try:
-            outlook = self._outlook(*self._plan())
+            preview = self._build_preview(*self._plan())
         except (ValidationError, CommandError, NotPendingError) as error:
             return self.refused(error)
-        return self._nothing_to_save() if outlook.plan.is_empty else self._save_or_ask(outlook)
+        return self._nothing_to_save() if preview.plan.is_empty else self._save_or_ask(preview)
 
-    def _save_or_ask(self, outlook: Outlook) -> HttpResponseBase:
+    def _save_or_ask(self, preview: ChangePreview) -> HttpResponseBase:
         form = self.form
-        overtaken = form.overtaken(outlook.plan.names)
+        overtaken = form.overtaken(preview.plan.names)
         # If this very change was applied, but its answer was lost, saving again only repeats it.
-        offers, chosen = offers_for(outlook), self.request.POST.get(CHOSEN_OFFER)
+        offers, chosen = offers_for(preview), self.request.POST.get(CHOSEN_OFFER)
         is_retry = (overtaken or offers) and proposals.earlier_answer(form.plan_id())
-        is_reviewed = self._is_reviewed(outlook, has_offers=bool(offers))
+        is_reviewed = self._is_reviewed(preview, has_offers=bool(offers))
         if not chosen and (is_retry or is_reviewed):
-            return self.save_plan(outlook, form.plan_id(), self._effect(outlook))
+            return self.save_plan(preview, form.plan_id(), self._effect(preview))
         if is_reviewed and (offer := next((it for it in offers if it.key == chosen), None)):
-            return self._save_offer(offer, outlook.period)
-        return self._conflict(overtaken) if overtaken else self._preview(outlook, offers)
+            return self._save_offer(offer, preview.period)
+        return self._conflict(overtaken) if overtaken else self._preview(preview, offers)
 
-    def _is_reviewed(self, outlook: Outlook, *, has_offers: bool) -> bool:
+    def _is_reviewed(self, preview: ChangePreview, *, has_offers: bool) -> bool:
         """Whether the change may be saved without showing it first."""
-        posted, names = self.request.POST, outlook.plan.names
+        posted, names = self.request.POST, preview.plan.names
         if "_reviewed" in posted:
             return self.has_reason(names)
         return not ("_preview" in posted or has_offers or self.review_of(names))
 
     def _save_offer(self, offer: Offer, period: Period) -> HttpResponseBase:
-        outlook = Outlook(offer.plan, period, self.stored, self.request.user)
+        preview = ChangePreview(offer.plan, period, self.stored, self.request.user)
         request_id = self.form.request_id(self.form.plan_id(), offer.key)
-        return self.save_plan(outlook, request_id, self._effect(outlook), offer.afterwards)
+        return self.save_plan(preview, request_id, self._effect(preview), offer.afterwards)
 
     def _nothing_to_save(self) -> HttpResponseBase:
         form = self.form
@@ -243,20 +243,20 @@ class Editor(SavingView):
         lasting = state_in(name, before.rollout.before) if before.rollout else before
         return replace(empty, values={name: latest().exactly(name, lasting.given)}), end
 
-    def _outlook(self, plan: ChangePlan, period: Period) -> Outlook:
+    def _build_preview(self, plan: ChangePlan, period: Period) -> ChangePreview:
         """Raises ValidationError or CommandError for values that a save would refuse."""
         if not plan.is_empty:
             replace(plan, **period._asdict()).encoded()
-        return Outlook(plan, period, self.stored, self.request.user)
+        return ChangePreview(plan, period, self.stored, self.request.user)
 
-    def _effect(self, outlook: Outlook) -> str:
-        return f"{self._present_value_ends(outlook)} {outlook.sentence()}".strip()
+    def _effect(self, preview: ChangePreview) -> str:
+        return f"{self._present_value_ends(preview)} {preview.sentence()}".strip()
 
-    def _present_value_ends(self, outlook: Outlook) -> str:
+    def _present_value_ends(self, preview: ChangePreview) -> str:
         """Say which value returns, if the user has only entered an end for the current value."""
-        if not self.form.period.expires_at or outlook.period.expires_at:
+        if not self.form.period.expires_at or preview.period.expires_at:
             return ""
-        ((name, text),) = outlook.texts.items()
+        ((name, text),) = preview.texts.items()
         return _("The present value ends, and %s returns.") % quoted(name, text)
 
     def _effect_so_far(self) -> str:
@@ -269,9 +269,9 @@ class Editor(SavingView):
         ]
         with suppress(ValidationError, CommandError, NotPendingError):  # Save will show it
             if not form.is_valid():
-                lines += self._outlook(form.own_plan(), Period()).lines()
-            elif (outlook := self._outlook(*self._plan())).texts:
-                lines += [*outlook.lines(), self._effect(outlook), *outlook.warnings]
+                lines += self._build_preview(form.own_plan(), Period()).lines()
+            elif (preview := self._build_preview(*self._plan())).texts:
+                lines += [*preview.lines(), self._effect(preview), *preview.warnings]
         return "\n".join(filter(None, lines))
 
     # -- the pages
@@ -294,17 +294,17 @@ class Editor(SavingView):
             for details in self._details(self.target.settings)
         ]
 
-    def _preview(self, outlook: Outlook, offers: Sequence[Offer]) -> HttpResponseBase:
-        review = self.review_of(outlook.plan.names)
+    def _preview(self, preview: ChangePreview, offers: Sequence[Offer]) -> HttpResponseBase:
+        review = self.review_of(preview.plan.names)
         is_request = review and review.needing_approval
         at_once = _("In force as soon as it is approved.") if is_request else _("In force at once.")
         return self.render(
             "preview",
-            _("Review: %s") % named(outlook.plan.names),
+            _("Review: %s") % named(preview.plan.names),
             None,
-            steps=outlook.steps(),
-            effect=self._present_value_ends(outlook) or ("" if any(outlook.period) else at_once),
-            consequences=outlook.consequences,
+            steps=preview.steps(),
+            effect=self._present_value_ends(preview) or ("" if any(preview.period) else at_once),
+            consequences=preview.consequences,
             offers=offers,
             typed=self._carried(but=["comment"] if review else []),
             review=review,

@@ -13,7 +13,7 @@ from ...approvals import requests
 from ...state_machine import CancelSchedule, ChangeRequest, RequestStatus
 from ...state_machine.requests import DECISIONS
 from ...writing.authors import is_author
-from ...writing.consequences import Kind
+from ...writing.consequences import ConsequenceKind
 from ..base import PageAdmin
 from ..change_preview import WORDING
 from ..changes import author_of, coming_step, request_rows
@@ -96,7 +96,9 @@ class RequestPage(SavingView):
             is_open=is_open,
             steps=[coming_step(*each) for each in differences],
             consequences=[] if outdated else consequences,
-            is_at_once=not (cancels or any(said.kind is Kind.PERIOD for said in consequences)),
+            is_at_once=not (
+                cancels or any(said.kind is ConsequenceKind.PERIOD for said in consequences)
+            ),
             after=cancels
             and any(old != new for _name, old, new in differences)
             and _("Scheduled, to be cancelled"),

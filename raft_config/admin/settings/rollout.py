@@ -20,7 +20,7 @@ from ...schema import display
 from ...writing.plan import ChangePlan
 from ..base import PageAdmin
 from ..carried_input import fields_of
-from ..change_preview import Outlook
+from ..change_preview import ChangePreview
 from ..changes import stored_values
 from ..forms.rollouts import ActionForm, StartForm
 from ..forms.vocabulary import vocabulary
@@ -86,13 +86,13 @@ class RolloutPage(SavingView):
 
     def _start(self, **options: Any) -> str:
         if not changes.earlier_index(self.name, **options):
-            outlook = self._outlook()
-            outlook.plan.propose(**options)
-            for warning in outlook.warnings:
+            preview = self._build_preview()
+            preview.plan.propose(**options)
+            for warning in preview.warnings:
                 messages.warning(self.request, warning)
         return _("The roll-out of %s has started.") % self.name
 
-    def _outlook(self) -> Outlook:
+    def _build_preview(self) -> ChangePreview:
         sent = self.form.cleaned_data
         plan: ChangePlan = changes.plan_rollout(
             self.name,
@@ -102,11 +102,11 @@ class RolloutPage(SavingView):
             min_requests=sent["min_requests"],
             expected_index=sent["index"],
         )
-        return Outlook(plan, Period(), stored_values(), self.request.user)
+        return ChangePreview(plan, Period(), stored_values(), self.request.user)
 
     def _review(self) -> HttpResponseBase:
         try:
-            outlook = self._outlook()
+            preview = self._build_preview()
         except (ValidationError, CommandError) as error:
             return self.refused(error)
         left_out = {*self.form.carries(), "comment", "reviewed"}
@@ -116,8 +116,8 @@ class RolloutPage(SavingView):
             _("Review: roll-out of %s") % self.name,
             INVALID if self.form.errors else None,
             value=display(self.details.setting, self.form.cleaned_data["value"]),
-            stops=planned_stops(outlook.plan.rollouts[self.name].steps, time.time()),
-            consequences=outlook.consequences,
+            stops=planned_stops(preview.plan.rollouts[self.name].steps, time.time()),
+            consequences=preview.consequences,
             review=self.review_of([self.name]),
             typed=[*typed, ("reviewed", "1")],
         )

@@ -40,7 +40,7 @@ Tone = Literal["plain", "some", "moving", "waiting", "stopped"]
 """The colour of the status marker. The text beside it conveys the same without colour."""
 
 
-class Action(NamedTuple):
+class RowButton(NamedTuple):
     """A button; `_action.html` knows where each kind leads."""
 
     kind: Literal["switch-off", "give", "resume", "request", "rollout", "page"]
@@ -59,7 +59,7 @@ class Fact(NamedTuple):
     """Something that is going to happen to a setting, or may."""
 
     text: str
-    action: Action | None
+    action: RowButton | None
     comment: str = ""
     user: str = ""
     plan: int = 0
@@ -180,7 +180,7 @@ class Summary:
             if wanted.conditional is None:
                 text, facts["value"] = _("%(user)s requests %(value)s"), BRIEF.quoted(wanted)
         label = _("Approve or decline") if request in details.to_answer else _("See the request")
-        return Fact(text % facts, Action("request", label, request.number), request.note.comment)
+        return Fact(text % facts, RowButton("request", label, request.number), request.note.comment)
 
     def _plan(self, plan: Span) -> Fact:
         state, timeline = self.details.state, self.timeline
@@ -203,32 +203,32 @@ class Summary:
         return Fact(text % facts, None, "", user, plan.schedule_id, tuple(verbs), warning)
 
     @property
-    def switch(self) -> Action | None:
+    def switch(self) -> RowButton | None:
         """The button that switches off or resumes. Except for a flag, it names the value."""
         details = self.details
         if details.is_off:
-            return Action("resume", _("Resume")) if details.can_edit else None
+            return RowButton("resume", _("Resume")) if details.can_edit else None
         if not details.may_switch_off:
             return None
         if details.setting.is_flag:
-            return Action("switch-off", _("Switch off"))
-        return Action("give", give_label(details.setting, details.state))
+            return RowButton("switch-off", _("Switch off"))
+        return RowButton("give", give_label(details.setting, details.state))
 
     @property
-    def action(self) -> Action | None:
+    def action(self) -> RowButton | None:
         """The one action of the row."""
         details = self.details
         if details.to_answer:
             return self._request(details.to_answer[0]).action
         is_stuck = details.rollout and details.rollout.waiting_for
         if not details.is_off and (is_stuck or details.taken_back):
-            return Action("rollout", _("See why"))
+            return RowButton("rollout", _("See why"))
         is_text = isinstance(details.state.value, str) and not details.rollout
         if details.is_off or (details.conditional and not is_text):
             return self.switch
         if details.state.requests:
             return self.facts[0].action
-        return Action("page", _("Change")) if details.can_edit else None
+        return RowButton("page", _("Change")) if details.can_edit else None
 
 
 def give_label(setting: Setting[Any], state: SettingState) -> str:

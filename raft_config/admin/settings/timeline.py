@@ -13,7 +13,7 @@ from django.utils.translation import ngettext
 
 from ...live.rollout import Step
 from ...live.setting_state import before_and_after
-from ...rollouts.guard import Outcome
+from ...rollouts.guard import GuardOutcome
 from ...rollouts.progress import FINISHED, STATES, TAKEN_BACK, RolloutStatus, status
 from ...schema.conditions import parse_condition
 from ...schema.conditions.localized import phrase
@@ -104,7 +104,7 @@ def _note(found: RolloutStatus) -> Note:
     if found.is_over:
         text = found.progress.verdict or str(found)
         return Note("stopped" if found.state == TAKEN_BACK else "plain", text)
-    if verdict.outcome is Outcome.FAILS:
+    if verdict.outcome is GuardOutcome.FAILS:
         headline = _("The guard cannot take it back:") if found.waiting_for else ""
         return Note("stopped", verdict.reason, f"{headline} {found.waiting_for}".strip())
     if found.waiting_for:
@@ -113,9 +113,9 @@ def _note(found: RolloutStatus) -> Note:
         return Note("plain", _("It has no guard."))
     unwatched = _("It compares only while some visitors have the new value by chance.")
     return {
-        Outcome.UNWATCHED: Note("plain", _("The guard does not watch this step."), unwatched),
-        Outcome.PASSES: Note("some", _("The guard sees no harm."), found.counts),
-        Outcome.DOUBTS: Note("waiting", _("The guard has doubts."), verdict.reason),
+        GuardOutcome.UNWATCHED: Note("plain", _("The guard does not watch this step."), unwatched),
+        GuardOutcome.PASSES: Note("some", _("The guard sees no harm."), found.counts),
+        GuardOutcome.DOUBTS: Note("waiting", _("The guard has doubts."), verdict.reason),
     }.get(verdict.outcome, Note("plain", _("The guard cannot tell yet."), verdict.reason))
 
 

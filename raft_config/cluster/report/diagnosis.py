@@ -21,7 +21,7 @@ from ...conf.translation import localized_message
 from ...exceptions import PeerRejectedError, RaftConfigError
 from ...health import OVERDUE_SECONDS
 from ...node.copies import Standing
-from ...rollouts.guard import Outcome
+from ...rollouts.guard import GuardOutcome
 from . import findings
 from .driver_check import Queue, check_driver
 from .facts import Facts
@@ -70,9 +70,9 @@ class Probes:
 
 
 _OF_ROLLOUTS: Final = {
-    Outcome.FAILS: findings.ROLLOUT_NOT_TAKEN_BACK,
-    Outcome.HELD: findings.ROLLOUT_SEEMS_HARMFUL,
-    Outcome.DOUBTS: findings.ROLLOUT_SEEMS_HARMFUL,
+    GuardOutcome.FAILS: findings.ROLLOUT_NOT_TAKEN_BACK,
+    GuardOutcome.HELD: findings.ROLLOUT_SEEMS_HARMFUL,
+    GuardOutcome.DOUBTS: findings.ROLLOUT_SEEMS_HARMFUL,
 }
 
 

@@ -59,7 +59,7 @@ _EXIT_OF: Mapping[type[Exception], Exit] = {
 
 
 @dataclass(frozen=True)
-class Action:
+class Subcommand:
     """A subcommand of `raft_config`."""
 
     name: str

@@ -14,7 +14,7 @@ from ...conf import ENGINES, ETCD
 from ...exceptions import noop
 from ...node.etcd.node import EtcdNode
 from ...node.node import get_node
-from .command import Action
+from .command import Subcommand
 from .operator_command import confirm, confirm_by_typing, yes_option
 from .terminal import Exit, Terminal, json_option
 from .write_options import login_name
@@ -85,7 +85,7 @@ def _run(terminal: Terminal, options: Namespace) -> Exit:
 
 
 ACTIONS = (
-    Action(
+    Subcommand(
         "move",
         noop("move to etcd or back to the built-in Raft; run it on each node"),
         _arguments,

@@ -16,7 +16,7 @@ from ...history.records import Change
 from ...writing.differences import Difference
 from ...writing.plan import ChangePlan, plan_restore
 from ...writing.schedule_changes import Cancellation, plan_undo
-from .command import Action, require_setting
+from .command import Subcommand, require_setting
 from .diffs import difference_lines, pair_data
 from .schedules import write_cancellation
 from .terminal import Exit, Terminal, json_option, local_time, one_line, utc_time
@@ -131,9 +131,11 @@ def _go_back(terminal: Terminal, options: Namespace, plan: ChangePlan, title: st
 
 
 ACTIONS = (
-    Action("history", noop("show who changed what, newest first"), _history_arguments, _history),
-    Action("revert", noop("undo one change with a new one"), _revert_arguments, _revert),
-    Action(
+    Subcommand(
+        "history", noop("show who changed what, newest first"), _history_arguments, _history
+    ),
+    Subcommand("revert", noop("undo one change with a new one"), _revert_arguments, _revert),
+    Subcommand(
         "restore", noop("set everything as it was after a change"), _restore_arguments, _restore
     ),
 )

@@ -16,7 +16,7 @@ from ...live import config
 from ...schema import declared
 from ...state_machine import Origin
 from ...writing.differences import Difference
-from .command import Action, one_version, require_setting
+from .command import Subcommand, one_version, require_setting
 from .diffs import difference_data, difference_lines
 from .files import read_input, write_text
 from .terminal import Exit, Terminal, json_option
@@ -118,12 +118,16 @@ def _import(terminal: Terminal, options: Namespace) -> Exit:
 
 
 ACTIONS = (
-    Action(
+    Subcommand(
         "diff",
         noop("show what differs; the exit code is 6 if anything does"),
         _diff_arguments,
         _diff,
     ),
-    Action("export", noop("write the values that are set, as JSON"), _export_arguments, _export),
-    Action("import", noop("set the values in a file, as one change"), _import_arguments, _import),
+    Subcommand(
+        "export", noop("write the values that are set, as JSON"), _export_arguments, _export
+    ),
+    Subcommand(
+        "import", noop("set the values in a file, as one change"), _import_arguments, _import
+    ),
 )

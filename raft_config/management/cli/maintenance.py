@@ -18,7 +18,7 @@ from ...writing.command_builder import note_of
 from ...writing.large_changes import rewrites_of
 from ...writing.maintenance import Stale, find_reencryption, find_stale, history_with_older_keys
 from ...writing.proposals import submit
-from .command import Action
+from .command import Subcommand
 from .diffs import text_line
 from .files import write_text
 from .terminal import Exit, Terminal, one_line
@@ -126,19 +126,19 @@ def _stubs(terminal: Terminal, options: Namespace) -> Exit:
 
 
 ACTIONS = (
-    Action(
+    Subcommand(
         "stale",
         noop("show stored values without a setting; the exit code is 6 if there are any"),
         _stale_arguments,
         _stale,
     ),
-    Action(
+    Subcommand(
         "reencrypt",
         noop("encrypt all secrets, also scheduled ones, with the first of ENCRYPTION_KEYS"),
         note_options,
         _reencrypt,
     ),
-    Action(
+    Subcommand(
         "stubs",
         noop("write the types of `config.NAME`, for editors and type checkers"),
         _stubs_arguments,

@@ -18,7 +18,7 @@ from ...exceptions import noop
 from ...node.node import Node, get_node
 from ...state_machine import HISTORY_ENTRIES, Note
 from ...writing.proposals import catch_up
-from .command import Action
+from .command import Subcommand
 from .terminal import Exit, Terminal, json_option
 from .write_options import login_name
 
@@ -134,7 +134,7 @@ def _problem(state: dict[str, Any]) -> str:
 
 
 ACTIONS = (
-    Action(
+    Subcommand(
         "notify",
         noop("show the targets of notifications; the exit code is 6 if one is not reached"),
         _arguments,

@@ -13,7 +13,7 @@ from ...exceptions import noop
 from ...state_machine import ChangeRequest, RequestStatus
 from ...writing.consequences import Effects, if_muted
 from ...writing.trial import Present
-from .command import Action
+from .command import Subcommand
 from .diffs import difference_data, difference_lines
 from .terminal import Exit, Terminal, json_option, local_time, one_line
 from .write_options import change_options, note_options
@@ -74,9 +74,11 @@ def _close(status: RequestStatus, terminal: Terminal, options: Namespace) -> Exi
 
 
 ACTIONS = (
-    Action("requests", noop("show the changes that wait for an approval"), json_option, _requests),
+    Subcommand(
+        "requests", noop("show the changes that wait for an approval"), json_option, _requests
+    ),
     *(
-        Action(name, text, _close_arguments, partial(_close, status))
+        Subcommand(name, text, _close_arguments, partial(_close, status))
         for name, status, text in (
             (
                 "approve",

@@ -14,7 +14,7 @@ from ...live.cache import latest
 from ...rollouts import changes
 from ...rollouts.progress import RolloutStatus, status, under_way
 from ...writing.plan import ChangePlan
-from .command import Action, one_version, require_setting
+from .command import Subcommand, one_version, require_setting
 from .diffs import present_line
 from .terminal import Exit, Terminal, local_time, one_line
 from .values import given_text
@@ -144,5 +144,7 @@ def _notes(found: RolloutStatus) -> Iterator[str]:
 
 
 ACTIONS = (
-    Action("rollout", noop("bring a value to the visitors in guarded steps"), _arguments, _rollout),
+    Subcommand(
+        "rollout", noop("bring a value to the visitors in guarded steps"), _arguments, _rollout
+    ),
 )

@@ -18,7 +18,7 @@ from ...node.node import get_node
 from ...state_machine import Scheduled, TemporaryEnd, read_scheduled
 from ...writing.proposals import earlier_answer
 from ...writing.schedule_changes import Cancellation, plan_cancel, plan_edit, plan_end, plan_keep
-from .command import Action, require_setting
+from .command import Subcommand, require_setting
 from .diffs import text_data, text_line
 from .terminal import Exit, Terminal, json_option, local_time, one_line, utc_time
 from .values import assigned_values
@@ -158,15 +158,15 @@ def _with_index(done: str, index: int) -> str:
 
 
 ACTIONS = (
-    Action("schedule", noop("show the changes that are scheduled"), json_option, _schedule),
-    Action(
+    Subcommand("schedule", noop("show the changes that are scheduled"), json_option, _schedule),
+    Subcommand(
         "timeline",
         noop("show from when until when visitors get which value"),
         _timeline_arguments,
         _timeline,
     ),
-    Action("edit", noop("replace a scheduled or temporary change"), _edit_arguments, _edit),
-    Action("cancel", noop("cancel a scheduled change"), _id_arguments, _cancel),
-    Action("end", noop("end a temporary value now"), _id_arguments, _end),
-    Action("keep", noop("keep a temporary value for good"), _id_arguments, _keep),
+    Subcommand("edit", noop("replace a scheduled or temporary change"), _edit_arguments, _edit),
+    Subcommand("cancel", noop("cancel a scheduled change"), _id_arguments, _cancel),
+    Subcommand("end", noop("end a temporary value now"), _id_arguments, _end),
+    Subcommand("keep", noop("keep a temporary value for good"), _id_arguments, _keep),
 )

@@ -28,7 +28,7 @@ from ...live.value_set import Loaded
 from ...models import Change
 from ...schema import declared, display
 from ...schema.declarative import attributes, registry
-from .command import Action, one_version
+from .command import Subcommand, one_version
 from .terminal import Exit, Terminal, json_option, one_line
 
 DAY_SECONDS: Final = 24 * 3600
@@ -218,7 +218,7 @@ def _last_word(node: ast.AST) -> str:
 
 
 ACTIONS = (
-    Action(
+    Subcommand(
         "unused",
         noop("show settings that may no longer be needed; the exit code is 6 if there are any"),
         _arguments,

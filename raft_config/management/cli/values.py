@@ -27,7 +27,7 @@ from ...schema import MASK, Conditional, Setting, declared, groups
 from ...schema.files import as_data_url
 from ...schema.formatting import json_value
 from ...writing.plan import ChangePlan, plan_switch
-from .command import Action, one_version, require_setting
+from .command import Subcommand, one_version, require_setting
 from .diffs import present_line, value_line
 from .files import read_input, read_standard_input
 from .terminal import Exit, Terminal, json_option, local_time, one_line, prompt
@@ -349,23 +349,23 @@ def _switch(terminal: Terminal, options: Namespace, *, off: bool) -> Exit:
 
 
 ACTIONS = (
-    Action("list", noop("show all settings and their values"), _list_arguments, _list),
-    Action("get", noop("print one value, as `set` takes it"), _get_arguments, _get),
-    Action(
+    Subcommand("list", noop("show all settings and their values"), _list_arguments, _list),
+    Subcommand("get", noop("print one value, as `set` takes it"), _get_arguments, _get),
+    Subcommand(
         "explain",
         noop("show which value a visitor gets, and why"),
         _explain_arguments,
         _explain,
     ),
-    Action("set", noop("change values, all together or none"), _set_arguments, _set),
-    Action("reset", noop("go back to the defaults"), _reset_arguments, _reset),
-    Action(
+    Subcommand("set", noop("change values, all together or none"), _set_arguments, _set),
+    Subcommand("reset", noop("go back to the defaults"), _reset_arguments, _reset),
+    Subcommand(
         "switch-off",
         noop("switch a setting off for everybody, and keep its conditions"),
         _switch_arguments,
         partial(_switch, off=True),
     ),
-    Action(
+    Subcommand(
         "resume",
         noop("end a switch-off: the same visitors get the same values again"),
         _switch_arguments,

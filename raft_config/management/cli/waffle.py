@@ -25,7 +25,7 @@ from ...exceptions import noop
 from ...schema import Conditional, SchemaError, declared
 from ...schema.conditions import Clause, Condition
 from ...schema.conditions.conditional import ALL, WAFFLE_COOKIE
-from .command import Action
+from .command import Subcommand
 from .copied_values import copy_options, copy_values, declarations_to_paste, declare_first
 from .terminal import Exit, Terminal
 
@@ -195,7 +195,7 @@ _KNOWN_FIELDS = frozenset(
 )
 
 ACTIONS = (
-    Action(
+    Subcommand(
         "import_waffle",
         noop("copy the flags, switches and samples of django-waffle, as one change"),
         copy_options,

@@ -16,7 +16,7 @@ from django.utils.timezone import is_naive, make_aware
 from django.utils.translation import gettext as _
 
 from ...state_machine import Origin
-from ...writing.consequences import Kind
+from ...writing.consequences import ConsequenceKind
 from ...writing.plan import ChangePlan
 from ...writing.proposals import earlier_answer
 from ...writing.schedule_changes import Cancellation
@@ -163,7 +163,10 @@ def consequence_lines(done: Mapping[str, Any]) -> list[str]:
     If the change was made, its times are left out: the caller has already printed them.
     """
     found = done.get("consequences", ())
-    is_said = (Kind.RETURNS, *((Kind.PERIOD, Kind.CANCELS) if done["index"] else ()))
+    is_said = (
+        ConsequenceKind.RETURNS,
+        *((ConsequenceKind.PERIOD, ConsequenceKind.CANCELS) if done["index"] else ()),
+    )
     return [one_line(each["text"]) for each in found if each["kind"] not in is_said]
 
 

@@ -20,10 +20,10 @@ from ..cli import (
     values,
     waffle,
 )
-from ..cli.command import Action, TerminalCommand
+from ..cli.command import Subcommand, TerminalCommand
 from ..cli.terminal import Exit, Terminal
 
-ACTIONS: dict[str, Action] = {
+ACTIONS: dict[str, Subcommand] = {
     action.name: action
     for module in (
         values,

@@ -220,14 +220,14 @@ class EtcdNode(Node):
             )
         # The thread of a survey would leave its connection to the database open.
         query_in_thread(self.config.database, self.last_index, None)
-        is_needed = names_of_machines() or refresher_of(self.config).outlook().has_rollout
+        is_needed = names_of_machines() or refresher_of(self.config).poll_result().has_rollout
         nodes = self.roster.read().nodes if is_needed else {}
         return describe_etcd(self.config, self.etcd, nodes)
 
     def _announcement(self) -> Announcement:
         is_halted = bool(self.storage.halted_by())
         digests = stored_digests(self.config.database, self.node_id)
-        has_rollout = refresher_of(self.config).outlook(waits=False).has_rollout
+        has_rollout = refresher_of(self.config).poll_result(waits=False).has_rollout
         tallies = Tallies(self.config.database).current(self.clock()) if has_rollout else ()
         # etcd keeps every revision, so counts are written ever more rarely as they grow.
         self._tallies = tuple(

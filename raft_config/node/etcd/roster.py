@@ -37,7 +37,7 @@ TAKEOVER_SECONDS: Final = 3.0
 """An earlier release tries to take `leader` every 2 s, at the next tick of its driver."""
 FRESH_SECONDS: Final = 1.0
 """How long a process relies on the nodes that it has seen, so that not each command has to ask."""
-LOOK_SECONDS: Final = 0.25
+ROSTER_POLL_SECONDS: Final = 0.25
 
 _DECODER: Final = Decoder(ignores_unknown=True)
 
@@ -161,7 +161,7 @@ class Roster:
             if left > seconds_left.get(lease, math.inf):
                 return seen.leader
             seconds_left[lease] = left
-            time.sleep(LOOK_SECONDS)
+            time.sleep(ROSTER_POLL_SECONDS)
         raise UnavailableError(noop("No node's driver has shown itself in etcd."))
 
     def older_than(self, version: int) -> dict[str, int]:
