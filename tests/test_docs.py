@@ -254,4 +254,5 @@ def test_option_with_a_meaning_of_its_own_is_listed_with_its_command() -> None:
 
 
 def test_comparison_counts_the_types_that_there_are() -> None:
-    assert f"| {len(BUILTIN)} types" in (ROOT / "docs/comparison.md").read_text()
+    count = len(BUILTIN) + 1  # an Enum takes the kind of its values
+    assert f"| {count} types" in (ROOT / "docs/comparison.md").read_text()

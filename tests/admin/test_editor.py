@@ -346,7 +346,7 @@ def test_preview_tells_old_and_new_and_stores_nothing_until_it_is_confirmed(edit
             {"apply_at": "2101-01-01T12:00", "expires_at": "2101-01-02T12:00", "OPEN": None},
             (
                 "In force from 01/01/2101 noon until 01/02/2101 noon. "
-                "Then LIMIT goes back to 20, unless somebody has changed it. Then OPEN goes back"
+                "Then LIMIT goes back to 20, unless somebody has changed it. LIMIT is 20 until"
             ),
         ),
     ],

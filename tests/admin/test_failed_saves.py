@@ -131,7 +131,7 @@ def test_later_refusal_does_not_say_that_an_earlier_attempt_stored_nothing(edito
     assert "Nothing was stored." in text_of(editor.post(LIMIT, other, status=503))
 
 
-def test_without_a_quorum_the_page_says_so_at_once_and_keeps_everything(editor, settings, failing):
+def test_without_its_peers_the_page_says_so_at_once_and_keeps_everything(editor, settings, failing):
     settings.RAFT_CONFIG = {
         **settings.RAFT_CONFIG,
         "NODE_ID": "a",
@@ -139,10 +139,10 @@ def test_without_a_quorum_the_page_says_so_at_once_and_keeps_everything(editor, 
         "SECRETS": ["for the tests only, and long enough for that"],
         "WRITE_TIMEOUT_SECONDS": 0.3,
     }
-    editor.send(LOOK, status=503, SITE_NAME="A")  # the node is set up, and campaigns in vain
+    editor.send(LOOK, status=503, SITE_NAME="A")  # the node is set up, and waits in vain
     failing.calls.clear()
     page = editor.send(LOOK, status=503, SITE_NAME="B", NOTE="kept")
-    assert "1 of 3 voters up: no change can be made" in text_of(page)
+    assert "This node is empty, and waits for b, c" in text_of(page)
     kept = read_form(page.content.decode())
     assert (kept["value-SITE_NAME"], kept["value-NOTE"]) == ("B", "kept")
     assert failing.calls == []

@@ -59,10 +59,10 @@ def test_navigation_leads_to_what_one_may_see(editor, staff):
 
 def test_trouble_in_the_cluster_is_reported_on_every_page(editor, monkeypatch):
     assert "See the status" not in editor.text(LIST)
-    monkeypatch.setattr(health, "check", lambda: health.Readiness(("no leader",)))
+    monkeypatch.setattr(health, "check_state", lambda: health.Readiness(("no leader",)))
     trouble = findings.NO_QUORUM("leader", up=1, voters=3, down="b, c", survivor="a")
     found = replace(overview.read(), summary=trouble)
-    monkeypatch.setattr(overview, "read", lambda: found)
+    monkeypatch.setattr(overview, "read", lambda **_: found)
     for url in (LIST, f"{EDIT}?name=LIMIT", HISTORY, SCHEDULES):
         expected = "1 of 3 voters up: no change can be made until more are back. See the status"
         assert expected in editor.text(url)
@@ -71,10 +71,10 @@ def test_trouble_in_the_cluster_is_reported_on_every_page(editor, monkeypatch):
 def test_page_that_knows_what_is_wrong_does_not_guess(editor, monkeypatch, failing):
     failing(NotLeaderError(None, 3))
     assert "No leader is known" in text_of(editor.send(LIST, status=503, LIMIT="30"))
-    monkeypatch.setattr(health, "check", lambda: health.Readiness(("no leader",)))
+    monkeypatch.setattr(health, "check_state", lambda: health.Readiness(("no leader",)))
     found = overview.read()
     removed = findings.REMOVED("node", leader="b", node="a", url="http://b.test/raft")
-    monkeypatch.setattr(overview, "read", lambda: replace(found, summary=removed))
+    monkeypatch.setattr(overview, "read", lambda **_: replace(found, summary=removed))
     page = text_of(editor.send(LIST, status=503, LIMIT="30"))
     assert removed.text in page
     assert "No leader is known" not in page
@@ -216,12 +216,7 @@ def test_search_without_a_find_in_the_group_offers_the_others(editor):
 
 
 @pytest.mark.long
-def test_every_page_takes_as_many_queries_for_100_settings_as_for_5(
-    editor, settings, elsewhere, monkeypatch
-):
-    # It tries every few seconds whether the disk can be written.
-    monkeypatch.setattr(health, "check", lambda: health.Readiness(()))
-
+def test_every_page_takes_as_many_queries_for_100_settings_as_for_5(editor, settings, elsewhere):
     def queries(count):
         declared = {f"S{each}": Setting(each, group="Big") for each in range(count)}
         settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}

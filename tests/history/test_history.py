@@ -217,9 +217,9 @@ def test_scheduled_changes_are_listed_with_the_next_one_first(do):
         (history.latest, 1),
         (history.scheduled, 1),
         (history.oldest_index, 1),
-        (lambda: history.texts_at(1), 3),
-        (lambda: history.restoring(1), 3),
-        (lambda: history.undoing(1), 6),
+        (lambda: history.texts_at(1), 2),
+        (lambda: history.restoring(1), 2),
+        (lambda: history.undoing(1), 4),
     ],
 )
 def test_number_of_statements_does_not_depend_on_the_length_of_the_history(do, ask, most):

@@ -153,7 +153,7 @@ def test_step_that_waits_and_step_that_is_held_are_one_message_each(hook):
     supervisor = Supervisor()
     index = rollouts.start("NEW_CART", True, [("50 %", "1h")])
     due_at = rollouts.status("NEW_CART").due_at
-    for seconds in (3600, 60, 3600):
+    for seconds in (0, 3600, 60, 3600):
         supervisor.look(seconds)
     RolloutCounts.objects.update(progress="{}")  # like another node, which does not know of it
     supervisor.look()

@@ -30,6 +30,7 @@ from ..plan_review import PlanReview
 from ..problems import PageError, PageProblem, bad_request, not_found
 from ..saving import SavingView
 from ..settings.plan_editor import PlanEditor
+from ..times import with_zone
 
 logger = logging.getLogger("raft_config")
 
@@ -90,6 +91,7 @@ class CancelPage(SavingView):
     def __init__(self, page: PageAdmin, request: HttpRequest, row: Scheduled) -> None:
         super().__init__(page, request)
         self.plan, self.is_end = Cancellation(row.schedule_id, row.values), is_end(row)
+        self.due_at = row.apply_at
 
     def submit(self) -> HttpResponseBase:
         request_id = self.form.request_id("cancel", self.plan.schedule_id)
@@ -120,6 +122,7 @@ class CancelPage(SavingView):
             keep if self.is_end else _("Cancel a scheduled change"),
             problem,
             is_end=self.is_end,
+            due_at=with_zone(self.due_at),
             steps=[coming_step(*difference) for difference in differences],
             consequences=[
                 said for said in consequences if said.kind is not ConsequenceKind.CANCELS

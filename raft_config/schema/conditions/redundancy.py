@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from ...exceptions import SchemaError
 from .checks import is_disjoint, is_within
 from .conditional import ALL, Condition, Conditional
 
@@ -18,7 +19,10 @@ def redundant_rules(conditional: Conditional) -> dict[Condition, Condition | Non
     """
     # Values are compared as strings, because True == 1 in Python.
     base = repr(conditional.value)
-    rules = [(condition, repr(value)) for _text, condition, value in conditional.rules]
+    try:
+        rules = [(condition, repr(value)) for _text, condition, value in conditional.rules]
+    except SchemaError:  # a preview comes before the validation, which reports this
+        return {}
     found: dict[Condition, Condition | None] = {}
     needed: list[tuple[Condition, str]] = []
     for condition, value in reversed(rules):
