@@ -37,7 +37,7 @@ LEFT_OUT = (
     *("core", "simulation", "browser", "e2e", "test_typing.py"),
     *("attacks/test_server.py", "faults", "power"),
 )
-CHOICE = ("-m", "not e2e", *(f"--ignore=tests/{each}" for each in LEFT_OUT))
+CHOICE = ("-m", "not e2e", *(f"--ignore=tests/{path}" for path in LEFT_OUT))
 
 TOOLS = (
     *("aiosmtpd", "build", "django-constance", "django-waffle", "granian", "gunicorn", "hatchling"),
@@ -76,7 +76,7 @@ def one_node(session: nox.Session) -> None:
     """What a single site does, with the pinned releases."""
     session.install("-c", pinned(session, bool), *bounds(), *TOOLS, "psycopg[binary]")
     quick = ("-m", "not long", "--hypothesis-profile", "quick")
-    paths = (f"tests/{each}" for each in ONE_NODE)
+    paths = (f"tests/{path}" for path in ONE_NODE)
     session.run("python", "-m", "pytest", *quick, *paths, *session.posargs, env={"PYTHONUTF8": "1"})
 
 
@@ -101,8 +101,8 @@ def bounds() -> dict[str, str]:
     """The lower bound of each dependency, those of the extras too."""
     project = nox.project.load_toml("pyproject.toml")["project"]
     extras = project["optional-dependencies"].values()
-    asked = [*project["dependencies"], *(each for extra in extras for each in extra)]
-    return dict(re.match(r"([\w.-]+)>=([\w.]+)", each).groups() for each in asked)
+    asked = [*project["dependencies"], *(requirement for extra in extras for requirement in extra)]
+    return dict(re.match(r"([\w.-]+)>=([\w.]+)", requirement).groups() for requirement in asked)
 
 
 def pinned(session: nox.Session, keep: Callable[[str], bool]) -> str:

@@ -34,8 +34,8 @@ def main() -> None:
             for name, url in rows.items():
                 found[name].append(save(client, url, turn))
         print(f"{'':34} {'queries: show':>14} {'save':>6} {'ms: show':>10} {'save':>8}")
-        for name, each in found.items():
-            print(row(name, each))
+        for name, figures in found.items():
+            print(row(name, figures))
 
 
 def row(name: str, saves: Sequence[tuple[int, float, int, float]]) -> str:

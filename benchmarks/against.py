@@ -65,7 +65,7 @@ def main() -> None:
                 for name in present:
                     pairs[name] += in_turn(present[name], earlier[name], options.rounds)
     for name, found in pairs.items():
-        now, then = (1000 * statistics.median(each) for each in zip(*found, strict=True))
+        now, then = (1000 * statistics.median(timings) for timings in zip(*found, strict=True))
         low, middle, high = statistics.quantiles(a / b for a, b in found)
         print(
             f"{name:26} {now:5.1f} ms, {options.commit} {then:5.1f} ms; "

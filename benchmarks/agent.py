@@ -41,7 +41,7 @@ def answer(request: dict[str, Any]) -> dict[str, object]:
     if "doctor" in request:
         from raft_config.cluster.report.doctor import examine_cluster  # noqa: PLC0415
 
-        return {"findings": [each.as_data() for each in examine_cluster(get_node())]}
+        return {"findings": [finding.as_data() for finding in examine_cluster(get_node())]}
     if "threads" in request:
         return {"rate": changes_per_second(**request)}
     begun_at = time.perf_counter()
@@ -59,7 +59,7 @@ def answer(request: dict[str, Any]) -> dict[str, object]:
         state = node.state
     except RaftConfigError as error:
         return {"error": f"{type(error).__name__}: {error}"}
-    found = {name: [each.text, each.index] for name, each in node.storage.values().items()}
+    found = {name: [stored.text, stored.index] for name, stored in node.storage.values().items()}
     return {
         "index": index if "set" in request else None,
         "value": config.SHOP_NAME,

@@ -78,7 +78,7 @@ def caught_up(commands: Iterator[bytes], *, by_snapshot: bool) -> float:
     timing = RaftSettings(snapshot_entries=never, snapshot_bytes=never, trailing_entries=0)
     leader = network.add(MemoryNode("n0", network, members=["n0"], settings=timing))
     network.run_until(lambda: leader.is_leader)
-    while some := [each for each, _ in zip(commands, range(AT_ONCE), strict=False)]:
+    while some := [command for command, _ in zip(commands, range(AT_ONCE), strict=False)]:
         leader.propose(*some)
     if by_snapshot:
         leader.handle(TakeSnapshot())

@@ -42,7 +42,7 @@ def print_reads(rounds: int) -> None:
     base = times["config.NAME, with conditions"]
     print(f"{'one read':46} {'median':>12} {'ratio':>9}")
     for name, found in times.items():
-        ratio = statistics.median(each / own for each, own in zip(found, base, strict=True))
+        ratio = statistics.median(seconds / own for seconds, own in zip(found, base, strict=True))
         print(f"{name:46} {statistics.median(found):9.0f} ns {ratio:9.2f}")
 
 

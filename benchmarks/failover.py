@@ -45,7 +45,7 @@ def failover(nodes: Nodes, when: str) -> float:
     """Kill the leader, and start it again afterwards; return the seconds until the next one."""
     wait_for(lambda: nodes.leader() is not None and nodes.are_level())
     leader = nodes.wait_for_leader()
-    survivor = next(agent for each, agent in nodes.agents.items() if each != leader)
+    survivor = next(agent for node_id, agent in nodes.agents.items() if node_id != leader)
     survivor.ask(set="before the kill")
     if when != "busy":
         nodes.wait_for_rest()

@@ -90,8 +90,8 @@ class Leader:
         names = [f"n{place}" for place in range(voters + learners)]
         self.peers = names[1:]
         members = initial_configuration(
-            Member(each, incarnation=f"i{each}", voter=place < voters, promote=False)
-            for place, each in enumerate(names)
+            Member(node_id, incarnation=f"i{node_id}", voter=place < voters, promote=False)
+            for place, node_id in enumerate(names)
         )
         known = Progress(log + 1, log, contact_at=NOW)
         state = NodeState(
@@ -154,7 +154,7 @@ class Leader:
 def fill(model: Any, rows: Any) -> None:
     """Store rows, some thousands at a time."""
     made = (model(**row) for row in rows)
-    while some := [each for each, _ in zip(made, range(5000), strict=False)]:
+    while some := [command for command, _ in zip(made, range(5000), strict=False)]:
         model.objects.bulk_create(some)
 
 

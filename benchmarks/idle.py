@@ -66,7 +66,7 @@ def _measure(groups: Mapping[str, int]) -> dict[str, Usage]:
 
 
 def _requests(logs: Path) -> dict[str, int]:
-    return {each.name: len(each.read_bytes().splitlines()) for each in sorted(logs.iterdir())}
+    return {log.name: len(log.read_bytes().splitlines()) for log in sorted(logs.iterdir())}
 
 
 def _show(before: Mapping[str, Usage], after: Mapping[str, Usage], seconds: float) -> None:

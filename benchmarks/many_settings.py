@@ -37,7 +37,7 @@ def main() -> None:
     for place, title in enumerate(("settings", "conditions of each")):
         print(f"{title:24}" + "".join(f"{size[place]:>10,}" for size in SIZES))
     for name in columns[0]:
-        print(f"{name:24}" + "".join(f"{1000 * each[name]:10.0f}" for each in columns), "ms")
+        print(f"{name:24}" + "".join(f"{1000 * column[name]:10.0f}" for column in columns), "ms")
 
 
 def measure(
@@ -72,7 +72,7 @@ def measure(
 
 def exported(name: str, conditions: int) -> dict[str, object]:
     """A changed value as an export has it."""
-    cases = [[f"group is team{each}", f"{name} for {each}"] for each in range(conditions)]
+    cases = [[f"group is team{number}", f"{name} for {number}"] for number in range(conditions)]
     return {"type": "text", "value": f"changed {name}", **({"if": cases} if cases else {})}
 
 

@@ -186,7 +186,7 @@ class Nodes:
     def are_level(self) -> bool:
         """Whether all have applied the same, and all that they have."""
         seen = [agent.ask() for agent in self.agents.values()]
-        return len({each.get(index) for each in seen for index in ("applied", "last")}) == 1
+        return len({status.get(index) for status in seen for index in ("applied", "last")}) == 1
 
     def wait_for_rest(self) -> None:
         """Return when all nodes rest."""
@@ -231,7 +231,7 @@ def running(
         request = clusters.Request(Path(folder), nodes=count, port=free_ports(count + spare))
         planned = clusters.plan(request)
         clusters.save(planned)
-        facts = {each.name: getattr(planned, each.name) for each in fields(planned)}
+        facts = {field.name: getattr(planned, field.name) for field in fields(planned)}
         cluster = MeasuredCluster(**facts, **more)
         prepare(cluster)
         nodes = Nodes(cluster)

@@ -36,7 +36,7 @@ def main() -> None:
 
         median_of(ours), median_of(theirs)
         pairs = [(median_of(ours), median_of(theirs)) for _ in range(options.rounds)]
-    own, other = (statistics.median(each) for each in zip(*pairs, strict=True))
+    own, other = (statistics.median(timings) for timings in zip(*pairs, strict=True))
     ratio = statistics.median(a / b for a, b in pairs)
     print(f"a write: {own:.2f} ms, constance {other:.2f} ms; {ratio:.2f} times as long")
 

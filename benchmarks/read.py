@@ -84,7 +84,7 @@ def print_costs(rounds: int, *, with_redis: bool) -> None:
     base = times["config.NAME"]
     print(f"{'one read':46} {'median':>12} {'ratio':>9}")
     for name, found in times.items():
-        ratio = statistics.median(each / own for each, own in zip(found, base, strict=True))
+        ratio = statistics.median(seconds / own for seconds, own in zip(found, base, strict=True))
         print(f"{name:46} {statistics.median(found):9.0f} ns {ratio:9.2f}")
 
 
@@ -244,7 +244,7 @@ def print_delay(changes: int) -> None:
                 pass
             delays.append((time.perf_counter() - written_at, time.perf_counter() - begun_at))
     for place, name in enumerate(("its return", "its call")):
-        found = sorted(1000 * each[place] for each in delays)
+        found = sorted(1000 * delay[place] for delay in delays)
         print(
             f"from {name} until a view on another node shows the write: "
             f"p50 {statistics.median(found):.1f} ms, p99 {found[int(len(found) * 0.99)]:.1f} ms"

@@ -84,7 +84,7 @@ class World:
         begun_at = self.now
         leader.handle(Propose((encode_command(Command(f"{self.now}", {"A": "1"})),)))
         index = leader.state.last_log_index
-        follower = next(each for each in self.nodes.values() if each is not leader)
+        follower = next(node for node in self.nodes.values() if node is not leader)
         times = {}
         while len(times) < 2:  # noqa: PLR2004 - both of them
             for node in (leader, follower):

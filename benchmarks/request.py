@@ -75,11 +75,12 @@ def main() -> None:
         (project.folder / "mysite/urls.py").write_text(URLS)
         project.run(WITH_APP, "manage.py", "migrate", "-v0")
         both = [
-            stack.enter_context(project.start(each, "-c", SERVE)) for each in (WITHOUT, WITH_APP)
+            stack.enter_context(project.start(variant, "-c", SERVE))
+            for variant in (WITHOUT, WITH_APP)
         ]
         for name, (value, cookie) in CASES.items():
             project.run(WITH_APP, "-c", SET % value)
-            compare(name, [(each, "/") for each in both], cookie, options)
+            compare(name, [(process, "/") for process in both], cookie, options)
         pages = [(both[0], "/"), (both[0], "/user")]
         compare(
             "without the app, a page that asks for the user, as a share must", pages, "", options
@@ -92,7 +93,7 @@ def compare(name: str, pages: list[Page], cookie: str, options: argparse.Namespa
         [serve(*page, options.requests, cookie) for page in pages]
         for _ in range(1 + options.rounds)
     ]
-    plain, other = (1e6 * statistics.median(each) for each in zip(*pairs, strict=True))
+    plain, other = (1e6 * statistics.median(timings) for timings in zip(*pairs, strict=True))
     ratio = statistics.median(second / first for first, second in pairs)
     print(f"{name}: {other:.0f} µs against {plain:.0f} µs; {ratio:.2f} times as much")
 

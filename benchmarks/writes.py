@@ -34,10 +34,10 @@ def main() -> None:
             {name: times(write, options.writes) for name, write in writers.items()}
             for _ in range(options.rounds)
         ]
-    medians = [{name: statistics.median(taken) for name, taken in each.items()} for each in found]
+    medians = [{name: statistics.median(taken) for name, taken in run.items()} for run in found]
     for name in writers:
-        taken = sorted(seconds for each in found for seconds in each[name])
-        ratio = statistics.median(each[name] / each["etcd"] for each in medians)
+        taken = sorted(seconds for run in found for seconds in run[name])
+        ratio = statistics.median(run[name] / run["etcd"] for run in medians)
         print(
             f"{name:18}  fastest tenth {1000 * taken[len(taken) // 10]:5.1f} ms, "
             f"median {1000 * statistics.median(taken):5.1f} ms; {ratio:.2f} times etcd"
@@ -47,10 +47,10 @@ def main() -> None:
 def writers_of(theirs: etcd.Etcd, nodes: Nodes) -> dict[str, Callable[[int], object]]:
     """Return what makes one change, by what is measured."""
     leader = nodes.wait_for_leader()
-    follower = next(each for each in nodes.agents if each != leader)
+    follower = next(node_id for node_id in nodes.agents if node_id != leader)
     at_etcd = Client(theirs.urls[theirs.leader() or 0])
     at_leader, at_follower = (
-        Client(nodes.cluster.node(each).site_url) for each in (leader, follower)
+        Client(nodes.cluster.node(node_id).site_url) for node_id in (leader, follower)
     )
     return {
         "etcd": lambda n: etcd.put(at_etcd, f"value {n}"),

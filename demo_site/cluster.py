@@ -116,8 +116,8 @@ class Cluster:
             "JOIN": node.join,
             "PEERS": ""
             if node.join
-            else ",".join(f"{each.node_id}={each.raft_url}" for each in founders),
-            "SITES": ",".join(f"{each.node_id}={each.site_url}" for each in self.nodes),
+            else ",".join(f"{peer.node_id}={peer.raft_url}" for peer in founders),
+            "SITES": ",".join(f"{peer.node_id}={peer.site_url}" for peer in self.nodes),
         }
 
 

@@ -137,11 +137,12 @@ class Supervisor:
             if len(self.children) < 2 * len(self.cluster.nodes):
                 raise DemoError(f"A process ended at its start.\n{self._log_tails()}")
             statuses = self._statuses()
-            leaders = {each.get("leader_id") for each in statuses.values()}
+            leaders = {status.get("leader_id") for status in statuses.values()}
             if len(leaders) == 1 and None not in leaders:
                 return statuses[str(leaders.pop())]
             line = "Waiting for a leader: " + ", ".join(
-                f"{node_id} {each.get('role', 'starting')}" for node_id, each in statuses.items()
+                f"{node_id} {status.get('role', 'starting')}"
+                for node_id, status in statuses.items()
             )
             if line != shown:
                 self.say(line)
@@ -167,7 +168,7 @@ class Supervisor:
         # The command waits only for the leader. The others learn of the commit a moment later.
         deadline = time.monotonic() + LEADER_SECONDS
         while not self.stopping and time.monotonic() < deadline:
-            if all(each.get("changed") for each in self._statuses().values()):
+            if all(status.get("changed") for status in self._statuses().values()):
                 return
             time.sleep(SUPERVISOR_POLL_SECONDS)
 

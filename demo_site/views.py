@@ -73,11 +73,11 @@ def _shop(request: HttpRequest, shown: Sequence[Article], **more: Any) -> HttpRe
     stock = StockItem.objects.in_bulk()
     goods = [
         replace(
-            each,
-            reduced=round(each.price * factor, 2) if factor else None,
-            left=stock.get(each.name, StockItem()).left,
+            product,
+            reduced=round(product.price * factor, 2) if factor else None,
+            left=stock.get(product.name, StockItem()).left,
         )
-        for each in shown
+        for product in shown
     ]
     return render(request, "demo_site/home.html", {"goods": goods, **more, **_node()})
 
@@ -86,7 +86,7 @@ def _shop(request: HttpRequest, shown: Sequence[Article], **more: Any) -> HttpRe
 def buy(request: HttpRequest) -> HttpResponse:
     """Sell one of an article, if the cluster has one left."""
     article = request.POST.get("article", "")
-    if article not in {each.name for each in GOODS}:
+    if article not in {product.name for product in GOODS}:
         raise Http404
     try:
         left = replicate("stock", {"article": article, "count": 1})

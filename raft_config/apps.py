@@ -116,7 +116,7 @@ def _note_served_from_now_on() -> None:
 @cache
 def _is_web_server(handler: Any) -> bool:
     """False for the test client."""
-    names = {each.__name__ for each in getattr(handler, "__mro__", ())}
+    names = {base.__name__ for base in getattr(handler, "__mro__", ())}
     return bool(names & {"WSGIHandler", "ASGIHandler"})
 
 

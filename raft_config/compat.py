@@ -61,14 +61,14 @@ def settings_at_start() -> SimpleNamespace:
     given = getattr(settings, "RAFT_CONFIG", None)
     return SimpleNamespace(
         raft_config=dict(given) if isinstance(given, Mapping) else {},
-        databases={alias: each.get("NAME") for alias, each in settings.DATABASES.items()},
+        databases={alias: database.get("NAME") for alias, database in settings.DATABASES.items()},
     )
 
 
 def is_in_own_atomic_block(alias: str) -> bool:
     """Whether a transaction is open, other than those that `TestCase` puts around a test."""
     blocks = connections[alias].atomic_blocks
-    return not all(getattr(each, "_from_testcase", False) for each in blocks)
+    return not all(getattr(block, "_from_testcase", False) for block in blocks)
 
 
 @contextmanager

@@ -33,7 +33,7 @@ from .node import instruments
 from .node.node import get_node
 from .storage.write_faults import require_readable
 
-ROLES: Final = tuple(each.name for each in (Follower, PreCandidate, Candidate, Leader))
+ROLES: Final = tuple(role.name for role in (Follower, PreCandidate, Candidate, Leader))
 
 HAS_LEADER: Final = "1 while this node knows a leader."
 
@@ -91,9 +91,9 @@ class Collector:
             yield GaugeMetricFamily(name, text, value=value)
         for name, (text, attribute) in MEMBER_GAUGES.items():
             family = GaugeMetricFamily(name, text, labels=["peer"])
-            for each in here.members:
-                if not each.is_self and (value := getattr(each, attribute)) is not None:
-                    family.add_metric([each.node_id], float(value))
+            for member in here.members:
+                if not member.is_self and (value := getattr(member, attribute)) is not None:
+                    family.add_metric([member.node_id], float(value))
             yield family
         is_muted, failing = notification_gauges(get_node())
         text = "1 while this node sends no notifications, because its database may be a copy."
@@ -125,10 +125,10 @@ def _derived(here: ClusterStatus) -> Iterator[tuple[str, str, float]]:
         "How late a scheduled change is.",
         max(0.0, -(here.next_change_in_seconds or 0.0)),
     )
-    voters = [each for each in here.members if each.is_voter]
+    voters = [member for member in here.members if member.is_voter]
     yield "raft_config_voters", "Number of voters in the cluster.", len(voters)
     if here.role == Leader.name:
-        up = sum(bool(each.is_up) for each in voters)
+        up = sum(bool(member.is_up) for member in voters)
         yield "raft_config_voters_up", "On the leader: voters that answer.", up
 
 
@@ -161,9 +161,9 @@ class _ProcessMetrics:
 
         # The project's own metrics are in the same directory. Our readers may not be allowed to
         # see them.
-        names = {each.name for each in own}
+        names = {family.name for family in own}
         shared: Any = multiprocess.MultiProcessCollector(None)  # type: ignore[no-untyped-call]
-        yield from (each for each in shared.collect() if each.name in names)
+        yield from (family for family in shared.collect() if family.name in names)
 
 
 def registry() -> Any:

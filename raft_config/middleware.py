@@ -200,7 +200,7 @@ def node_urls(get_response: Callable[[HttpRequest], Any]) -> Callable[[HttpReque
     base, urlconf = urlsplit(config.url).path, "raft_config.urls"
     views: dict[str, Callable[[HttpRequest], Any]] = {
         base + path: resolve(path, urlconf).func
-        for path in (f"/{each.pattern}" for each in import_module(urlconf).urlpatterns)
+        for path in (f"/{route.pattern}" for route in import_module(urlconf).urlpatterns)
         if path.startswith(("/rpc/", "/health/"))
     }
 

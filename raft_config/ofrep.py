@@ -92,7 +92,7 @@ class EvaluationView(VisitorView):
         if not isinstance(context, dict):
             raise InvalidContext('Send a body like {"context": {"targetingKey": "ada"}}.')
         self.claimed = {
-            name: each for name, each in lower_names(context).items() if each is not None
+            name: value for name, value in lower_names(context).items() if value is not None
         }
         self.targeting_key = self.claimed.pop(TARGETING_KEY, "")
         if not isinstance(self.targeting_key, str):
@@ -113,7 +113,7 @@ class EvaluationView(VisitorView):
         ]
         with pinned(newest=True) as loaded:
             flags = [self._flag(name, loaded.conditional.get(name)) for name in names]
-        errors = [each for each in flags if "errorCode" in each]
+        errors = [flag for flag in flags if "errorCode" in flag]
         if key is not None and not flags:
             details = f"There is no setting {key}, or you may not see it."
             missing = {"key": key, "errorCode": "FLAG_NOT_FOUND", "errorDetails": details}

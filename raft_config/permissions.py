@@ -117,7 +117,7 @@ def sees_users(user: Any) -> bool:
     """Whether the admin would show this user the other users."""
     users = get_user_model()._meta  # noqa: SLF001 - Django's own API
     codenames = (get_permission_codename(action, users) for action in (VIEW, CHANGE))
-    return any(user.has_perm(f"{users.app_label}.{each}") for each in codenames)
+    return any(user.has_perm(f"{users.app_label}.{codename}") for codename in codenames)
 
 
 def operates(user: Any) -> bool:

@@ -255,7 +255,9 @@ def beat_schedule(*node_ids: str) -> dict[str, dict[str, Any]]:
     If there is only one beat for several nodes, give it the ids of all of them.
     """
     seconds = seconds_between_beats()
-    names = {f"raft_config.tick.{each}": each for each in node_ids} or {"raft_config.tick": ""}
+    names = {f"raft_config.tick.{node_id}": node_id for node_id in node_ids} or {
+        "raft_config.tick": ""
+    }
     return {
         name: {
             "task": "raft_config.tick",

@@ -72,8 +72,8 @@ def _wrapper(function: Callable[..., Any], override: override_config) -> Callabl
     async def run_async_generator(*args: Any, **options: Any) -> AsyncIterator[Any]:
         with override:
             async with aclosing(function(*args, **options)) as found:
-                async for each in found:
-                    yield each
+                async for value in found:
+                    yield value
 
     def run_generator(*args: Any, **options: Any) -> Generator[Any, Any, Any]:
         with override:
@@ -111,10 +111,10 @@ def _decorate_class(decorated: type, override: override_config) -> None:
 
 def _enter_all(decorated: type, cls: type) -> ExitStack:
     """Enter the overrides of `cls` and its bases, if `decorated` is the first that has any."""
-    marked = [each for each in cls.__mro__ if _OVERRIDES in vars(each)]
+    marked = [base for base in cls.__mro__ if _OVERRIDES in vars(base)]
     with ExitStack() as stack:
-        for each in reversed(marked if decorated is marked[0] else []):
-            for override in vars(each)[_OVERRIDES]:
+        for base in reversed(marked if decorated is marked[0] else []):
+            for override in vars(base)[_OVERRIDES]:
                 stack.enter_context(override)
         return stack.pop_all()
 

@@ -103,7 +103,7 @@ class RunningRequests:
     def __init__(self, monotonic: Callable[[], float] = time.monotonic) -> None:
         self._monotonic = monotonic
         self._begun_at: dict[str, list[float]] = {
-            each: [] for each in ("raft", "fetch", "ping", "describe")
+            endpoint: [] for endpoint in ("raft", "fetch", "ping", "describe")
         }
         """The kinds that nodes repeat by themselves, and that wait for no other node."""
 

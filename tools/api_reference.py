@@ -39,4 +39,4 @@ def _fields() -> Iterator[tuple[str, str, Any]]:
             # The body of an import is a file, which docs/cli.md describes.
             for part in ("query",) if route.name == "import" else ("query", "body"):
                 if serializer := getattr(handler, part, None):
-                    yield from ((request, *each) for each in serializer().fields.items())
+                    yield from ((request, *field) for field in serializer().fields.items())

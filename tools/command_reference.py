@@ -15,7 +15,7 @@ from django.core.management import BaseCommand, load_command_class
 
 COMMANDS = Path(__file__).resolve().parent.parent / "raft_config" / "management" / "commands"
 EXAMPLES: Final = Path(__file__).with_name("command_examples.txt")
-OF_DJANGO: Final = {each.dest for each in BaseCommand().create_parser("", "")._actions}  # noqa: SLF001
+OF_DJANGO: Final = {action.dest for action in BaseCommand().create_parser("", "")._actions}  # noqa: SLF001
 COMMON: Final = 5
 """An option that so many commands have is explained once, in a table of its own."""
 
@@ -28,9 +28,11 @@ def commands() -> str:
     common = _common(rows)
     lines = []
     for name, does, options in rows:
-        usage = " ".join([name, *(_usage(each) for each in options if not each.option_strings)])
-        own = [each for each in options if each.help and each.help not in common]
-        explained = "<br>".join(f"`{_usage(each)}`: {each.help}" for each in own)
+        usage = " ".join(
+            [name, *(_usage(action) for action in options if not action.option_strings)]
+        )
+        own = [action for action in options if action.help and action.help not in common]
+        explained = "<br>".join(f"`{_usage(action)}`: {action.help}" for action in own)
         explained = explained.replace("%%", "%")  # as argparse prints it
         lines.append(f"| `{usage}` | {does}<br>Example: `{_example(name)}` | {explained} |")
     return "\n".join(["| command | what it does | arguments |", "|---|---|---|", *lines])
@@ -51,7 +53,7 @@ def common_options() -> str:
     rows = list(_rows())
     lines = []
     for meaning, option in _common(rows).items():
-        having = [name for name, _, own in rows if any(each.help == meaning for each in own)]
+        having = [name for name, _, own in rows if any(action.help == meaning for action in own)]
         lacking = [name for name, _, _ in rows if name not in having]
         shorter = min(having, lacking, key=len)
         names = ", ".join(f"`{name.removeprefix('raft_config ')}`" for name in shorter)
@@ -62,9 +64,11 @@ def common_options() -> str:
 
 def _common(rows: list[Row]) -> dict[str, argparse.Action]:
     """By their help, because one name may have two meanings, as `--user` has."""
-    options = [each for _, _, own in rows for each in own if each.option_strings]
-    count = Counter(each.help for each in options)
-    return {each.help: each for each in options if each.help and count[each.help] >= COMMON}
+    options = [action for _, _, own in rows for action in own if action.option_strings]
+    count = Counter(action.help for action in options)
+    return {
+        action.help: action for action in options if action.help and count[action.help] >= COMMON
+    }
 
 
 def _rows() -> Iterator[Row]:
@@ -73,16 +77,16 @@ def _rows() -> Iterator[Row]:
     for path in sorted(COMMANDS.glob("[a-z]*.py")):
         command = load_command_class("raft_config", path.stem)
         parser = command.create_parser("manage.py", path.stem)
-        own = [each for each in parser._actions if each.dest not in OF_DJANGO]  # noqa: SLF001
-        groups = [each for each in own if isinstance(each, argparse._SubParsersAction)]  # noqa: SLF001
+        own = [action for action in parser._actions if action.dest not in OF_DJANGO]  # noqa: SLF001
+        groups = [action for action in own if isinstance(action, argparse._SubParsersAction)]  # noqa: SLF001
         if not groups:
             yield path.stem, command.help, own
         for group in groups:
             for choice in group._choices_actions:  # noqa: SLF001
                 options = [
-                    each
-                    for each in group.choices[choice.dest]._actions  # noqa: SLF001
-                    if each.dest not in OF_DJANGO
+                    action
+                    for action in group.choices[choice.dest]._actions  # noqa: SLF001
+                    if action.dest not in OF_DJANGO
                 ]
                 yield f"{path.stem} {choice.dest}", str(choice.help), options
 

@@ -71,7 +71,11 @@ def _in_python(source: str) -> Iterator[Text]:
             continue
         name = getattr(node.func, "id", "")
         wanted = 1 if name in SINGLE else 2 if name in PLURAL else 0
-        words = [str(each.value) for each in node.args[:wanted] if isinstance(each, ast.Constant)]
+        words = [
+            str(argument.value)
+            for argument in node.args[:wanted]
+            if isinstance(argument, ast.Constant)
+        ]
         if wanted and len(words) == wanted:
             yield Text(*words)
 
@@ -101,7 +105,7 @@ def update(language: str) -> None:
     """Add new texts, remove unused ones, and compile."""
     old = {Text(entry.msgid, entry.msgid_plural): entry for entry in load(language)}
     wanted = texts()
-    unused = {each.one: entry for each, entry in old.items() if each not in wanted}
+    unused = {message.one: entry for message, entry in old.items() if message not in wanted}
     new = polib.POFile(wrapwidth=100)
     new.metadata = {
         "Project-Id-Version": "raft_config",
@@ -156,7 +160,7 @@ def problems(language: str) -> Iterator[str]:
 
 
 def _problems_of(entry: polib.POEntry) -> Iterator[str]:
-    wanted = {frozenset(PLACEHOLDER.findall(each)) for each in (entry.msgid, entry.msgid_plural)}
+    wanted = {frozenset(PLACEHOLDER.findall(text)) for text in (entry.msgid, entry.msgid_plural)}
     for given in entry.msgstr_plural.values() if entry.msgid_plural else [entry.msgstr]:
         if frozenset(PLACEHOLDER.findall(given)) not in wanted:
             yield f"other placeholders: {entry.msgid!r} -> {given!r}"

@@ -54,9 +54,9 @@ def _text_of(node: ast.AST) -> str:
     if isinstance(node, ast.Call):  # marked for translation
         return _text_of(node.args[0])
     parts = node.values if isinstance(node, ast.JoinedStr) else [node]
-    values = [each.value if isinstance(each, ast.Constant) else "…" for each in parts]
+    values = [part.value if isinstance(part, ast.Constant) else "…" for part in parts]
     text = "".join(
-        each.decode("latin-1") if isinstance(each, bytes) else str(each) for each in values
+        value.decode("latin-1") if isinstance(value, bytes) else str(value) for value in values
     )
     return " ".join(PLACEHOLDER.sub("…", text).replace("%%", "%").split())
 
@@ -68,8 +68,8 @@ def findings() -> str:
     """An entry for each finding, from its texts and the string below it."""
     entries = []
     remedies: dict[str, str] = {}
-    files = (PACKAGE / FINDINGS / f"{each}.py" for each in SUBJECTS.split())
-    bodies = ([*ast.parse(each.read_text("utf-8")).body, ast.Pass()] for each in files)
+    files = (PACKAGE / FINDINGS / f"{subject}.py" for subject in SUBJECTS.split())
+    bodies = ([*ast.parse(path.read_text("utf-8")).body, ast.Pass()] for path in files)
     for node, below in pairwise(chain.from_iterable(bodies)):
         if not isinstance(node, ast.AnnAssign) or not (call := _finding_in(node)):
             continue

@@ -41,15 +41,15 @@ def keys(path: Path, name: str) -> str:
         return re.sub(r"`(\w+)`", lambda m: m[0].upper() if m[1] in rows else m[0], said)
 
     lines = [
-        f"| `{each.upper()}` | {default} | {shown(said)} |"
-        for each, (default, said) in rows.items()
+        f"| `{option.upper()}` | {default} | {shown(said)} |"
+        for option, (default, said) in rows.items()
     ]
     return "\n".join(["| key | default | meaning |", "|---|---|---|", *lines])
 
 
 def _fields(path: Path, name: str) -> Iterator[tuple[str, str, str]]:
     found = ast.parse(path.read_text("utf-8")).body
-    (body,) = (each.body for each in found if isinstance(each, ast.ClassDef) and each.name == name)
+    (body,) = (node.body for node in found if isinstance(node, ast.ClassDef) and node.name == name)
     for field, below in zip(body, [*body[1:], ast.Pass()], strict=True):
         if isinstance(field, ast.AnnAssign) and isinstance(field.target, ast.Name):
             said = getattr(getattr(below, "value", None), "value", "")

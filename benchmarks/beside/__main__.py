@@ -69,7 +69,7 @@ class Measured:
         """Linearizable ones, and how soon another node shows a change."""
         client, leader = self.etcd_client(), self.ours.wait_for_leader()
         site = self.site(leader)
-        other = self.site(next(each for each in self.ours.agents if each != leader))
+        other = self.site(next(node_id for node_id in self.ours.agents if node_id != leader))
 
         def show_elsewhere(number: int) -> None:
             value = b"seen %d" % number
@@ -86,7 +86,9 @@ class Measured:
     def failover(self) -> Round:
         """Do kill -9 of both leaders, one after the other."""
         leader = self.ours.wait_for_leader()
-        survivor = self.ours.agents[next(each for each in self.ours.agents if each != leader)]
+        survivor = self.ours.agents[
+            next(node_id for node_id in self.ours.agents if node_id != leader)
+        ]
         self.ours.kill(leader)
         begun_at = time.perf_counter()
         survivor.ask(set="after the kill")
@@ -107,7 +109,7 @@ def show(found: list[Round]) -> None:
     """Print a table of the medians and of all rounds."""
     print("\n| what | median | all rounds |\n|---|---|---|")
     for name in found[0]:
-        values = [each[name] for each in found]
+        values = [run[name] for run in found]
         print(f"| {name} | {short(statistics.median(values))} | {', '.join(map(short, values))} |")
     sys.stdout.flush()
 
@@ -145,7 +147,7 @@ def main() -> None:
     show(found)
     print()
     for name, our, their in RATIOS:
-        ratio = statistics.median(each[our] / each[their] for each in found)
+        ratio = statistics.median(run[our] / run[their] for run in found)
         print(f"{name}: {ratio:.2f} of etcd's")
 
 

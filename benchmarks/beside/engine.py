@@ -68,7 +68,7 @@ def main() -> None:
         found = [measure(nodes, theirs, options) for _ in range(options.rounds)]
     show(found)
     for ours, their in (("a change p50", "etcd put p50"), ("64 clients/s", "etcd 64 clients/s")):
-        ratio = statistics.median(each[ours] / each[their] for each in found)
+        ratio = statistics.median(run[ours] / run[their] for run in found)
         print(f"{ours} / {their}: {ratio:.2f}")
 
 

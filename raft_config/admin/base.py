@@ -97,7 +97,7 @@ class PageAdmin:
         request.current_app = self.admin_site.name
         typed = list(sealed(fields_of(request.POST), all_values=request.user.is_anonymous))
         if not fits(typed):
-            rest = [each for each in fields_of(request.POST) if not is_upload(each[1])]
+            rest = [field for field in fields_of(request.POST) if not is_upload(field[1])]
             typed = list(sealed(rest, all_values=request.user.is_anonymous))
             problem = lost_files(problem)
         continuation = Continuation(request)

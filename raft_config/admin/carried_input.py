@@ -100,7 +100,7 @@ def is_upload(text: str) -> bool:
 
 def take_uploads(request: HttpRequest) -> None:
     """Put an upload in the place of the text that its field sends beside it (see FileWidget)."""
-    uploads = {name: each for name, each in request.FILES.items() if name in request.POST}
+    uploads = {name: upload for name, upload in request.FILES.items() if name in request.POST}
     if not uploads:
         return
     posted = request.POST.copy()

@@ -55,7 +55,7 @@ class ChangePreview:
         differences, self.consequences = self.plan.effects(user, WORDING, Present(stored))
         if any(period) and (problem := missing_driver()):
             self.consequences.append(Consequence(ConsequenceKind.NOT_ON_TIME, "", problem))
-        self.texts = {each.name: each.new for each in differences}
+        self.texts = {difference.name: difference.new for difference in differences}
         """The new stored texts by name, None for a reset."""
         self.replaced = {
             name: old if old and declared()[name].can_decode(old) else None

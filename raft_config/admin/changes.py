@@ -217,15 +217,15 @@ def made_rows(found: Iterable[records.Change], user: Any) -> Iterator[ChangeRow]
             "made",
             index,
             author_of(changes[0].note),
-            [step_of(each.name, each.old, each.new) for each in changes[:MAX_STEPS]],
-            any(each.name in changeable for each in changes),
+            [step_of(change.name, change.old, change.new) for change in changes[:MAX_STEPS]],
+            any(change.name in changeable for change in changes),
             more=len(changes[MAX_STEPS:]),
         )
 
 
 def planning_rows(plans: Iterable[Plan], user: Any) -> Iterator[ChangeRow]:
     """One row for each entry that scheduled a change or cancelled one."""
-    pending = {each.schedule_id: each.values for each in records.scheduled()}
+    pending = {schedule.schedule_id: schedule.values for schedule in records.scheduled()}
     for plan in plans:
         yield ChangeRow(
             "cancelled" if plan.is_cancelled else "planned",
@@ -242,19 +242,19 @@ def planning_rows(plans: Iterable[Plan], user: Any) -> Iterator[ChangeRow]:
 def scheduled_rows(stored: Mapping[str, Value], user: Any) -> Iterator[ChangeRow]:
     """What the scheduled changes will do to these values, the next one first."""
     visible = permissions.visible_names(user)
-    for each in forecast(stored, records.scheduled(), get_node().clock()):
-        scheduled = each.scheduled
-        names = sorted(name for name in each.texts if visible is None or name in visible)
+    for firing in forecast(stored, records.scheduled(), get_node().clock()):
+        scheduled = firing.scheduled
+        names = sorted(name for name in firing.texts if visible is None or name in visible)
         if names:
             yield ChangeRow(
-                "expiry" if each.is_end else "planned",
+                "expiry" if firing.is_end else "planned",
                 scheduled.schedule_id,
                 author_of(scheduled.note),
-                [coming_step(name, *each.texts[name]) for name in names],
+                [coming_step(name, *firing.texts[name]) for name in names],
                 permissions.may_change_all(user, scheduled.values),
                 moment(scheduled.apply_at),
                 moment(scheduled.expires_at),
-                each.is_pending,
+                firing.is_pending,
             )
 
 
@@ -262,7 +262,9 @@ def stored_values() -> dict[str, Value]:
     """The stored values by the current names of their settings."""
     stored = get_node().storage.values()
     former = {name: stored_name_of(name, stored) for name in present_names().values()}
-    return stored | {name: stored[each] for name, each in former.items() if each is not None}
+    return stored | {
+        name: stored[old_name] for name, old_name in former.items() if old_name is not None
+    }
 
 
 def author_of(note: Note) -> Author:

@@ -52,7 +52,9 @@ def truncated(text: str, length: int) -> str:
 
 def isolated(text: str) -> str:
     """Keep right-to-left text from reordering its surroundings, as <bdi> does in HTML."""
-    is_right_to_left = any(bidirectional(each) in ("R", "AL", "RLO", "RLE") for each in text)
+    is_right_to_left = any(
+        bidirectional(character) in ("R", "AL", "RLO", "RLE") for character in text
+    )
     return (
         f"\N{FIRST STRONG ISOLATE}{text}\N{POP DIRECTIONAL ISOLATE}" if is_right_to_left else text
     )

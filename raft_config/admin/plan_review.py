@@ -87,8 +87,8 @@ class PlanReview(SavingView):
                 plan.from_environment, _("An environment variable of this node sets it.")
             ),
             **{
-                name: _("What was stored then %s.") % localized_message(each.problem)
-                for name, each in plan.unreadable.items()
+                name: _("What was stored then %s.") % localized_message(value.problem)
+                for name, value in plan.unreadable.items()
             },
             **dict.fromkeys(plan.unknown, _("There is no such setting.")),
         }

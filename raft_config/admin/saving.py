@@ -90,7 +90,9 @@ class SavingView:
     def review_of(self, names: Sequence[str]) -> Review | None:
         """None unless one of these settings is declared with `review` or `approval`."""
         settings = filter(None, map(setting_of, names))
-        if not (self.asks_for_reason and any(each.review or each.approval for each in settings)):
+        if not (
+            self.asks_for_reason and any(setting.review or setting.approval for setting in settings)
+        ):
             return None
         waiting = gate.needing_approval(names)
         return Review(waiting, bool(waiting) and permissions.may_skip_approval(self.request.user))

@@ -68,7 +68,9 @@ def cluster_problem() -> Finding | None:
     if here.is_ready and not here.warnings:
         return None
     found = overview.read(trial=False)
-    wrong = (each for each in (found.summary, *found.findings) if each.level is not Level.OK)
+    wrong = (
+        finding for finding in (found.summary, *found.findings) if finding.level is not Level.OK
+    )
     return next(wrong, None)
 
 

@@ -327,7 +327,7 @@ class CountsSerializer(Serializer):
 class RolloutSerializer(Serializer):
     name = s.CharField()
     value = s.JSONField(allow_null=True)
-    state = s.CharField(help_text=", ".join(f"`{each}`" for each in STATES))
+    state = s.CharField(help_text=", ".join(f"`{state}`" for state in STATES))
     index = s.IntegerField()
     steps = StepSerializer(many=True)
     step = s.IntegerField(help_text="The one in force, or the last one that was; from 1.")

@@ -159,7 +159,9 @@ class SettingsView(APIView):
     def _without_hidden(self, error: ValidationError | InvalidImportError) -> Problem:
         """Leave out what the project's checks say about settings that the user may not see."""
         errors = problems.errors_of(error)
-        visible = {n: each for n, each in errors.items() if n not in declared() or self.may_view(n)}
+        visible = {
+            n: problem for n, problem in errors.items() if n not in declared() or self.may_view(n)
+        }
         if len(visible) < len(errors):
             hidden = _("It conflicts with a setting that you may not see.")
             visible[""] = [*visible.get("", ()), hidden]

@@ -35,7 +35,7 @@ def etag(shown: Any, index: int | None = None) -> str:
 def respond(request: HttpRequest, data: Any, tag: str) -> Response:
     """Answer with the data, or 304 if the client has it (If-None-Match, RFC 9110 §13.1.2)."""
     given = parse_etags(request.headers.get("If-None-Match", ""))
-    if given == ["*"] or tag in {each.removeprefix("W/") for each in given}:
+    if given == ["*"] or tag in {etag.removeprefix("W/") for etag in given}:
         return Response(status=HTTPStatus.NOT_MODIFIED, headers={"ETag": tag})
     return Response(data, headers={"ETag": tag})
 
@@ -49,8 +49,8 @@ def required_indexes(request: HttpRequest) -> Sequence[int] | None:
     header = request.headers.get("If-Match")
     if header is None or header.strip() == "*":
         return None
-    found = [match[1] for each in parse_etags(header) if (match := _INDEX.fullmatch(each))]
-    indexes = [int(each) for each in found if int(each) <= MAX_INDEX]
+    found = [match[1] for etag in parse_etags(header) if (match := _INDEX.fullmatch(etag))]
+    indexes = [int(digits) for digits in found if int(digits) <= MAX_INDEX]
     if not indexes:
         detail = _('Send an ETag of this API in If-Match, like "57", or *.')
         raise Problem(412, "precondition_failed", detail)

@@ -23,7 +23,7 @@ class Serializer(s.Serializer[Any]):
 
     def get_fields(self) -> dict[str, Any]:
         """A name that Python or Django REST framework reserves is declared as `if_`."""
-        return {name.removesuffix("_"): each for name, each in super().get_fields().items()}
+        return {name.removesuffix("_"): field for name, field in super().get_fields().items()}
 
 
 class StrictSerializer(Serializer):

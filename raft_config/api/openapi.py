@@ -121,7 +121,10 @@ def operation(
         text, statuses = HEADERS.get(header, ("", ()))
         usual = READ if handler.__name__ == "get" else (*WRITE, *(BODY if body else ()))
         responses: dict[Any, Any] = {(200, media_type): answer}
-        if any(each and issubclass(each, inputs.RequestNoteSerializer) for each in (body, query)):
+        if any(
+            serializer and issubclass(serializer, inputs.RequestNoteSerializer)
+            for serializer in (body, query)
+        ):
             responses[202, media_type] = answers.ScheduledSerializer
         for status in sorted({*usual, *problems, *statuses}):
             if status == HTTPStatus.NOT_MODIFIED:

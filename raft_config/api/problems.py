@@ -70,9 +70,11 @@ def invalid(errors: Mapping[str, Any]) -> Problem:
 def _sentences(found: Any) -> list[str]:
     """Flatten the errors of Django REST framework, which are nested like the value."""
     if isinstance(found, Mapping):
-        return [f"{key}: {each}" for key, inner in found.items() for each in _sentences(inner)]
+        return [
+            f"{key}: {sentence}" for key, inner in found.items() for sentence in _sentences(inner)
+        ]
     if isinstance(found, list | tuple):
-        return [each for inner in found for each in _sentences(inner)]
+        return [sentence for inner in found for sentence in _sentences(inner)]
     return [str(found)]
 
 
@@ -120,7 +122,7 @@ def _problem_of_cluster(error: exceptions.RaftConfigError) -> Problem | None:
     for kind in type(error).__mro__:
         if kind in _CLUSTER_ERRORS:
             status, code, may_succeed = _CLUSTER_ERRORS[kind]
-            facts = {each: getattr(error, each) for each in _FACTS if hasattr(error, each)}
+            facts = {name: getattr(error, name) for name in _FACTS if hasattr(error, name)}
             retry = RETRY_AFTER_SECONDS if may_succeed else None
             return Problem(
                 status, code, localized_message(error), retry_after_seconds=retry, **facts

@@ -24,7 +24,11 @@ class ChangeRequestsView(SettingsView):
     def get(self, request: Request) -> Response:
         """List the open requests about settings that the user may see, oldest first."""
         index, user = latest().version, request.user
-        found = [each for each in requests.open_requests() if requests.visible_names(user, each)]
+        found = [
+            change_request
+            for change_request in requests.open_requests()
+            if requests.visible_names(user, change_request)
+        ]
         data = {"index": index, "change_requests": _rows(user, found)}
         return self.conditional_response(answers.ChangeRequestsSerializer(data).data, index)
 
@@ -63,10 +67,14 @@ def _visible(user: Any, number: int) -> ChangeRequest:
 
 def _rows(user: Any, found: list[ChangeRequest]) -> list[dict[str, Any]]:
     outdated = requests.why_each_outdated(
-        [each for each in found if each.status == RequestStatus.OPEN], user
+        [change_request for change_request in found if change_request.status == RequestStatus.OPEN],
+        user,
     )
     present = Present()
-    return [_row(user, each, outdated.get(each.number, ""), present) for each in found]
+    return [
+        _row(user, change_request, outdated.get(change_request.number, ""), present)
+        for change_request in found
+    ]
 
 
 def _row(user: Any, request: ChangeRequest, outdated: str, present: Present) -> dict[str, Any]:
@@ -85,7 +93,9 @@ def _row(user: Any, request: ChangeRequest, outdated: str, present: Present) -> 
         "cancels": getattr(command, "schedule_id", None),
         **({"replaces": replaces} if (replaces := getattr(command, "replaces", ())) else {}),
         "outdated": outdated or None,
-        "consequences": [each.as_data() for each in effects.consequences] if effects else [],
+        "consequences": [consequence.as_data() for consequence in effects.consequences]
+        if effects
+        else [],
         "can_approve": is_current and requests.may_approve(user, request),
         "answer": request.answer and {"note": request.answer},
     }

@@ -28,7 +28,7 @@ class RolloutView(WritingView):
         """Give the value to the visitors of each step in turn, and then to everybody."""
         self.require_own(name)
         values, warnings = cleaned({name: self.body["value"]}, {})
-        steps = [(each["if"], each["duration"]) for each in self.body["steps"]]
+        steps = [(step["if"], step["duration"]) for step in self.body["steps"]]
         options = {key: self.body[key] for key in self.body.keys() & {"guard", "min_requests"}}
         options["expected_index"] = self.body.get("expected")
         if index := changes.earlier_index(name, **self.note):

@@ -162,7 +162,7 @@ class ExplainView(SettingsView):
             "source": found.source,
             "condition": found.condition or None,
             "reason": str(found),
-            "verdicts": [asdict(each) for each in found.verdicts],
+            "verdicts": [asdict(verdict) for verdict in found.verdicts],
         }
         return Response(data, headers={"Cache-Control": "no-store"})
 

@@ -219,14 +219,14 @@ def cleaned(
             warnings.setdefault(name, []).append(text % shown)
         return value
 
-    for name, each in raw.items():
+    for name, raw_value in raw.items():
         try:
-            values[name] = clean(name, each)
+            values[name] = clean(name, raw_value)
             if name in when:
                 cases = [(case["if"], clean(name, case["value"])) for case in when[name]]
                 values[name] = Conditional(values[name], cases)
         except ValidationError as error:  # noqa: PERF203 - all errors are reported together
-            is_hidden = declared()[name].is_secret and each != MASK
+            is_hidden = declared()[name].is_secret and raw_value != MASK
             errors[name] = [str(problems.INVALID_SECRET)] if is_hidden else error.messages
     if errors:
         raise problems.invalid(errors)

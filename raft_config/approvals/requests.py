@@ -62,8 +62,8 @@ _CLOSED = {
 
 def open_requests() -> list[ChangeRequest]:
     """The requests that wait for an answer, oldest first."""
-    waiting = (each for each in pending() if isinstance(each, ChangeRequest))
-    return sorted(waiting, key=lambda each: each.number)
+    waiting = (request for request in pending() if isinstance(request, ChangeRequest))
+    return sorted(waiting, key=lambda request: request.number)
 
 
 def find_request(number: int) -> ChangeRequest | None:
@@ -122,7 +122,7 @@ def effects_of_request(
 
 def consequences_of(number: int, reader: Any = None, wording: Wording = PLAIN) -> list[Consequence]:
     """The consequences of approving this request; none if it can no longer be approved."""
-    request = next((each for each in open_requests() if each.number == number), None)
+    request = next((request for request in open_requests() if request.number == number), None)
     if request is None or why_outdated(request):
         return []
     return effects_of_request(request, reader, wording).consequences
@@ -180,9 +180,13 @@ def visible_names(user: Any, request: ChangeRequest) -> list[str]:
 
 def waiting_for(user: Any, among: Iterable[ChangeRequest]) -> list[ChangeRequest]:
     """The requests that this user could approve now."""
-    mine = [each for each in among if each.status == RequestStatus.OPEN and may_approve(user, each)]
+    mine = [
+        request
+        for request in among
+        if request.status == RequestStatus.OPEN and may_approve(user, request)
+    ]
     reasons = outdated_among(mine)
-    return [each for each in mine if not reasons[each.number]]
+    return [request for request in mine if not reasons[request.number]]
 
 
 # -- closing

@@ -83,8 +83,12 @@ def look_after(node: Node, now: float, known: dict[str, Rollout]) -> bool:
     looked_at = known | found
     known.clear()
     known.update(found)
-    ids = [each.id for each in looked_at.values()]
-    due = [each for each in ids if tallies.claim(each + COUNTS, now, SUPERVISE_SECONDS)]
+    ids = [rollout.id for rollout in looked_at.values()]
+    due = [
+        rollout_id
+        for rollout_id in ids
+        if tallies.claim(rollout_id + COUNTS, now, SUPERVISE_SECONDS)
+    ]
     batch.store(looked_at.values(), now, due)
     for name, rollout in looked_at.items():
         # This process may not use the stored value, for example in another release of the site.
@@ -181,16 +185,16 @@ def _gathered(node: Node, seen: RolloutStatus, now: float) -> Progress:
     sent = [tally for facts in described for tally in facts.tallies or ()]
     outdated = {facts.node_id for facts in described if facts.tallies is None}
     outdated.update(*(facts.without_tallies for facts in described))
-    known = {each.node_id: each for each in before.others if each.is_for(*step)}
-    fresh = {each.node_id: each for each in sent if each.is_for(*step)}
+    known = {tally.node_id: tally for tally in before.others if tally.is_for(*step)}
+    fresh = {tally.node_id: tally for tally in sent if tally.is_for(*step)}
     # A step waits for the voters and for each node that answers: not for a learner that is down,
     # or a node that was removed. etcd answers for the nodes whose drivers run.
     voters = node.state.configuration.voters
-    awaited = {name for name, each in answers.items() if each.facts or name in voters}
+    awaited = {name for name, answer in answers.items() if answer.facts or name in voters}
     if ETCD in answers and answers[ETCD].facts:
-        awaited = awaited - {ETCD} | {each.node_id for each in sent}
+        awaited = awaited - {ETCD} | {tally.node_id for tally in sent}
     missing = awaited - {*fresh, own.node_id}
-    others = tuple(each for name, each in (known | fresh).items() if name != own.node_id)
+    others = tuple(tally for name, tally in (known | fresh).items() if name != own.node_id)
     total = sum(others, own)
     return replace(
         before,

@@ -58,7 +58,7 @@ def check_settings(**_: Any) -> list[CheckMessage]:
     if (config := base.valid_config()) is None:
         return configuration.errors()
     modules = (configuration, database, queues)
-    return [found for each in modules for found in each.checks.run(config)]
+    return [found for module in modules for found in module.checks.run(config)]
 
 
 @register(TAG)

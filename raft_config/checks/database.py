@@ -197,12 +197,14 @@ def check_tables_are_migrated(config: RaftConfig) -> Iterator[CheckMessage]:
 @checks.add
 def check_state_machines_are_routed(config: RaftConfig) -> Iterator[CheckMessage]:
     """W039: only in the node's database does a command take effect exactly once."""
-    paths = [each for each in config.state_machines.values() if each]
+    paths = [path for path in config.state_machines.values() if path]
     if not paths:
         return
     routed = models_beside_node(config)
-    if lost := [each for each in apps.get_models() if is_replicated(each) and each not in routed]:
-        problem = f"{', '.join(each.__name__ for each in lost)} is not in {entry_name(config)}."
+    if lost := [
+        model for model in apps.get_models() if is_replicated(model) and model not in routed
+    ]:
+        problem = f"{', '.join(model.__name__ for model in lost)} is not in {entry_name(config)}."
         hint = _USE_ROUTER % config.database
     elif not routed and not all(map(_keeps_attributes, paths)):
         problem = (
@@ -226,10 +228,10 @@ def models_beside_node(config: RaftConfig) -> list[type[Model]]:
     """The project's models that are read and written in the node's database."""
     ours = {*apps.get_app_config("raft_config").get_models()}
     return [
-        each
-        for each in apps.get_models()
-        if each not in ours
-        and {router.db_for_read(each), router.db_for_write(each)} == {config.database}
+        model
+        for model in apps.get_models()
+        if model not in ours
+        and {router.db_for_read(model), router.db_for_write(model)} == {config.database}
     ]
 
 

@@ -116,7 +116,7 @@ def check_mysql(config: RaftConfig) -> Iterator[CheckMessage]:
             id="raft_config.E049",
         )
     own_alias = "Or give the node a second alias for the same database (RAFT_CONFIG['DATABASE'])."
-    charsets = {found[f"character_set_{each}"] for each in ("client", "connection", "results")}
+    charsets = {found[f"character_set_{scope}"] for scope in ("client", "connection", "results")}
     if others := charsets - {"utf8mb4"}:
         yield Error(
             f"{entry} talks to its server in {min(others)}, which lacks some characters.",
@@ -188,8 +188,8 @@ def check_peers_are_the_members(config: RaftConfig) -> Iterator[CheckMessage]:
         return
     from ..conf.peers import differences  # noqa: PLC0415 - keeps startup fast
 
-    for each in differences(config, members):
-        yield Warning(each.problem, hint=each.hint, id="raft_config.W036")
+    for difference in differences(config, members):
+        yield Warning(difference.problem, hint=difference.hint, id="raft_config.W036")
 
 
 @checks.add
@@ -201,16 +201,16 @@ def check_state_machines_have_tables(config: RaftConfig) -> Iterator[CheckMessag
 
     connection = connection_of(config)
     tables = connection.introspection.table_names(include_views=True)
-    options = [each._meta for each in models_beside_node(config)]  # noqa: SLF001 - Django's API
-    missing = [each for each in options if each.db_table not in tables]
+    options = [model._meta for model in models_beside_node(config)]  # noqa: SLF001 - Django's API
+    missing = [meta for meta in options if meta.db_table not in tables]
     if not missing:
         return
     loader = MigrationLoader(connection)
-    for app in sorted({each.app_label for each in missing}):
+    for app in sorted({meta.app_label for meta in missing}):
         latest = loader.graph.leaf_nodes(app)
         if not latest or not {*latest} <= loader.applied_migrations.keys():
             continue  # `migrate` runs this check before it makes them
-        names = ", ".join(each.db_table for each in missing if each.app_label == app)
+        names = ", ".join(meta.db_table for meta in missing if meta.app_label == app)
         migrate = f"manage.py migrate --database {config.database}"
         yield Warning(
             f"The migrations of {app} are applied to {entry_name(config)}, but it lacks the "

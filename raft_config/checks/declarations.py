@@ -55,7 +55,9 @@ def check_declared(config: RaftConfig) -> Iterator[CheckMessage]:
     if schema.problems():
         return
     declared = schema.declared()
-    secrets = [n for n, each in declared.items() if each.secret and not each.is_from_environment]
+    secrets = [
+        n for n, setting in declared.items() if setting.secret and not setting.is_from_environment
+    ]
     if secrets and (problem := schema.obstacle()):
         yield Error(
             f"{', '.join(secrets)}: a secret {problem}",
@@ -91,7 +93,9 @@ def check_notify(config: RaftConfig) -> Iterator[CheckMessage]:
     """W047: a target would miss its messages; as an error, this would stop a deployment."""
     for problem in wrong_targets():
         yield Warning(problem, hint="Correct it, or remove it.", id="raft_config.W047")
-    groups = {} if schema.problems() else {each.group_id: 0 for each in schema.declared().values()}
+    groups = (
+        {} if schema.problems() else {setting.group_id: 0 for setting in schema.declared().values()}
+    )
     for target in config.notify:
         for group in sorted({*(target.groups or ())} - groups.keys()) if groups else ():
             text = f"{name_of('NOTIFY')} has the group {group!r}, which has no setting."

@@ -37,7 +37,7 @@ def _peers(text: str) -> dict[str, str]:
 
 
 def _secrets(text: str) -> list[str]:
-    return list(parsers.secrets([each.strip() for each in text.split(",")]))
+    return list(parsers.secrets([part.strip() for part in text.split(",")]))
 
 
 VARIABLES: Final[Mapping[str, tuple[str, Callable[[str], object]]]] = {

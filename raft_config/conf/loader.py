@@ -59,7 +59,7 @@ def apps_of_tenants() -> set[str]:
     """The apps that django-tenants gives tables in the schema of each tenant."""
     public = getattr(settings, "PUBLIC_SCHEMA_NAME", "public")
     types = getattr(settings, "TENANT_TYPES", {})
-    lists = (each.get("APPS", ()) for name, each in types.items() if name != public)
+    lists = (tenant_type.get("APPS", ()) for name, tenant_type in types.items() if name != public)
     return {*getattr(settings, "TENANT_APPS", ())}.union(*lists)
 
 
@@ -80,7 +80,7 @@ def site_languages() -> dict[str, Any]:
 
 
 def has_locale_middleware() -> bool:
-    return any(each.endswith("LocaleMiddleware") for each in settings.MIDDLEWARE)
+    return any(path.endswith("LocaleMiddleware") for path in settings.MIDDLEWARE)
 
 
 def _raw() -> object:

@@ -195,9 +195,9 @@ class RaftConfig:
         return f"raft.{self.node_id}"
 
 
-TIMING_KEYS: Final = {each.name.upper(): each.name for each in fields(RaftSettings)}
+TIMING_KEYS: Final = {option.name.upper(): option.name for option in fields(RaftSettings)}
 KEYS: Final = (
-    *(each.name.upper() for each in fields(RaftConfig) if each.name != "timing"),
+    *(option.name.upper() for option in fields(RaftConfig) if option.name != "timing"),
     *TIMING_KEYS,
 )
 """Everything that RAFT_CONFIG may contain."""

@@ -46,8 +46,8 @@ class WrongValueError(Exception):
 
 def did_you_mean(name: str, known: Mapping[str, object] | tuple[str, ...]) -> str:
     """A hint for an unknown name: the closest known one, or all if there are only a few."""
-    found = difflib.get_close_matches(name.upper(), [each.upper() for each in known], n=1)
-    near = next((each for each in known if found and each.upper() == found[0]), None)
+    found = difflib.get_close_matches(name.upper(), [candidate.upper() for candidate in known], n=1)
+    near = next((candidate for candidate in known if found and candidate.upper() == found[0]), None)
     if near:
         return f"Did you mean {near!r}?"
     if not known:
@@ -158,7 +158,7 @@ MAKE_KEY: Final = (
 
 def secrets(value: object) -> tuple[str, ...]:
     # No message repeats a secret.
-    if not isinstance(value, list | tuple) or not all(isinstance(each, str) for each in value):
+    if not isinstance(value, list | tuple) or not all(isinstance(entry, str) for entry in value):
         raise WrongValueError(
             "must be a list of strings: the first signs or encrypts, all of them verify or decrypt."
         )
@@ -190,7 +190,7 @@ def form_fields(value: object) -> Mapping[str | type, FieldSpec]:
             f"must be a dict of name or Python type -> [form field, options], not "
             f"{short_repr(value)}."
         )
-    return MappingProxyType({name: _field_spec(name, each) for name, each in value.items()})
+    return MappingProxyType({name: _field_spec(name, spec) for name, spec in value.items()})
 
 
 def _field_spec(name: str | type, given: object) -> FieldSpec:
@@ -297,7 +297,7 @@ def driver(value: object) -> str:
 def etcd_options(value: object) -> EtcdOptions:
     if not isinstance(value, Mapping):
         raise WrongValueError(f"must be a dict. {ETCD_EXAMPLE}")
-    known = {each.name.upper(): each.name for each in fields(EtcdOptions)}
+    known = {field.name.upper(): field.name for field in fields(EtcdOptions)}
     for key in value:
         if key not in known:
             raise WrongValueError(
@@ -308,7 +308,7 @@ def etcd_options(value: object) -> EtcdOptions:
     if isinstance(endpoints, str) or not isinstance(endpoints, Iterable) or not endpoints:
         raise WrongValueError(f"must name at least one of ENDPOINTS, in a list. {ETCD_EXAMPLE}")
     _check_etcd_texts(found)
-    return EtcdOptions(endpoints=tuple(base_url(each) for each in endpoints), **found)
+    return EtcdOptions(endpoints=tuple(base_url(endpoint) for endpoint in endpoints), **found)
 
 
 def _check_etcd_texts(found: dict[str, Any]) -> None:

@@ -25,7 +25,7 @@ def generation_of(peers: Iterable[str]) -> str:
 def new_peers(config: RaftConfig, configuration: Configuration) -> list[str]:
     """Return the nodes in PEERS that were never members of the cluster."""
     known = {config.node_id, *configuration.by_id, *configuration.removed}
-    return [each for each in config.peers if each not in known]
+    return [node_id for node_id in config.peers if node_id not in known]
 
 
 def differences(config: RaftConfig, configuration: Configuration) -> Iterator[PeersMismatch]:

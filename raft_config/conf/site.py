@@ -21,8 +21,8 @@ _DOMAIN: Final = re.compile(r"\.?([a-z0-9-]+\.)+(?!(localhost|local|internal)$)[
 
 def domains() -> list[str]:
     """The entries of ALLOWED_HOSTS under which people can know the site."""
-    hosts = (str(each).lower() for each in settings.ALLOWED_HOSTS)
-    return [each for each in hosts if _DOMAIN.fullmatch(each)]
+    hosts = (str(host).lower() for host in settings.ALLOWED_HOSTS)
+    return [host for host in hosts if _DOMAIN.fullmatch(host)]
 
 
 def digest(more: object) -> str:
@@ -51,7 +51,7 @@ def guessed_url() -> str:
         for origin in settings.CSRF_TRUSTED_ORIGINS
         if "*" not in origin and validate_host(urlsplit(origin).hostname or "", hosts)
     ]
-    found += [f"https://{each.removeprefix('.')}" for each in domains()]
+    found += [f"https://{domain.removeprefix('.')}" for domain in domains()]
     return (found[0].rstrip("/") + (settings.FORCE_SCRIPT_NAME or "")).rstrip("/") if found else ""
 
 

@@ -74,7 +74,7 @@ def _url(given: Any) -> Address:
 
 
 def _mail_addresses(given: Any) -> Address:
-    pairs = [_mail_address(each) for each in _texts(given)]
+    pairs = [_mail_address(address) for address in _texts(given)]
     addresses = tuple(formataddr(pair) if pair[0] else pair[1] for pair in pairs)
     return Address(addresses, " ".join(sorted(address for _name, address in pairs)))
 
@@ -138,9 +138,9 @@ def _hide_secrets(entry: object) -> None:
 
 def _hidden(value: object) -> object:
     if isinstance(value, dict):
-        return {key: _hidden(each) for key, each in value.items()}
+        return {key: _hidden(inner) for key, inner in value.items()}
     if isinstance(value, list):
-        return [_hidden(each) for each in value]
+        return [_hidden(inner) for inner in value]
     return HiddenText(value) if isinstance(value, str) else value
 
 
@@ -178,7 +178,7 @@ def _checked(key: str, parse: Callable[[Any], Any], given: object) -> Any:
 
 def _texts(given: object) -> tuple[str, ...]:
     found = [given] if isinstance(given, str) else given
-    if isinstance(found, list | tuple) and found and all(isinstance(each, str) for each in found):
+    if isinstance(found, list | tuple) and found and all(isinstance(entry, str) for entry in found):
         return tuple(found)
     raise WrongValueError("must be a text, or a list of one or more texts.")
 
@@ -197,7 +197,7 @@ def _headers(given: object) -> dict[str, str]:
 def _keys(given: object) -> tuple[bytes, ...]:
     secrets = _texts(given)
     with suppress(ValueError):
-        keys = tuple(b64decode(each.removeprefix("whsec_"), validate=True) for each in secrets)
+        keys = tuple(b64decode(secret.removeprefix("whsec_"), validate=True) for secret in secrets)
         if min(map(len, keys)) >= MIN_KEY_BYTES:
             return keys
     raise WrongValueError(

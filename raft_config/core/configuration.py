@@ -75,12 +75,14 @@ class Configuration:
 
     def older_than(self, version: int) -> dict[str, int]:
         """The members that are not known to speak this version, with the one that each speaks."""
-        return {each.node_id: each.version for each in self.members if each.version < version}
+        return {
+            member.node_id: member.version for member in self.members if member.version < version
+        }
 
     def with_member(self, member: Member) -> Configuration:
         """This configuration with the member added; it replaces a member of the same id."""
         others = [other for other in self.members if other.node_id != member.node_id]
-        members = sorted([*others, member], key=lambda each: each.node_id)
+        members = sorted([*others, member], key=lambda peer: peer.node_id)
         removed = tuple(node_id for node_id in self.removed if node_id != member.node_id)
         return replace(self, members=tuple(members), removed=removed)
 

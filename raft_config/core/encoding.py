@@ -37,7 +37,7 @@ _JSON_TYPES: Final[Mapping[type, tuple[str, set[type]]]] = {
 
 @cache
 def _fields_by_key(kind: type) -> dict[str, Field[Any]]:
-    return {each.metadata.get("key", each.name): each for each in fields(kind) if each.init}
+    return {field.metadata.get("key", field.name): field for field in fields(kind) if field.init}
 
 
 def _plain(value: Any) -> Any:
@@ -48,7 +48,7 @@ def _plain(value: Any) -> Any:
     if isinstance(value, Enum):
         return value.value
     kind: type = type(value)
-    return {key: getattr(value, each.name) for key, each in _fields_by_key(kind).items()}
+    return {key: getattr(value, field.name) for key, field in _fields_by_key(kind).items()}
 
 
 # json.dumps would make one for each text.
@@ -94,7 +94,7 @@ class Decoder:
             return lambda found: origin(map(first, as_list(found)))
         if origin in (Mapping, dict):
             as_dict, read = _exactly(dict), self._reader(parts[1])
-            return lambda found: {first(key): read(each) for key, each in as_dict(found).items()}
+            return lambda found: {first(key): read(inner) for key, inner in as_dict(found).items()}
         raise TypeError(f"{hint} cannot be read from JSON.")
 
     def _reader_of_class(self, kind: type) -> Reader:
@@ -107,15 +107,15 @@ class Decoder:
 
     def _reader_of_dataclass(self, kind: type) -> Reader:
         hints, declared = get_type_hints(kind, include_extras=True), _fields_by_key(kind)
-        readers = [(key, self._reader(hints[each.name]), each) for key, each in declared.items()]
+        readers = [(key, self._reader(hints[field.name]), field) for key, field in declared.items()]
         as_dict = _exactly(dict)
 
         def read(found: Any) -> Any:
             if not as_dict(found).keys() <= declared.keys() and not self._ignores_unknown:
                 raise ValueError(f"fields {sorted(found - declared.keys())} are unknown")
             values = [
-                each(found[key]) if key in found else _default(field)
-                for key, each, field in readers
+                read(found[key]) if key in found else _default(field)
+                for key, read, field in readers
             ]
             return kind(*values)
 

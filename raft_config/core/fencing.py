@@ -73,9 +73,9 @@ def learn_saves(context: StepContext, envelope: Envelope) -> None:
     state = context.state
     known = {}
     for member in state.configuration.members:
-        each = member.incarnation
-        count = max(state.peer_saves.get(each, 0), envelope.saves.get(each, 0))
-        if count and each != state.incarnation:
-            known[each] = count
+        incarnation = member.incarnation
+        count = max(state.peer_saves.get(incarnation, 0), envelope.saves.get(incarnation, 0))
+        if count and incarnation != state.incarnation:
+            known[incarnation] = count
     if known != state.peer_saves:
         context.update(peer_saves=known)

@@ -63,8 +63,8 @@ class ReadRound:
         self._asked.update(asked)
         message = RequestTerm(self.state.current_term, self.read_id)
         return [
-            envelope_from(self.state, each, configuration.by_id[each].incarnation, message)
-            for each in asked
+            envelope_from(self.state, peer, configuration.by_id[peer].incarnation, message)
+            for peer in asked
         ]
 
     def _most_recent_first(self, node_id: str) -> tuple[float, str]:

@@ -219,7 +219,7 @@ def _require_equal(context: StepContext, entries: Sequence[Entry]) -> None:
     stored = context.log.entries(
         entries[0].index,
         max_entries=len(entries),
-        max_bytes=sum(each.size_bytes for each in entries),
+        max_bytes=sum(entry.size_bytes for entry in entries),
     )
     for ours, theirs in zip(stored, entries, strict=False):  # none, if they are compacted here
         if ours.command != theirs.command:

@@ -51,9 +51,9 @@ def rest_if_quiet(context: StepContext) -> None:
 def _has_just_lost_a_follower(context: StepContext) -> bool:
     """Whether one that is down would count as up again, because a rest allows a longer silence."""
     return any(
-        abs(context.now - each.contact_at) < longest_silence(context.settings)
-        for each in context.leader.progress.values()
-        if not context.is_recent(each.contact_at)
+        abs(context.now - progress.contact_at) < longest_silence(context.settings)
+        for progress in context.leader.progress.values()
+        if not context.is_recent(progress.contact_at)
     )
 
 
@@ -82,9 +82,9 @@ def _may_rest(context: StepContext) -> bool:
         and state.last_applied == state.last_log_index
         and all(m.version >= REST_VERSION for m in state.configuration.members if m.incarnation)
         and all(
-            each.may_rest_at(state.last_log_index)
-            for each in role.progress.values()
-            if context.is_recent(each.contact_at)
+            progress.may_rest_at(state.last_log_index)
+            for progress in role.progress.values()
+            if context.is_recent(progress.contact_at)
         )
     )
 
@@ -93,9 +93,9 @@ def _postpone_heartbeat(context: StepContext) -> None:
     """Until each follower that is up has answered, heartbeats are repeated as often as ever."""
     state, role = context.state, context.leader
     contacts = {
-        peer: each.contact_at
-        for peer, each in role.progress.items()
-        if context.is_within_silence(each.contact_at)
+        peer: progress.contact_at
+        for peer, progress in role.progress.items()
+        if context.is_within_silence(progress.contact_at)
     }
     oldest = min(contacts.values(), default=context.now)
     is_announced = state.is_resting and oldest > (state.rest_changed_at or 0.0)

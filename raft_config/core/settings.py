@@ -48,8 +48,8 @@ class RaftSettings:
     0, or anything up to the heartbeat interval, it never rests."""
 
     def __post_init__(self) -> None:
-        for each in fields(self):
-            _check_number(each.name, getattr(self, each.name))
+        for field in fields(self):
+            _check_number(field.name, getattr(self, field.name))
         most = self.election_timeout_seconds / MIN_HEARTBEATS_PER_TIMEOUT
         if self.heartbeat_interval_seconds >= most:
             raise ConfigurationError(

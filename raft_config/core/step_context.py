@@ -188,7 +188,9 @@ class StepContext:
 
     def peers(self) -> list[str]:
         """The ids of all other members."""
-        return [each for each in self.state.configuration.by_id if each != self.state.node_id]
+        return [
+            node_id for node_id in self.state.configuration.by_id if node_id != self.state.node_id
+        ]
 
     def send(self, recipient: str, message: Request) -> None:
         """Send a request to a peer, once this step is stored."""

@@ -287,7 +287,7 @@ def _header_of(text: str, separators: str = ",;\t") -> tuple[int, str, int, int]
     for number, line in enumerate(islice(io.StringIO(text[:100_000]), _MAX_TITLE_LINES), 1):
         for separator in separators:
             titles = [cell.strip().strip('"').lower() for cell in line.split(separator)]
-            name = next((each for each in ("name", "key", "setting") if each in titles), None)
+            name = next((title for title in ("name", "key", "setting") if title in titles), None)
             if name and "value" in titles:
                 return number, separator, titles.index(name), titles.index("value")
         if re.match(r'\s*"?\w+"?\s*[,;\t]\s*[^,;\s]', line):  # a setting, so there is no header

@@ -129,15 +129,15 @@ def plan_import(
     stored = stored_settings(get_config().database)[1]
     states = {name: setting_state_of(name, stored) for name in settings}
     switch = {
-        name: bool(each.is_off)
-        for name, each in given.items()
-        if each.is_off not in (None, states[name].is_off) and not settings[name].secret
+        name: bool(entry.is_off)
+        for name, entry in given.items()
+        if entry.is_off not in (None, states[name].is_off) and not settings[name].secret
     }
-    given = {name: each for name, each in given.items() if not each.is_only_switch}
+    given = {name: entry for name, entry in given.items() if not entry.is_only_switch}
     values: dict[str, Any] = {}
     unchanged: list[str] = []
     problems: dict[str, str] = {}
-    for count, (name, each) in enumerate(given.items()):
+    for count, (name, entry) in enumerate(given.items()):
         (heard or on_progress)(count, len(given))
         values[name] = None  # a placeholder, for settings that `limited_to` leaves out
         setting = settings[name]
@@ -145,10 +145,10 @@ def plan_import(
         if setting.is_from_environment or (setting.is_secret and name not in changeable):
             continue
         try:
-            value = each.read_as(setting)
+            value = entry.read_as(setting)
         except (SchemaError, ValidationError) as error:
             if name in changeable:
-                problems[name] = _problem(error, setting, each.line)
+                problems[name] = _problem(error, setting, entry.line)
             continue
         values[name] = latest().exactly(name, value)
         if _is_stored(name, setting, value, states[name].value_text):

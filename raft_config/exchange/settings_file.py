@@ -95,19 +95,19 @@ class SettingsFile:
         spellings = defaultdict(list)
         for name in present:
             spellings[name.casefold()].append(name)
-        given = {name: each for name, each in self.values.items() if name in present}
+        given = {name: entry for name, entry in self.values.items() if name in present}
         taken = {present[name] for name in given}
         unknown, others = [], []
-        for written, each in self.values.items():
+        for written, entry in self.values.items():
             if written in present:
                 continue
             found = spellings.get(written.casefold()) or spellings.get(
-                each.short_name.casefold(), []
+                entry.short_name.casefold(), []
             )
-            if each.is_stored_form or len(found) != 1 or present[found[0]] in taken:
+            if entry.is_stored_form or len(found) != 1 or present[found[0]] in taken:
                 unknown.append(written)
             else:
-                others.append((found[0], each))
+                others.append((found[0], entry))
         given = resolve({**given, **(without_repetition(others).values if others else {})})
         return {name: given[name] for name in settings if name in given}, tuple(sorted(unknown))
 
@@ -165,7 +165,7 @@ def settings_in(content: object) -> SettingsFile:
 def _exported(value: Any) -> GivenValue:
     if not (isinstance(value, dict) and isinstance(value.get(SWITCHED_OFF), bool)):
         return GivenValue(value, is_stored_form=True)
-    held = {key: each for key, each in value.items() if key != SWITCHED_OFF}
+    held = {key: inner for key, inner in value.items() if key != SWITCHED_OFF}
     return GivenValue(held, is_stored_form=True, is_off=value[SWITCHED_OFF])
 
 
@@ -204,7 +204,7 @@ def _read_row(row: dict[str, Any]) -> tuple[object, str, GivenValue]:
         value = _constance_value(str(name), fields.get("value"))
         return None, str(name), GivenValue(value, is_exact=True)
     keys = ("value", "raw_value", f"value_{fields.get('value_type')}")
-    key = next((each for each in keys if each in fields), None)
+    key = next((key for key in keys if key in fields), None)
     if name is None or key is None:
         problem = _("the dump has rows of %s, which have no name and value")
         raise InvalidImportError(problem % row["model"])

@@ -34,7 +34,7 @@ _DOUBTFUL: Final = re.compile(
 _STANDARD: Final = "tag:yaml.org,2002:"
 _TAGS: Final = {
     None,
-    *(_STANDARD + each for each in ("str", "int", "float", "bool", "null", "seq", "map")),
+    *(_STANDARD + tag for tag in ("str", "int", "float", "bool", "null", "seq", "map")),
 }
 
 
@@ -59,7 +59,7 @@ def read_yaml(text: str) -> SettingsFile:
         raise syntax_error("YAML", mark.line + 1, mark.column + 1, error.problem) from error
     except (ValidationError, ValueError, OverflowError) as error:  # the last two: "\UFFFFFFFF"
         raise InvalidImportError(localized_message(error)) from error
-    return without_repetition((name, _given(each, lines[name])) for name, each in root.items())
+    return without_repetition((name, _given(raw, lines[name])) for name, raw in root.items())
 
 
 def _document(text: str, lines: dict[str, int]) -> Any:
@@ -73,15 +73,15 @@ def _document(text: str, lines: dict[str, int]) -> Any:
             is_text = event.tag == f"{_STANDARD}str" or (event.style and not event.tag)
             return event.value if is_text else _Unquoted(event.value)
         if isinstance(event, yaml.SequenceStartEvent):
-            return [build(each, depth + 1) for each in children()]
+            return [build(child, depth + 1) for child in children()]
         pairs: dict[str, Any] = {}
-        for each in children():
-            key = build(each, depth + 1)
+        for key_node in children():
+            key = build(key_node, depth + 1)
             if not isinstance(key, str) or key in pairs:
-                raise _refused(each, _("a name must be a text, and appear only once"))
+                raise _refused(key_node, _("a name must be a text, and appear only once"))
             pairs[str(key)] = build(next(events), depth + 1)
             if depth == 0:
-                lines[key] = each.start_mark.line + 1
+                lines[key] = key_node.start_mark.line + 1
         return pairs
 
     def children() -> Iterator[Any]:
@@ -123,10 +123,10 @@ def _given(value: Any, line: int) -> GivenValue:
 def _typed(value: Any, *, is_among_texts: bool = False) -> Any:
     """The value as JSON holds it. Raises ValidationError."""
     if isinstance(value, dict):
-        return {key: _typed(each) for key, each in value.items()}
+        return {key: _typed(inner) for key, inner in value.items()}
     if isinstance(value, list):  # beside SE, NO is Norway
         has_text = any(map(_is_text, value))
-        return [_typed(each, is_among_texts=has_text) for each in value]
+        return [_typed(inner, is_among_texts=has_text) for inner in value]
     if not isinstance(value, _Unquoted):
         return value
     if value.lower() in _WORDS:

@@ -59,10 +59,10 @@ def forecast(
     values: Mapping[str, Value], scheduled: Iterable[Scheduled], now: float
 ) -> Iterator[Forecast]:
     """The effect of each scheduled change, and of each end of a temporary one, in order."""
-    pending = {each.schedule_id: each for each in scheduled}
+    pending = {schedule.schedule_id: schedule for schedule in scheduled}
     state = State(dict(values), {}, dict(pending))
     index = max([*pending, *(value.index for value in values.values())], default=0)
-    queue = sorted((each.apply_at, each.schedule_id) for each in pending.values())
+    queue = sorted((schedule.apply_at, schedule.schedule_id) for schedule in pending.values())
     while queue:
         at, schedule_id = heapq.heappop(queue)
         planned, at = state.scheduled[schedule_id], max(at, now)

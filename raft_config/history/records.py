@@ -100,7 +100,7 @@ def changes(
         rows = rows.filter(IStartsWith(Lower("user"), Lower(Value(user_prefix))))
     if text:
         stored = json.dumps(text, ensure_ascii=False)[1:-1]  # as it is written in a stored value
-        old, new = (_contains(_without_type(each), stored) for each in ("old_text", "new_text"))
+        old, new = (_contains(_without_type(column), stored) for column in ("old_text", "new_text"))
         rows = rows.filter(
             _contains("name", text)
             | _contains("comment", text)
@@ -117,7 +117,7 @@ def _contains(column: str | Concat, text: str) -> Q:
 
 def _without_type(column: str) -> Concat:
     """A stored text without `"type":"text","value":`, which a search would find in every one."""
-    begin, end = (StrIndex(column, Value(each)) for each in ('"type":', '"value":'))
+    begin, end = (StrIndex(column, Value(marker)) for marker in ('"type":', '"value":'))
     return Concat(
         Substr(column, 1, begin), Substr(column, end + len('"value":')), output_field=TextField()
     )
@@ -264,7 +264,7 @@ def undoing(index: int) -> Reversal:
     }
     states = _states_at(index - 1).items()
     return _reversal(
-        {key: each for key, each in states if present.get(key, key) in names}, index - 1
+        {key: state for key, state in states if present.get(key, key) in names}, index - 1
     )
 
 
@@ -283,19 +283,22 @@ def scheduled() -> list[Scheduled]:
 
 def schedule_of(stored: Mapping[str, ValueRecord] | None) -> list[Scheduled]:
     """Like `scheduled`. It saves a query if the stored values are loaded already."""
-    rows = [(each, read_scheduled(each)) for each in whole_schedule(database())]
-    pending = [each for each, kind in rows if not isinstance(kind, ChangeRequest)]
+    rows = [(row, read_scheduled(row)) for row in whole_schedule(database())]
+    pending = [row for row, kind in rows if not isinstance(kind, ChangeRequest)]
     has_ends = any(isinstance(kind, TemporaryEnd) for _each, kind in rows)
     present = present_names()
-    if not (has_ends or any(each.values.keys() & present.keys() for each in pending)):
+    if not (has_ends or any(schedule.values.keys() & present.keys() for schedule in pending)):
         return pending
     if stored is None or present:  # a caller may have listed renamed settings under both names
         stored = stored_settings(database())[1]
     state = State(dict(stored), {}, {row.schedule_id: row for row in pending})
     renamed = {name: declared()[name].renamed_from for name in present.values()}
     state = rewritten(state, Rewrite("", renamed=renamed))
-    found = [replace(each, values=state.still_wanted(each)) for each in state.scheduled.values()]
-    return [each for each in found if each.values]
+    found = [
+        replace(schedule, values=state.still_wanted(schedule))
+        for schedule in state.scheduled.values()
+    ]
+    return [schedule for schedule in found if schedule.values]
 
 
 def _reversal(states: NameStates, index: int) -> Reversal:
@@ -306,7 +309,11 @@ def _reversal(states: NameStates, index: int) -> Reversal:
         # These were last set before `index`, so only maintenance has changed their text. Leave them
         # alone, unless the history shows a later change: a temporary value may have hidden them.
         changed = {name for name, change in latest(older).items() if change.index > index}
-        differing = [each for each in differing if each[0] not in older or each[0] in changed]
+        differing = [
+            difference
+            for difference in differing
+            if difference[0] not in older or difference[0] in changed
+        ]
     texts = {name: text for name, text, _ in differing if text is not None}
     reset = tuple(name for name, text, _ in differing if text is None)
     return texts, reset, {name: at for name, _, at in differing}
@@ -316,7 +323,11 @@ def _by_present_name(states: NameStates) -> NameStates:
     """The states by current name. For a renamed setting, the name with a value counts."""
     found = dict(states)
     for name, setting in declared().items():
-        known = [found.pop(each) for each in (name, *setting.renamed_from) if each in found]
+        known = [
+            found.pop(candidate)
+            for candidate in (name, *setting.renamed_from)
+            if candidate in found
+        ]
         if known:
             then = next((text for text, _, _ in known if text is not None), None)
             present = next(((text, at) for _, text, at in known if text is not None), (None, 0))

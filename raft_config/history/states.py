@@ -26,10 +26,10 @@ def current_states(
     """The states of `names`, or of all settings. `stored` replaces the current values."""
     stored = latest().stored if stored is None else stored
     present, about = present_names(), defaultdict(list)
-    for each in pending():
-        touched = each.names if isinstance(each, ChangeRequest) else each.texts
+    for scheduled in pending():
+        touched = scheduled.names if isinstance(scheduled, ChangeRequest) else scheduled.texts
         for name in {present.get(name, name) for name in touched}:
-            about[name].append(each)
+            about[name].append(scheduled)
     wanted = declared() if names is None else names
     return {name: setting_state_of(name, stored, about.get(name, ())) for name in wanted}
 
@@ -59,7 +59,7 @@ def may_be_scheduled(names: Collection[str]) -> bool:
         is_later and recent.has_same_schedules(known_version, version)
     ):
         present, rows = present_names(), whole_schedule(records.database())
-        scheduled = frozenset(present.get(name, name) for each in rows for name in each.values)
+        scheduled = frozenset(present.get(name, name) for row in rows for name in row.values)
     recent.scheduled_names = token, version, scheduled
     return not scheduled.isdisjoint(names)
 
@@ -67,10 +67,10 @@ def may_be_scheduled(names: Collection[str]) -> bool:
 def pending() -> list[Pending]:
     """The schedule, the next one first. A request expires on time, even if no driver runs."""
     found: list[Pending] = []
-    for each in map(read_scheduled, whole_schedule(records.database())):
-        if not isinstance(each, ChangeRequest):
-            found.append(each)
-        elif each.deadline > time.time():
-            texts = records.under_present_names(each.texts)
-            found.append(replace(each, texts=dict(sorted(texts.items()))))
+    for scheduled in map(read_scheduled, whole_schedule(records.database())):
+        if not isinstance(scheduled, ChangeRequest):
+            found.append(scheduled)
+        elif scheduled.deadline > time.time():
+            texts = records.under_present_names(scheduled.texts)
+            found.append(replace(scheduled, texts=dict(sorted(texts.items()))))
     return found

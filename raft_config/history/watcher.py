@@ -132,7 +132,7 @@ def _changes(before: Loaded, now: Loaded) -> list[dict[str, Any]]:
         ),
     )
     present = present_names()
-    last = {present.get(each.name, each.name): each for each in reversed(records)}
+    last = {present.get(record.name, record.name): record for record in reversed(records)}
     found = []
     for name, (old, new) in pairs.items():
         change = last.get(name)
@@ -147,13 +147,16 @@ def _changes(before: Loaded, now: Loaded) -> list[dict[str, Any]]:
                 "origin": change.note.origin if change else "restore",
             }
         )
-    return sorted(found, key=lambda each: each["index"])
+    return sorted(found, key=lambda change: change["index"])
 
 
 def _given(loaded: Loaded, name: str) -> Any:
     """The value with its conditions. A test may have declared or renamed the setting since."""
     setting = declared()[name]
-    known = next((each for each in (name, *setting.renamed_from) if each in loaded.values), None)
+    known = next(
+        (candidate for candidate in (name, *setting.renamed_from) if candidate in loaded.values),
+        None,
+    )
     return setting.default if known is None else loaded.conditional.get(known, loaded.values[known])
 
 

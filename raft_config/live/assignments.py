@@ -41,8 +41,8 @@ def patch(name: str, value: Any) -> None:
 
 def unpatch(name: str) -> None:
     """End the last `patch` of a setting, and the assignments to it since then."""
-    for each, layer, is_patch in reversed(_layers.copy()):
-        if each == name:
+    for assigned_name, layer, is_patch in reversed(_layers.copy()):
+        if assigned_name == name:
             _remove(layer)
             if is_patch:
                 return
@@ -57,7 +57,7 @@ def assign(name: str, value: Any) -> bool:
     case, add_cleanup = _running_case()
     if case is None and "PYTEST_CURRENT_TEST" not in os.environ:
         return False
-    is_patched = any(each == name for each, _layer, _is_patch in _layers)
+    is_patched = any(assigned_name == name for assigned_name, _layer, _is_patch in _layers)
     if not (is_patched or declared()[name].approval) and _is_emptied_afterwards(alias, case):
         return False
     add_cleanup(partial(_remove, _add(name, {name: value}, is_patch=False)))
@@ -103,5 +103,5 @@ def _add(name: str, values: Layer, *, is_patch: bool) -> Layer:
 
 
 def _remove(layer: Layer) -> None:
-    _layers[:] = [each for each in _layers if each[1] is not layer]
+    _layers[:] = [assignment for assignment in _layers if assignment[1] is not layer]
     state.remove_layer(layer)

@@ -71,7 +71,7 @@ class ProcessValues:
     def remove_layer(self, layer: Layer) -> None:
         # Remove by identity: layers from different threads or tasks may end in any order.
         with _overlay_lock:
-            self.layers = [each for each in self.layers if each is not layer]
+            self.layers = [other for other in self.layers if other is not layer]
             self._merge_layers()
 
     def _merge_layers(self) -> None:
@@ -117,7 +117,7 @@ def latest() -> Loaded:
     loaded = state.loaded
     if loaded is not None and loaded.stored is stored.values and loaded.declared is settings:
         return loaded
-    found = _decoded(settings, resolve({name: each.text for name, each in stored.values.items()}))
+    found = _decoded(settings, resolve({name: value.text for name, value in stored.values.items()}))
     loaded = state.loaded = Loaded(
         refresher, stored.words, stored.token, stored.version, settings, stored.values, **found
     )
@@ -144,7 +144,7 @@ def may_have_conditions(names: Collection[str], recent: RecentApplies) -> bool:
     if not 0 < len(names) <= MAX_KEYS:
         return bool(names)
     known = [settings[name] for name in names if name in settings]
-    stored_names = {*names, *(former for each in known for former in each.renamed_from)}
+    stored_names = {*names, *(former for setting in known for former in setting.renamed_from)}
     published = file.words[VERSION]
     current = (file, recent.conditions_token(token))
     checked_at, checked = state.without_conditions
@@ -158,7 +158,7 @@ def may_have_conditions(names: Collection[str], recent: RecentApplies) -> bool:
         )
     except Exception:  # noqa: BLE001 - `latest` says what is wrong, and finds something to use
         return True
-    if any(has_conditions(each.text) for each in stored.values()):
+    if any(has_conditions(value.text) for value in stored.values()):
         return True
     if identity.version >= published:
         state.without_conditions = current, checked | stored_names

@@ -64,8 +64,8 @@ class Reader:
         """Remove the properties: the declarations may have changed."""
         with _offering:
             cls._withdraw_all()
-        for each in cls.__subclasses__():
-            each.withdraw()
+        for subclass in cls.__subclasses__():
+            subclass.withdraw()
 
     @classmethod
     def _withdraw_all(cls) -> None:
@@ -156,7 +156,9 @@ class Reader:
 
     def as_dict(self, group: str | None = None) -> dict[str, Any]:
         """All values, or those of a group, as JSON can hold them; secrets are masked."""
-        settings = {name: each for name, each in declared().items() if group in (None, each.group)}
+        settings = {
+            name: setting for name, setting in declared().items() if group in (None, setting.group)
+        }
         return {
             name: MASK if settings[name].secret else settings[name].to_json(value)
             for name, value in self.get_many(*settings).items()

@@ -86,22 +86,24 @@ def widened(present: Conditional, condition: str, value: Any) -> Conditional:
     """
     kept, new = finished(present, value).cases, parse_condition(condition)
     reached = [parse_condition(text) for text, _value in present.cases[len(kept) :]]
-    covered = [each for each in reached if covers(new, each)]
-    if new.share not in (None, ALL) and sum(each.share or 0 for each in covered) > (new.share or 0):
+    covered = [earlier for earlier in reached if covers(new, earlier)]
+    if new.share not in (None, ALL) and sum(earlier.share or 0 for earlier in covered) > (
+        new.share or 0
+    ):
         # Shares add up, so a visitor who matches several may lie beyond the new share. Replace only
         # the shares with the same comparisons, or that visitor would lose the new value.
-        covered = [each for each in covered if {*each.comparisons} == {*new.comparisons}]
-    reached = [each for each in reached if each not in covered]
-    for each in reached:
-        if covers(each, new):
+        covered = [earlier for earlier in covered if {*earlier.comparisons} == {*new.comparisons}]
+    reached = [earlier for earlier in reached if earlier not in covered]
+    for earlier in reached:
+        if covers(earlier, new):
             raise InvalidCommandError(
                 noop("The step “%(step)s” reaches nobody new after “%(before)s”. Leave it out."),
                 step=new,
-                before=each,
+                before=earlier,
             )
     # Shares come last: those whom another condition chooses are in neither group of the guard.
-    ordered = sorted([*reached, new], key=lambda each: each.share is not None)
-    return replace(present, when=[*kept, *((str(each), value) for each in ordered)])
+    ordered = sorted([*reached, new], key=lambda step: step.share is not None)
+    return replace(present, when=[*kept, *((str(step), value) for step in ordered)])
 
 
 def finished(present: Conditional, value: Any) -> Conditional:

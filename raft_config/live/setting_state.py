@@ -197,26 +197,30 @@ def setting_state_of(
     setting, pending = setting_of(name), list(pending)
     name = present_names().get(name, name)
     names = (name, *setting.renamed_from) if setting else (name,)
-    found = {each: stored[each] for each in names if each in stored}
+    found = {candidate: stored[candidate] for candidate in names if candidate in stored}
     stored_name = next(iter(found), None)
     text, index = (found[stored_name].text, found[stored_name].index) if stored_name else (None, 0)
     planned = (
         Planned(
-            each.apply_at,
-            state_in(name, _first(each.texts.get(known) for known in names)),
-            each.expires_at,
-            each.schedule_id,
-            each.note,
+            scheduled.apply_at,
+            state_in(name, _first(scheduled.texts.get(known) for known in names)),
+            scheduled.expires_at,
+            scheduled.schedule_id,
+            scheduled.note,
         )
-        for each in pending
-        if isinstance(each, PlannedChange) and not each.texts.keys().isdisjoint(names)
+        for scheduled in pending
+        if isinstance(scheduled, PlannedChange) and not scheduled.texts.keys().isdisjoint(names)
     )
     requests = (
-        each
-        for each in pending
-        if isinstance(each, ChangeRequest) and not {*each.names}.isdisjoint(names)
+        scheduled
+        for scheduled in pending
+        if isinstance(scheduled, ChangeRequest) and not {*scheduled.names}.isdisjoint(names)
     )
-    ends = {each.schedule_id: each for each in pending if isinstance(each, TemporaryEnd)}
+    ends = {
+        scheduled.schedule_id: scheduled
+        for scheduled in pending
+        if isinstance(scheduled, TemporaryEnd)
+    }
     return SettingState(
         name,
         stored_name,
@@ -225,8 +229,8 @@ def setting_state_of(
         is_off(text),
         *inner_texts(text),
         _end_of(name, found, ends),
-        tuple(sorted(planned, key=lambda each: (each.at, each.schedule_id))),
-        tuple(sorted(requests, key=lambda each: each.number)),
+        tuple(sorted(planned, key=lambda plan: (plan.at, plan.schedule_id))),
+        tuple(sorted(requests, key=lambda request: request.number)),
     )
 
 

@@ -53,12 +53,12 @@ def hides_secrets(function: Function) -> Function:
 def _empty_frames(error: BaseException, earlier: BaseException | None) -> None:
     """Also those of its causes, up to the error that the caller was handling."""
     with suppress(ConfigurationError):  # then any setting may be a secret
-        if not any(each.is_secret for each in declared().values()):
+        if not any(setting.is_secret for setting in declared().values()):
             return
     errors: list[BaseException | None] = [error]
     seen = {id(earlier)}
     while errors:
-        if (each := errors.pop()) is not None and id(each) not in seen:
-            seen.add(id(each))
-            traceback.clear_frames(each.__traceback__)
-            errors += [each.__cause__, each.__context__]
+        if (current := errors.pop()) is not None and id(current) not in seen:
+            seen.add(id(current))
+            traceback.clear_frames(current.__traceback__)
+            errors += [current.__cause__, current.__context__]

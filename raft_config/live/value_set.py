@@ -22,7 +22,7 @@ class ValuesForVisitor(dict[str, Any]):
     """The current values. Conditional ones are left out, and resolved per visitor on each read."""
 
     def __init__(self, values: Mapping[str, Any], conditional: Mapping[str, Conditional]) -> None:
-        super().__init__((name, each) for name, each in values.items() if name not in conditional)
+        super().__init__((name, value) for name, value in values.items() if name not in conditional)
         self._conditional = conditional
 
     def __missing__(self, name: str) -> Any:
@@ -57,7 +57,7 @@ class Loaded:
     """`values`, but with those of the current visitor where there are conditions."""
 
     def __post_init__(self) -> None:
-        read = {name: self.as_read(name, each) for name, each in self.conditional.items()}
+        read = {name: self.as_read(name, value) for name, value in self.conditional.items()}
         found = ValuesForVisitor(self.values, read) if read else self.values
         object.__setattr__(self, "for_visitor", found)
 

@@ -154,7 +154,9 @@ class Visitor:
         if name == WAFFLE_COOKIE:
             self.was_identified = True
             cookies = {} if self._request is None else self._request.COOKIES
-            return [f"{key[4:]}={each}" for key, each in cookies.items() if key.startswith("dwf_")]
+            return [
+                f"{key[4:]}={value}" for key, value in cookies.items() if key.startswith("dwf_")
+            ]
         if name == NODE and is_node_built_in():
             return get_config().node_id
         found = _query(self._project_attributes)
@@ -325,9 +327,9 @@ def _has_own_node(context: object) -> bool:
 
 def has_new_forms(value: Conditional) -> bool:
     """Whether an earlier release would evaluate the conditions differently. Raises SchemaError."""
-    clauses = [each for _text, condition, _value in value.rules for each in condition.clauses]
-    is_ours = any(each.attribute == NODE for each in clauses) and is_node_built_in()
-    return is_ours or any(each.is_new for each in clauses)
+    clauses = [clause for _text, condition, _value in value.rules for clause in condition.clauses]
+    is_ours = any(clause.attribute == NODE for clause in clauses) and is_node_built_in()
+    return is_ours or any(clause.is_new for clause in clauses)
 
 
 def _query(query: Callable[..., Found], *arguments: Any) -> Found:

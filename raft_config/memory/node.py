@@ -68,8 +68,8 @@ class MemoryNode:
         self.listener = listener
         given = [node_id] if members is None else members() if callable(members) else members
         configuration = initial_configuration(
-            each if isinstance(each, Member) else Member(each, version=PROTOCOL_VERSION)
-            for each in given
+            member if isinstance(member, Member) else Member(member, version=PROTOCOL_VERSION)
+            for member in given
         )
         deadline = network.now + self.settings.election_timeout_seconds * jitter()
         state = new_node(

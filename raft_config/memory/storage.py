@@ -84,8 +84,8 @@ class MemoryStateMachine:
 
     def _forget(self, index: int) -> None:
         if index % TRIMMED_EVERY == 0:
-            kept = set(sorted({each.index for each in self.history})[-HISTORY_ENTRIES:])
-            self.history = deque(each for each in self.history if each.index in kept)
+            kept = set(sorted({record.index for record in self.history})[-HISTORY_ENTRIES:])
+            self.history = deque(record for record in self.history if record.index in kept)
             del self.state.plans[:-HISTORY_ENTRIES]
         while self.answered:
             oldest = next(iter(self.answered))

@@ -134,7 +134,7 @@ class Fetcher:
             has_data = not isinstance(message, AppendEntries) or bool(message.entries)
             if not (has_data or is_news) or not self._is_late():
                 return
-            (answer,) = [each.envelope for each in effects if isinstance(each, Reply)]
+            (answer,) = [effect.envelope for effect in effects if isinstance(effect, Reply)]
             reply, is_news = wire.encode_envelope(answer), has_data
 
 

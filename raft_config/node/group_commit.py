@@ -35,9 +35,9 @@ class _Waiting:
 def _as_many_as_fit(waiting: Sequence[_Waiting]) -> int:
     """How many of the first callers fit into one group; at least one."""
     count = size = 0
-    for place, each in enumerate(waiting, 1):
-        count += len(each.commands)
-        size += sum(map(len, each.commands))
+    for place, proposal in enumerate(waiting, 1):
+        count += len(proposal.commands)
+        size += sum(map(len, proposal.commands))
         if place > 1 and (count > MAX_COMMANDS or size > MAX_BYTES):
             return place - 1
     return len(waiting)
@@ -80,20 +80,22 @@ class GroupCommit:
         try:
             self._store(group)
         except BaseException as error:  # noqa: BLE001 - raised again, for each of them
-            for each in group:
-                each.answer = each.answer or error
+            for proposal in group:
+                proposal.answer = proposal.answer or error
         finally:
             self._changed.acquire()
             self._is_storing = False
             self._changed.notify_all()
 
     def _store(self, group: Sequence[_Waiting]) -> None:
-        state, effect = self._append(tuple(each for one in group for each in one.commands))
+        state, effect = self._append(tuple(command for one in group for command in one.commands))
         if isinstance(effect, Refused) and effect.refusal not in FOR_ALL and len(group) > 1:
-            for each in group:  # one command that is too large must not fail the others
-                self._store([each])
+            for proposal in group:  # one command that is too large must not fail the others
+                self._store([proposal])
             return
-        for each in group:
-            each.answer = state, effect
+        for proposal in group:
+            proposal.answer = state, effect
             if isinstance(effect, Accepted):
-                effect = Accepted(effect.index + len(each.commands), effect.term, effect.generation)
+                effect = Accepted(
+                    effect.index + len(proposal.commands), effect.term, effect.generation
+                )

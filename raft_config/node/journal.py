@@ -109,7 +109,7 @@ class Journal:
         with self._lock:
             if now < self._repeated.get(key, 0.0):
                 return
-            self._repeated = {each: at for each, at in self._repeated.items() if at > now}
+            self._repeated = {seen_key: at for seen_key, at in self._repeated.items() if at > now}
             self._repeated[key] = now + REPEATED_SECONDS
         self.note(kind, subject=subject, detail=detail)
 
@@ -179,7 +179,9 @@ class Journal:
                 self._measured, self._is_empty, self._sampled_at = Measured(), True, now
             # abs: as in `_is_early`
             is_due = is_asked or abs(now - self._stored_at) >= IDLE_SECONDS
-            if not (is_due or any(each.writes or each.late_ticks for _, each in self._samples)):
+            if not (
+                is_due or any(sample.writes or sample.late_ticks for _, sample in self._samples)
+            ):
                 return
             samples, self._samples, self._stored_at = self._samples, [], now
         try:
@@ -197,7 +199,7 @@ def contact_of(state: NodeState, now: float) -> float | None:
     if not isinstance(state.role, Leader):
         return state.role.heard_at if isinstance(state.role, Follower) and state.leader_id else None
     progress, members = state.role.progress, state.configuration
-    heard = [progress[each].contact_at if each in progress else now for each in members.voters]
+    heard = [progress[voter].contact_at if voter in progress else now for voter in members.voters]
     return sorted(heard)[-members.majority]
 
 
@@ -205,6 +207,6 @@ def lag_of(state: NodeState) -> int:
     """How many entries are missing here; as leader, on the slowest peer that has answered."""
     if isinstance(state.role, Leader):
         peers = state.role.progress.values()
-        known = [each.match_index for each in peers if each.version != UNKNOWN_VERSION]
+        known = [peer.match_index for peer in peers if peer.version != UNKNOWN_VERSION]
         return state.last_log_index - min(known, default=state.last_log_index)
     return state.commit_index - state.last_applied

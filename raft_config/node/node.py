@@ -169,7 +169,7 @@ class Node(BaseNode):
             # A newer release's snapshot. Nothing of it was kept, and it will come again.
             self.storage.halt(str(error))
             raise
-        reply = next((each for each in effects if isinstance(each, Reply)), None)
+        reply = next((effect for effect in effects if isinstance(effect, Reply)), None)
         if reply is None:
             raise InvalidCommandError("This is the answer to a message, not a message to answer.")
         return reply.envelope

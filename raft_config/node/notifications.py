@@ -76,13 +76,15 @@ class MemberLog:
         if is_other and (names := names_in(after.configuration)) != names_in(before.configuration):
             facts = {"node": after.node_id}
             logger.info("Node %s: the members are %s", after.node_id, names or "none", extra=facts)
-        refused = {each.node_id: each.reason for each in effects if isinstance(each, PeerRejected)}
+        refused = {
+            effect.node_id: effect.reason for effect in effects if isinstance(effect, PeerRejected)
+        }
         for node_id, reason in refused.items():
             if self._refused.begins(node_id, reason):
                 logger.warning("Node %s %s", node_id, REJECTED[reason])
         for node_id in {*self._refused} - refused.keys():
             has_sent = any(
-                isinstance(each, Receive) and each.envelope.sender == node_id for each in events
+                isinstance(event, Receive) and event.envelope.sender == node_id for event in events
             )
             if node_id not in members:
                 self._refused.ends(node_id)
@@ -98,4 +100,4 @@ class MemberLog:
 
 def names_in(configuration: Configuration) -> str:
     members = configuration.members
-    return ", ".join(each.node_id + ("" if each.voter else " (learner)") for each in members)
+    return ", ".join(member.node_id + ("" if member.voter else " (learner)") for member in members)

@@ -184,7 +184,7 @@ class RaftNode(Node):
             return None
 
         others = self._known_state().configuration.by_id.keys() - {self.node_id}
-        urls = {each: self.address_of(each) for each in others}
+        urls = {node_id: self.address_of(node_id) for node_id in others}
         with ThreadPoolExecutor(len(urls) or 1, "raft-keys") as pool:
             answers = zip(urls, pool.map(ask, urls), strict=True)
             return {node_id: keys for node_id, keys in answers if keys is not None}
@@ -261,7 +261,7 @@ class RaftNode(Node):
         if not self.state.is_leader:
             return None
         _, effects = self.process(*map(Receive, replies), Fetch(peer))
-        return next((each.envelope for each in effects if isinstance(each, Reply)), None)
+        return next((effect.envelope for effect in effects if isinstance(effect, Reply)), None)
 
     def _append(self, commands: Sequence[bytes]) -> Accepted:
         version = self._check(commands)
@@ -282,7 +282,7 @@ class RaftNode(Node):
 
     def _try_to_append(self, commands: tuple[bytes, ...]) -> Accepted | None:
         _, effects = self.process(Propose(commands))
-        return next((each for each in effects if isinstance(each, Accepted)), None)
+        return next((effect for effect in effects if isinstance(effect, Accepted)), None)
 
     def change_members(self, change: MembershipChange, *, timeout_seconds: float) -> Accepted:
         """Change the members as leader, and wait until that is applied; raises as `propose`."""

@@ -62,15 +62,25 @@ def corrections(
         found.append(Command(uuid.uuid4().hex, listed, expected=expected, note=note))
     with suppress(ConfigurationError):  # the checks report it, and the driver must go on
         if due_ids:
-            state = machine.touched_by({each: FireSchedule.of(each, now) for each in due_ids})
-            due = [state.scheduled[each] for each in due_ids if each in state.scheduled]
+            state = machine.touched_by(
+                {schedule_id: FireSchedule.of(schedule_id, now) for schedule_id in due_ids}
+            )
+            due = [
+                state.scheduled[schedule_id]
+                for schedule_id in due_ids
+                if schedule_id in state.scheduled
+            ]
             found += ends_while_off(state, due, now)
         rewrites = list(_rewrites(machine.settings(), note)) if present_names() else []
         if rewrites and all_speak(REWRITE_VERSION):
             found += rewrites
     # Drop commands that are too large: a refused one would hold up the scheduled changes.
     # `raft_config stale` keeps reporting what they would have corrected.
-    return [each for each in found if len(encode_command(each)) <= config.timing.max_command_bytes]
+    return [
+        command
+        for command in found
+        if len(encode_command(command)) <= config.timing.max_command_bytes
+    ]
 
 
 def ends_while_off(state: State, due: Iterable[Scheduled], now: float) -> Iterator[Command]:
@@ -101,7 +111,7 @@ def _rewrites(state: State, note: Note) -> Iterator[Rewrite]:
     for name, former in scheduled_under_former_names(state.scheduled.values()).items():
         if len(used & {name, *former}) > 1:
             # An earlier release has left the value that a temporary one hides under an older name.
-            in_order = sorted(former, key=lambda each: not _is_temporary(state, each))
+            in_order = sorted(former, key=lambda name: not _is_temporary(state, name))
             yield Rewrite(uuid.uuid4().hex, renamed={name: in_order}, note=note)
 
 

@@ -127,7 +127,7 @@ def _signature(target: Target, message: Message, body: str) -> dict[str, str]:
     signed = f"{message.id}.{now}.{body}".encode()
     signatures = (b64encode(hmac.digest(key, signed, "sha256")).decode() for key in target.keys)
     headers = {"webhook-id": message.id, "webhook-timestamp": now}
-    return headers | {"webhook-signature": " ".join(f"v1,{each}" for each in signatures)}
+    return headers | {"webhook-signature": " ".join(f"v1,{signature}" for signature in signatures)}
 
 
 def _slack(target: Target, message: Message, _reached: Sequence[str]) -> DeliveryResult:
@@ -196,7 +196,11 @@ class _NoRedirects(urllib.request.HTTPRedirectHandler):
 
 def _mail(target: Target, message: Message, reached: Sequence[str]) -> DeliveryResult:
     """Send a mail. A deferred address is tried again; a refused one does not block the others."""
-    waiting = {_envelope(each): each for each in target.address if _envelope(each) not in reached}
+    waiting = {
+        _envelope(recipient): recipient
+        for recipient in target.address
+        if _envelope(recipient) not in reached
+    }
     if not waiting:
         return DELIVERED
     headers = {"Message-ID": f"<{message.id}.{target.name}@raft-config>"}

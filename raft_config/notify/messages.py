@@ -122,7 +122,11 @@ class Message:
                 continue
             lines.append(f"{one_line(name, width)}: {value}")
         # Skip the consequences of the whole change: the title and the facts below cover them.
-        lines += [one_line(each.text, 4 * width) for each in self.consequences if each.name][:count]
+        lines += [
+            one_line(consequence.text, 4 * width)
+            for consequence in self.consequences
+            if consequence.name
+        ][:count]
         note, request = self.note, self._request_data() or {}
         facts = {
             _("More settings: %s"): max(0, len(self.changes) - count),
@@ -149,7 +153,7 @@ class Message:
             if len(json.dumps(data["request"])) > max_bytes // 2:
                 data["request"]["consequences"] = []
         excess = len(json.dumps(body)) - max_bytes
-        for change in sorted(data["changes"], key=lambda each: -len(json.dumps(each))):
+        for change in sorted(data["changes"], key=lambda change: -len(json.dumps(change))):
             if excess > 0:
                 excess -= len(json.dumps(change))
                 change.pop("old", None)
@@ -182,7 +186,9 @@ class Message:
         resumes = [name for name in self.changes if request.switch.get(name) is False]
         data = {"number": request.number, "author": request.note.user, "resumes": resumes}
         cancels = getattr(request.command, "schedule_id", None)
-        data["consequences"] = [each.as_data() for each in self.consequences[:MAX_LINES]]
+        data["consequences"] = [
+            consequence.as_data() for consequence in self.consequences[:MAX_LINES]
+        ]
         url = _url_of_request(request.number)
         return data | {"reason": request.note.comment, "cancels": cancels, "url": url}
 
@@ -192,7 +198,7 @@ def next_entries(after: int, limit: int = PAGE) -> list[int]:
     # One query, or an entry that is applied in between could hide an earlier one.
     plans = PlanRecord.objects.using(get_config().database).filter(index__gt=after)
     changes, planned = (
-        each.order_by().values_list("index", flat=True) for each in (_rows(after), plans)
+        rows.order_by().values_list("index", flat=True) for rows in (_rows(after), plans)
     )
     return list(changes.union(planned).order_by("index")[:limit])
 
@@ -202,13 +208,13 @@ def messages(target: Target, after: int, last: int) -> Iterator[Message]:
     entries: dict[int, list[Record]] = {}
     for record in records_of(_rows(after).filter(index__lte=last)):
         entries.setdefault(record.index, []).append(record)
-    plans = {each.index: each for each in history.plans(after_index=after, before_index=last + 1)}
+    plans = {plan.index: plan for plan in history.plans(after_index=after, before_index=last + 1)}
     # Check this last: entries that are applied meanwhile may trim the history.
     if after < (oldest := history.oldest_index()) and _is_history_full():
         first = Change.objects.using(get_config().database).earliest("index")
         yield Message("messages.lost", oldest, Note(first.changed_at))
         after = oldest  # plans are kept longer, but the position must not go back
-    for index in sorted(each for each in {*entries, *plans} if each > after):
+    for index in sorted(index for index in {*entries, *plans} if index > after):
         message = _message(entries.get(index, []), plans.get(index))
         wanted = {
             name: texts
@@ -227,8 +233,14 @@ def _with_consequences(message: Message) -> Message:
     found = requests.consequences_of(message.request.number, wording=Wording(time=_local))
     names = {"", *message.changes}
     # A doubtful condition can reveal which users exist, so only the request's page shows it.
-    shown = [each for each in found if each.kind is not ConsequenceKind.DOUBTFUL_CONDITION]
-    return replace(message, consequences=[each for each in shown if each.name in names])
+    shown = [
+        consequence
+        for consequence in found
+        if consequence.kind is not ConsequenceKind.DOUBTFUL_CONDITION
+    ]
+    return replace(
+        message, consequences=[consequence for consequence in shown if consequence.name in names]
+    )
 
 
 def waiting_messages(target: Target, after: int) -> Iterator[Message]:
@@ -248,17 +260,19 @@ def _message(records: Sequence[Record], plan: Plan | None) -> Message:
         return Message("rollout.waiting", event.index, event.note, waiting)
     changes: dict[str, Texts] = {}
     request = None
-    for each in sorted(records, key=lambda each: each.name):
-        if each.name == REQUEST:
-            request = ChangeRequest.from_text(str(each.new))
+    for record in sorted(records, key=lambda record: record.name):
+        if record.name == REQUEST:
+            request = ChangeRequest.from_text(str(record.new))
             continue
-        name = present_names().get(each.name, each.name)  # a change resets the former names
+        name = present_names().get(record.name, record.name)  # a change resets the former names
         old, new = changes.get(name, (None, None))
-        changes[name] = (old or each.old, new or each.new)
+        changes[name] = (old or record.old, new or record.new)
     if request:
         command, texts = request.command, history.under_present_names(request.texts)
         asked = dict.fromkeys(request.switch, ()) | {name: [texts[name]] for name in sorted(texts)}
-        begins, ends = (getattr(command, each, None) for each in ("apply_at", "expires_at"))
+        begins, ends = (
+            getattr(command, attribute, None) for attribute in ("apply_at", "expires_at")
+        )
         kind, note = f"request.{request.status}", request.answer or request.note
         return Message(kind, event.index, note, changes or asked, begins, ends, request)
     if plan is None or changes:

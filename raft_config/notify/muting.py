@@ -49,14 +49,16 @@ def is_muted(node: Node) -> bool:
     """Whether this site must not send. It only reads the local database, and raises its errors."""
     stored = node.storage.values([MUTED, SITES])
     known, here, keys = _sites_in(stored), _this_site(node), site.key_digests()
-    is_known = any(each.key in keys and each.settings == here.settings for each in known)
+    is_known = any(
+        known_site.key in keys and known_site.settings == here.settings for known_site in known
+    )
     if MUTED in stored and not (stored[MUTED].text == MUTED_UNLESS_MOVED and is_known):
         return True
     state = node.storage.load()
     if state is None or not state.is_alone:
         return node.copies.is_copy()
-    if of_this_place := [each for each in known if each.place == here.place]:
-        return all(_is_unrelated(each, here, keys) for each in of_this_place)
+    if of_this_place := [known_site for known_site in known if known_site.place == here.place]:
+        return all(_is_unrelated(known_site, here, keys) for known_site in of_this_place)
     return not is_known and node.copies.is_copy()
 
 
@@ -73,9 +75,12 @@ def remember_site(node: Node, timeout_seconds: float | None = None) -> None:
     if here not in known:
         # A single node has only one place. Forget the former ones, because a copy may reuse their
         # inode.
-        sites = [each._replace(place=here.place) if is_alone else each for each in known]
-        kept = [*(each for each in sites if each != here), here][-KEPT_SITES:]
-        text = json.dumps([each._asdict() for each in kept])
+        sites = [
+            known_site._replace(place=here.place) if is_alone else known_site
+            for known_site in known
+        ]
+        kept = [*(known_site for known_site in sites if known_site != here), here][-KEPT_SITES:]
+        text = json.dumps([known_site._asdict() for known_site in kept])
         index = stored[SITES].index if SITES in stored else 0
         send(Bookmark(uuid.uuid4().hex, SITES, text, index), timeout_seconds)
     if is_alone and (home := home_of(node.config.database)) not in (here.place, MOVED):
@@ -94,7 +99,7 @@ def unmute(node: Node) -> None:
 
 
 def _this_site(node: Node) -> Site:
-    targets = sorted(each.digest for each in node.config.notify)
+    targets = sorted(target.digest for target in node.config.notify)
     domains = sorted(site.domains())[:KEPT_DOMAINS]
     return Site(
         place_of(node.config.database), site.key_digests()[0], domains, site.digest(targets)
@@ -104,7 +109,7 @@ def _this_site(node: Node) -> Site:
 def _sites_in(stored: Mapping[str, Value]) -> list[Site]:
     """The sites in the record. Unknown fields, which a later release may add, are ignored."""
     sites = json.loads(stored[SITES].text) if SITES in stored else []
-    return [Site(*(each[name] for name in Site._fields)) for each in sites]
+    return [Site(*(fields[name] for name in Site._fields)) for fields in sites]
 
 
 def _is_unrelated(known: Site, here: Site, keys: Sequence[str]) -> bool:

@@ -43,8 +43,8 @@ class Position:
 
 def positions(node: Node) -> dict[str, Position]:
     """The position of each target, by name. A new target has none."""
-    known = {each.name for each in fields(Position)}  # a later release may store more
-    values = node.storage.values(BOOKMARKS + each.name for each in node.config.notify)
+    known = {field.name for field in fields(Position)}  # a later release may store more
+    values = node.storage.values(BOOKMARKS + target.name for target in node.config.notify)
     found = {}
     for target in node.config.notify:
         if (value := values.get(BOOKMARKS + target.name)) is None:
@@ -61,7 +61,7 @@ def positions(node: Node) -> dict[str, Position]:
 
 def store(target: Target, position: Position, timeout_seconds: float | None = None) -> Position:
     """Replace the record at `stored_at`. Raises ConflictError if it is gone, and as `send`."""
-    stored = {key: each for key, each in asdict(position).items() if key != "stored_at"}
+    stored = {key: value for key, value in asdict(position).items() if key != "stored_at"}
     text = json.dumps({**stored, "address": target.digest})
     command = Bookmark(uuid.uuid4().hex, BOOKMARKS + target.name, text, position.stored_at)
     return replace(position, stored_at=send(command, timeout_seconds).index)
@@ -74,7 +74,7 @@ def begin(node: Node, timeout_seconds: float | None = None) -> None:
     target's position, and never be sent. If this fails, the change goes ahead.
     """
     known = positions(node)
-    new = [each for each in node.config.notify if each.name not in known]
+    new = [target for target in node.config.notify if target.name not in known]
     if not (new or is_site_new(node)) or not node.all_speak(REWRITE_VERSION) or is_muted(node):
         return
     with suppress(RaftConfigError):

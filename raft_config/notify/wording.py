@@ -10,7 +10,7 @@ from ..schema import display, display_text, setting_of
 
 def one_line(text: str, width: int) -> str:
     """Cut to `width`, and blank out control characters, which could add lines or reverse text."""
-    line = "".join(each if each.isprintable() else " " for each in text[:width])
+    line = "".join(character if character.isprintable() else " " for character in text[:width])
     return line if len(line) == len(text) else f"{line}…"
 
 

@@ -36,7 +36,9 @@ Requests = list[tuple[Draw, Counts]]
 
 def stored_rollouts() -> dict[str, Rollout]:
     """All roll-outs by stored name, including those of settings that this code does not declare."""
-    texts = {name: each.text for name, each in latest().stored.items() if has_conditions(each.text)}
+    texts = {
+        name: value.text for name, value in latest().stored.items() if has_conditions(value.text)
+    }
     return {name: found for name, text in texts.items() if (found := state_in(name, text).rollout)}
 
 

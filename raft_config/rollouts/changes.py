@@ -124,7 +124,7 @@ def plan_rollout(
         check_attributes({name: present})
         _require_room(name, rollout.added_to(encoded({name: present})[name]))
     # The value only shows the first step, and the history should have all of them.
-    listed = ", ".join(f"{each.condition} ({each.duration})" for each in planned)
+    listed = ", ".join(f"{step.condition} ({step.duration})" for step in planned)
     summary = _("Roll-out: %s, then everybody.") % Truncator(listed).chars(400)
     return ChangePlan(
         {name: values[0]},

@@ -116,7 +116,7 @@ class Counted(Conditional):
         share, text = conditions[self.watched], self.rules[self.watched][0]
         if decided_by not in ("", text) or not share.is_meant_for(visitor):
             return None
-        if any(each.is_meant_for(visitor) for each in conditions[self.watched + 1 :]):
+        if any(condition.is_meant_for(visitor) for condition in conditions[self.watched + 1 :]):
             return None  # it would have had the new value anyway
         visitor_id = share.id_of(visitor)
         chance = chance_of(visitor, share, conditions[: self.watched])
@@ -168,7 +168,7 @@ class Visit:
             call()
 
     def note(self, draw: Draw) -> None:
-        of_step = sum(each.step == draw.step for each in self.draws)
+        of_step = sum(other.step == draw.step for other in self.draws)
         if draw not in self.draws and of_step < MAX_VISITORS:
             self.draws += (draw,)
 

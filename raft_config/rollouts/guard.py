@@ -259,7 +259,9 @@ def _filled(sentence: str, new: int, old: int, needed: int) -> str:
 
 def compared(tally: Tally) -> dict[Measure, Comparison]:
     """Both rates of each measure."""
-    return {each: compare(tally, each.counter, is_amount=each.is_time) for each in MEASURES}
+    return {
+        measure: compare(tally, measure.counter, is_amount=measure.is_time) for measure in MEASURES
+    }
 
 
 def figures(tally: Tally, verdict: Verdict) -> tuple[Figure, ...]:
@@ -283,7 +285,7 @@ def counts_in_words(tally: Tally) -> str:
     return _(
         "%(failed)s of %(requests)s requests failed with the new value, %(old_failed)s of "
         "%(old_requests)s with the old one."
-    ) % {name: _number(each) for name, each in numbers.items()}
+    ) % {name: _number(number) for name, number in numbers.items()}
 
 
 def _both(measure: Measure, rates: Comparison) -> str:
@@ -292,7 +294,7 @@ def _both(measure: Measure, rates: Comparison) -> str:
 
 
 def _facts(measure: Measure, rates: Comparison) -> dict[str, str]:
-    new, old = (measure.in_words(each.value) if each.size else "-" for each in rates)
+    new, old = (measure.in_words(rate.value) if rate.size else "-" for rate in rates)
     return {"what": str(measure.label), "new": new, "old": old}
 
 
@@ -301,7 +303,7 @@ def _mismatch(groups: Sizes) -> str:
     return _(
         "About %(new)s of %(all)s visitors were counted with the new value, but the share predicts "
         "%(expected)s. Counts may have been lost, as when a value crashes its process."
-    ) % {name: _number(each) for name, each in numbers.items()}
+    ) % {name: _number(number) for name, number in numbers.items()}
 
 
 def _number(number: float, places: int = 0) -> str:

@@ -195,7 +195,7 @@ class RolloutStatus:
             "value": written_text(self.name, rollout.value, Setting.to_json),
             "state": str(self.state),
             "index": self.index,
-            "steps": [{"if": each.condition, "duration": each.duration} for each in rollout.steps],
+            "steps": [{"if": step.condition, "duration": step.duration} for step in rollout.steps],
             "step": rollout.step + 1,
             "deferred_steps": [step + 1 for step in rollout.deferred_steps],
             "due_at": due_at and datetime.fromtimestamp(due_at, timezone.utc).isoformat(),
@@ -225,7 +225,9 @@ def status(name: str) -> RolloutStatus | None:
         state = _ending(rows[0], rollout)
 
     def belongs(change: Record) -> bool:
-        return rollout.id in {each.rollout.id for each in before_and_after(change) if each.rollout}
+        return rollout.id in {
+            state.rollout.id for state in before_and_after(change) if state.rollout
+        }
 
     since = rows[0].note.changed_at if rows else _last_changed_at(rollout, alias)
     changes, text = tuple(takewhile(belongs, rows))[::-1], setting.value_text or ""
@@ -238,7 +240,7 @@ def under_way() -> list[RolloutStatus]:
     stored = latest().stored
     names = [name for name in resolve(stored) if setting_state_of(name, stored).rollout]
     found = map(status, (name for name in names if not declared()[name].secret))
-    return [each for each in found if each and not each.is_over]
+    return [progress for progress in found if progress and not progress.is_over]
 
 
 def _last_changed_at(rollout: Rollout, alias: str) -> float:

@@ -76,7 +76,7 @@ def evidence(new: float, old: float, share: float) -> float:
     that case the result has a mean of 1, so it reaches 1 / risk with a chance of at most `risk`.
     """
     logs = (new * math.log(k) - (new + old) * math.log(1 - share + k * share) for k in FACTORS)
-    return sum(math.exp(min(each, _MAX_EXPONENT)) for each in logs) / len(FACTORS)
+    return sum(math.exp(min(logarithm, _MAX_EXPONENT)) for logarithm in logs) / len(FACTORS)
 
 
 class _Unit(NamedTuple):
@@ -96,9 +96,9 @@ def compare(tally: Tally, counter: Counter, *, is_amount: bool = False) -> Compa
     if not both:
         return Comparison(Rate(), Rate())
     # The noise is that of both groups together: a few buckets cannot show their own.
-    mean = sum(each.weight * each.rate for each in both) / sum(each.weight for each in both)
-    squares = sum((each.weight * (each.rate - mean)) ** 2 for each in both)
-    noise = squares / sum(each.weight**2 for each in both) / mean if mean else 0.0
+    mean = sum(side.weight * side.rate for side in both) / sum(side.weight for side in both)
+    squares = sum((side.weight * (side.rate - mean)) ** 2 for side in both)
+    noise = squares / sum(side.weight**2 for side in both) / mean if mean else 0.0
     if not (is_amount and mean):
         return Comparison(*(_rate(units, noise, 1.0) for units in groups))
     # The variance of an amount grows with the square of its mean, not with the mean.
@@ -107,13 +107,13 @@ def compare(tally: Tally, counter: Counter, *, is_amount: bool = False) -> Compa
 
 
 def _units(group: Group, counter: Counter) -> list[_Unit]:
-    counted = [(each.chance, *counter(each)) for each in group.buckets]
+    counted = [(bucket.chance, *counter(bucket)) for bucket in group.buckets]
     found = [(chance, total, n, min(n, FULL_WEIGHT)) for chance, total, n in counted if n > 0]
     if not found:
         return []
     parts = sorted((weight * total / n for _chance, total, n, weight in found), reverse=True)
     largest = parts[len(parts) // OUTLIERS]
-    balances = {chance: 1 / _kept(chance) for chance in {each[0] for each in found}}
+    balances = {chance: 1 / _kept(chance) for chance in {row[0] for row in found}}
     # An outlier keeps a few events, so that rare failures do not vanish, and the usual rate.
     usual = median(total / n for _chance, total, n, _weight in found)
     return [
@@ -149,8 +149,8 @@ class Sizes(NamedTuple):
 
 def sizes(tally: Tally) -> Sizes:
     """Estimate the visitors of each value from the lowest marks: more visitors, lower marks."""
-    chances = {each.chance for each in tally.new.buckets}
-    chances |= {CERTAIN - each.chance for each in tally.old.buckets}
+    chances = {bucket.chance for bucket in tally.new.buckets}
+    chances |= {CERTAIN - bucket.chance for bucket in tally.old.buckets}
     new = old = expected = found_new = found_old = due_new = 0.0
     for chance in chances:
         news, new_search, new_visitors = _search(_marks(tally.new, chance), chance)

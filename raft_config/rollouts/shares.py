@@ -43,7 +43,7 @@ def watched_share(rollout: Rollout, text: str) -> float | None:
 
 def has_later_share(rollout: Rollout) -> bool:
     """Whether a later step divides the visitors again."""
-    return any(_divides(each.condition) for each in rollout.steps[rollout.step + 1 :])
+    return any(_divides(step.condition) for step in rollout.steps[rollout.step + 1 :])
 
 
 def can_defer(rollout: Rollout, cases: Cases) -> bool:
@@ -106,8 +106,8 @@ def suggested_conditions(present: Conditional, value: Any) -> list[str]:
 
 def chance_of(visitor: VisitorFacts, share: Condition, earlier: Sequence[Condition]) -> float:
     """The chance that `share` holds for this visitor, given that no `earlier` condition does."""
-    met = [each for each in earlier if each.share_of == share.share_of]
-    return _chance(share, [each for each in met if each.is_meant_for(visitor)])
+    met = [condition for condition in earlier if condition.share_of == share.share_of]
+    return _chance(share, [condition for condition in met if condition.is_meant_for(visitor)])
 
 
 def unwatched_steps(rollout: Rollout, text: str) -> list[str]:
@@ -133,11 +133,14 @@ def _divides(condition: str) -> bool:
 def _plain_chance(cases: Cases) -> float:
     """The chance of the last share, for a visitor who matches only that condition's comparisons."""
     *earlier, share = (parse_condition(text) for text, _value in cases)
-    alike = [each for each in earlier if each.share_of == share.share_of]
-    return _chance(share, [each for each in alike if {*each.comparisons} <= {*share.comparisons}])
+    alike = [condition for condition in earlier if condition.share_of == share.share_of]
+    return _chance(
+        share,
+        [condition for condition in alike if {*condition.comparisons} <= {*share.comparisons}],
+    )
 
 
 def _chance(share: Condition, earlier: Sequence[Condition]) -> float:
     """The size of `share`, relative to the visitors that the `earlier` shares leave over."""
-    size, places = share.share or 0.0, ALL - sum(each.share or 0.0 for each in earlier)
+    size, places = share.share or 0.0, ALL - sum(condition.share or 0.0 for condition in earlier)
     return size / places if size < places else 1.0

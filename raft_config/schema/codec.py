@@ -213,7 +213,7 @@ class Codec(Generic[T]):
     ) -> tuple[T, str]:
         """The value as every reader will decode it, and its plain text."""
         raw = self.to_json(value)
-        raw_cases = [(condition, self.to_json(each)) for condition, each in cases]
+        raw_cases = [(condition, self.to_json(case_value)) for condition, case_value in cases]
         require_json([raw, raw_cases])
         text = typed_text(self.kind.stored, raw, raw_cases, salt)
         return cast("T", self.decode_given(text) if cases else self._decode_plain(text)), text
@@ -262,7 +262,7 @@ class Codec(Generic[T]):
         value = self.default if self._keeps_default(text) else self._load(stored, raw)
         if not cases:
             return value
-        pairs = [(each, self._load(stored, raw)) for each, raw in cases]
+        pairs = [(condition, self._load(stored, raw)) for condition, raw in cases]
         return schema.Conditional(value, pairs, salt_in(text))
 
     def _keeps_default(self, text: str) -> bool:
@@ -319,7 +319,9 @@ class Codec(Generic[T]):
         One with conditions is {"value": ..., "when": [{"if": "staff", "value": ...}]}.
         """
         if isinstance(value, schema.Conditional):
-            when = [{"if": text, "value": self.to_json(each)} for text, each in value.cases]
+            when = [
+                {"if": text, "value": self.to_json(case_value)} for text, case_value in value.cases
+            ]
             return {"value": self.to_json(value.value), "when": when}
         return None if value is None else self._convert(self.kind.dump, plain_value(value))
 
@@ -451,7 +453,7 @@ class Codec(Generic[T]):
             raise validation_error(SchemaError(noop("is secret, and so the same for everybody")))
         try:
             conditions = schema.conditions.distinct_conditions(text for text, _value in given.cases)
-            values = [self._clean(plain_value(each))[0] for _text, each in given.cases]
+            values = [self._clean(plain_value(case_value))[0] for _text, case_value in given.cases]
             return self._round_trip(value, list(zip(conditions, values, strict=True)), given.salt)
         except SchemaError as error:
             raise validation_error(error) from error

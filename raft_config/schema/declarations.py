@@ -78,7 +78,7 @@ def _declarations(config: RaftConfig, classes: tuple[type[Settings], ...]) -> _D
     needing_approval = (
         name for name in (*found, *renamed) if found[renamed.get(name, name)].approval
     )
-    listens = any(each.on_change for each in found.values())
+    listens = any(setting.on_change for setting in found.values())
     return _Declarations(
         MappingProxyType(found), MappingProxyType(renamed), frozenset(needing_approval), listens
     )
@@ -135,8 +135,12 @@ def _given(
     for name, declaration in config.settings.items():
         yield f"{name_of('SETTINGS')}[{name!r}]", name, declaration
     for owner in classes:
-        for attribute, each in attributes(owner).items():
-            yield f"{place_of(owner)}.{attribute}", each.name, each.setting
+        for attribute, declared_attribute in attributes(owner).items():
+            yield (
+                f"{place_of(owner)}.{attribute}",
+                declared_attribute.name,
+                declared_attribute.setting,
+            )
 
 
 def _renaming_problems(

@@ -74,7 +74,7 @@ class SettingsType(type):
 
     def _attribute_for_mock(cls, name: str) -> Attribute | None:
         """The setting of this name, if any. Raises AttributeError unless `mock.patch` asks."""
-        found = next((vars(each)[name] for each in cls.__mro__ if name in vars(each)), None)
+        found = next((vars(base)[name] for base in cls.__mro__ if name in vars(base)), None)
         if not isinstance(found, Attribute):
             return None
         from ..compat import is_called_by_mock  # noqa: PLC0415 - not with settings.py
@@ -119,7 +119,11 @@ class Settings(ValueReader, metaclass=SettingsType):
 
 def attributes(owner: type[Settings]) -> dict[str, Attribute]:
     """The settings that the class itself declares, by the names they have there."""
-    return {name: each for name, each in vars(owner).items() if isinstance(each, Attribute)}
+    return {
+        name: attribute
+        for name, attribute in vars(owner).items()
+        if isinstance(attribute, Attribute)
+    }
 
 
 class Registry:
@@ -131,11 +135,13 @@ class Registry:
 
     def add(self, owner: type[Settings]) -> None:
         # A module that is loaded again declares its classes again.
-        kept = (each for each in self.classes if place_of(each) != place_of(owner))
+        kept = (
+            registered for registered in self.classes if place_of(registered) != place_of(owner)
+        )
         self.classes = (*kept, owner)
 
     def remove(self, owner: type[Settings]) -> None:
-        self.classes = tuple(each for each in self.classes if each is not owner)
+        self.classes = tuple(registered for registered in self.classes if registered is not owner)
 
 
 registry = Registry()

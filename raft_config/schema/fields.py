@@ -327,14 +327,14 @@ class MultipleChoiceField(forms.MultipleChoiceField):
         if not isinstance(value, list | tuple):
             super().to_python(value)  # raises unless the value is empty
             return []
-        chosen = {str(each) for each in value}
-        for each in chosen - {str(key) for key in choice_keys(self.choices)}:
+        chosen = {str(choice) for choice in value}
+        for choice in chosen - {str(key) for key in choice_keys(self.choices)}:
             message = self.error_messages["invalid_choice"]
-            raise ValidationError(message, "invalid_choice", {"value": each})
+            raise ValidationError(message, "invalid_choice", {"value": choice})
         return [key for key in choice_keys(self.choices) if str(key) in chosen]
 
     def has_changed(self, initial: Any, data: Any) -> bool:
-        return {str(each) for each in initial or ()} != {str(each) for each in data or ()}
+        return {str(choice) for choice in initial or ()} != {str(choice) for choice in data or ()}
 
 
 class WriteOnlyTextarea(forms.Textarea):

@@ -179,10 +179,10 @@ def _stored_file(name: str, content: bytes) -> StoredFile:
     _given.pop(digest, None)  # so that it becomes the last one
     _given[digest] = content
     size = 0
-    for each, kept in reversed(list(_given.items())):
+    for old_digest, kept in reversed(list(_given.items())):
         size += len(kept)
         if size > MAX_GIVEN_BYTES:
-            forget_content(each)
+            forget_content(old_digest)
     return StoredFile(name, content_type_of(content, name), len(content), digest)
 
 
@@ -190,8 +190,10 @@ def _safe_name(given: str) -> str:
     """The letters of any script with their marks, digits, and "_.-": a part of a URL."""
     name = unicodedata.normalize("NFC", PurePath(given.replace("\\", "/")).name)
     kept = (
-        each if unicodedata.category(each)[0] in "LMN" or each in f"_.-{_JOINERS}" else " "
-        for each in name
+        character
+        if unicodedata.category(character)[0] in "LMN" or character in f"_.-{_JOINERS}"
+        else " "
+        for character in name
     )
     name = "-".join("".join(kept).split())
     stem, ending = name.rsplit(".", 1) if "." in name else (name, "")

@@ -68,7 +68,9 @@ def kind_of_factory(factory: Factory, default: object) -> str:
     if is_empty and isinstance(field, forms.TypedChoiceField):
         found: str | None = _kind_of_choices(field)
     elif default is None:
-        found = next((name for each, name in _KINDS_OF_FIELDS if isinstance(field, each)), None)
+        found = next(
+            (name for field_class, name in _KINDS_OF_FIELDS if isinstance(field, field_class)), None
+        )
     elif isinstance(default, list | dict) and _is_plain_text(field):
         found = kind_of_value(default)
     else:

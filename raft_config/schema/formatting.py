@@ -33,7 +33,7 @@ T = TypeVar("T")
 def display(setting: Setting, value: object) -> str:
     """A value of the setting, in full."""
     if isinstance(value, Conditional):
-        return value.in_words(lambda each: display(setting, each))
+        return value.in_words(lambda plain: display(setting, plain))
     if value is None:
         return NOTHING
     if setting.is_secret:

@@ -17,7 +17,7 @@ def without_value(error: ValidationError, value: object) -> ValidationError:
     hidden = set(_leaves(value))
     messages: list[Any] = [
         _("The value is not valid. It is a secret, so it is not repeated here.")
-        if any(each in message for each in hidden)
+        if any(secret in message for secret in hidden)
         else message
         for message in error.messages
     ]
@@ -27,11 +27,11 @@ def without_value(error: ValidationError, value: object) -> ValidationError:
 def _leaves(value: object) -> Iterator[str]:
     """Every part of the value that a message could repeat."""
     if isinstance(value, Mapping):
-        for key, each in value.items():
+        for key, inner in value.items():
             yield from _leaves(key)
-            yield from _leaves(each)
+            yield from _leaves(inner)
     elif isinstance(value, list | tuple):
-        for each in value:
-            yield from _leaves(each)
+        for inner in value:
+            yield from _leaves(inner)
     elif value not in (None, ""):
         yield from (str(value), repr(value).strip("'\""))

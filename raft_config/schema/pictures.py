@@ -33,7 +33,9 @@ PICTURE_TYPES: Final = frozenset({*_SIGNATURES, SVG})
 
 def picture_type(content: bytes) -> str | None:
     """One of PICTURE_TYPES, or None for other content."""
-    found = next((each for each, form in _SIGNATURES.items() if form.match(content)), None)
+    found = next(
+        (image_format for image_format, form in _SIGNATURES.items() if form.match(content)), None
+    )
     return found or (SVG if _is_svg(content) else None)
 
 
@@ -161,13 +163,13 @@ def _erase_gps(tiff: memoryview, order: str) -> None:
         tag, _type, count, gps = struct.unpack_from(f"{order}HHII", tiff, at)
         if (tag, count) != (_GPS_TAG, 1):
             continue
-        for each in directory(gps)[: len(_GPS_TAGS)]:
-            tag, kind, count, offset = struct.unpack_from(f"{order}HHII", tiff, each)
+        for position in directory(gps)[: len(_GPS_TAGS)]:
+            tag, kind, count, offset = struct.unpack_from(f"{order}HHII", tiff, position)
             size = count * _TYPE_BYTES.get(kind, 1)
             # Some editors leave offsets that lead to other data.
             if tag in _GPS_TAGS and size <= _MAX_GPS_VALUE_BYTES:
                 erase(offset, size if size > struct.calcsize("<I") else 0)
-                erase(each, _FIELD_BYTES)
+                erase(position, _FIELD_BYTES)
         following = bytes(tiff[at + _FIELD_BYTES : fields.stop + 4])
         tiff[at : at + len(following)] = following
         struct.pack_into(f"{order}H", tiff, first, len(fields) - 1)

@@ -48,7 +48,7 @@ def kind_named(name: str, *, has_choices: bool) -> str:
     if found == "choice":
         return "str"
     if found not in _kinds:
-        known = (*KINDS, *(each for each in get_config().fields if isinstance(each, str)))
+        known = (*KINDS, *(spec for spec in get_config().fields if isinstance(spec, str)))
         raise SchemaError(f"has the type {name!r}, which is unknown. {did_you_mean(name, known)}")
     return found
 
@@ -71,7 +71,7 @@ def is_registered(python_type: type) -> bool:
 def without_none(given: object) -> object:
     """`int` for `int | None` and `Optional[int]`; anything else as it is."""
     is_union = get_origin(given) in (Union, UnionType)
-    others = [each for each in get_args(given) if each is not NoneType]
+    others = [argument for argument in get_args(given) if argument is not NoneType]
     return others[0] if is_union and len(others) == 1 else given
 
 
@@ -81,8 +81,10 @@ def kind_of_value(value: object) -> str | None:
     if isinstance(value, str) and "\n" in value:
         return "text"
     # Custom types first: one may be a subclass of ours.
-    ordered = sorted(_types, key=lambda each: each in PYTHON_TYPES)
-    return next((_types[each] for each in ordered if isinstance(value, each)), None)
+    ordered = sorted(_types, key=lambda python_type: python_type in PYTHON_TYPES)
+    return next(
+        (_types[python_type] for python_type in ordered if isinstance(value, python_type)), None
+    )
 
 
 def type_of_kind(name: str) -> type | None:

@@ -36,9 +36,9 @@ def own(value: Any) -> Any:
 
 def _copy(value: Any) -> Any:
     if isinstance(value, dict):
-        return {_copy(key): _copy(each) for key, each in value.items()}
+        return {_copy(key): _copy(inner) for key, inner in value.items()}
     if isinstance(value, list | tuple):
-        return [_copy(each) for each in value]
+        return [_copy(inner) for inner in value]
     return str(value) if isinstance(value, Promise) else value
 
 
@@ -53,7 +53,10 @@ def is_same_given(first: Any, second: Any) -> bool:
 
 def stored_name_of(name: str, texts: Mapping[str, object]) -> str | None:
     """The name that a setting is stored under: its own, or a former one. None if it is not set."""
-    return next((each for each in (name, *declared()[name].renamed_from) if each in texts), None)
+    return next(
+        (candidate for candidate in (name, *declared()[name].renamed_from) if candidate in texts),
+        None,
+    )
 
 
 def setting_of(stored_name: str) -> Setting | None:
@@ -101,7 +104,7 @@ _problems: Final = OngoingProblems()
 def listeners(name: str) -> list[Callable[..., Any]]:
     """The `on_change` of the setting, imported. Raises ConfigurationError."""
     place = f"on_change of {name}"
-    return [load_callable(each, place) for each in declared()[name].on_change]
+    return [load_callable(handler, place) for handler in declared()[name].on_change]
 
 
 def clean_each(values: Mapping[str, Any]) -> dict[str, tuple[Any, str]]:
@@ -158,7 +161,10 @@ def _cases(values: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
     """Each value that some visitors get, with the name of its setting."""
     for name, value in values.items():
         cases = value.cases if isinstance(value, Conditional) else ()
-        yield from ({name: each} for each in {repr(each): each for _text, each in cases}.values())
+        yield from (
+            {name: case_value}
+            for case_value in {repr(case_value): case_value for _text, case_value in cases}.values()
+        )
 
 
 def _fits(
@@ -193,7 +199,7 @@ def _checks(changed: Mapping[str, Any]) -> Iterator[Callable[[Mapping[str, Any]]
         yield check
     for owner in registry.classes:
         has_check = getattr_static(owner, "clean") is not getattr_static(Settings, "clean")
-        if has_check and any(each.name in changed for each in attributes(owner).values()):
+        if has_check and any(attribute.name in changed for attribute in attributes(owner).values()):
             yield owner.clean
 
 

@@ -36,9 +36,9 @@ def plain_value(value: Any, depth: int = 0) -> Any:
     if depth > MAX_JSON_DEPTH:  # `require_json` refuses it
         return value
     if isinstance(value, dict):
-        return {plain_value(key): plain_value(each, depth + 1) for key, each in value.items()}
+        return {plain_value(key): plain_value(inner, depth + 1) for key, inner in value.items()}
     if type(value) in (list, tuple):
-        return type(value)(plain_value(each, depth + 1) for each in value)
+        return type(value)(plain_value(inner, depth + 1) for inner in value)
     return value
 
 
@@ -53,7 +53,7 @@ def is_same_value(first: Any, second: Any) -> bool:
 
 def has_translation(value: object) -> bool:
     if isinstance(value, dict):
-        return any(has_translation(each) for each in (*value, *value.values()))
+        return any(has_translation(inner) for inner in (*value, *value.values()))
     if isinstance(value, list | tuple):
         return any(map(has_translation, value))
     return isinstance(value, Promise)
@@ -64,14 +64,14 @@ def require_json(value: object, depth: int = 0) -> None:
     if depth > MAX_JSON_DEPTH:
         raise too_deep()
     if isinstance(value, dict):
-        for key, each in value.items():
+        for key, inner in value.items():
             if not isinstance(key, str):
                 raise SchemaError(noop("has a key that is not text; put the key in quotes"))
             require_text(key)
-            require_json(each, depth + 1)
+            require_json(inner, depth + 1)
     elif isinstance(value, list | tuple):
-        for each in value:
-            require_json(each, depth + 1)
+        for inner in value:
+            require_json(inner, depth + 1)
     elif value is not None:
         _require_scalar(value)
 
@@ -100,7 +100,7 @@ def require_text(value: object) -> str:
     """The value, if every database stores it and every browser shows it."""
     if not isinstance(value, str):
         raise SchemaError(noop("must be text"))
-    is_half = not value.isascii() and any("\ud800" <= each <= "\udfff" for each in value)
+    is_half = not value.isascii() and any("\ud800" <= character <= "\udfff" for character in value)
     if is_half or "\0" in value:
         raise SchemaError(noop("contains a NUL or an incomplete character"))
     return value
@@ -145,7 +145,7 @@ def parse_json(text: str) -> Any:
 
 def typed_text(stored: str, raw: Any, cases: Sequence[tuple[str, Any]] = (), salt: str = "") -> str:
     """The text of a value in the log: it states the type, and other values by their conditions."""
-    conditional = {"if": [list(each) for each in cases]} if cases else {}
+    conditional = {"if": [list(case) for case in cases]} if cases else {}
     salted = {SALT: salt} if cases and salt else {}
     return _stored_text({**salted, **conditional, "type": stored, "value": raw})
 
@@ -177,7 +177,7 @@ def with_rollout(text: str, rollout: object) -> str:
 
 
 def without_rollout(text: str) -> dict[str, Any]:
-    return {key: each for key, each in parse_json(text).items() if key != ROLLOUT}
+    return {key: inner for key, inner in parse_json(text).items() if key != ROLLOUT}
 
 
 def parse_typed(text: str) -> tuple[Any, Any]:

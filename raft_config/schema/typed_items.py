@@ -16,7 +16,9 @@ from .strict_json import MAX_JSON_DEPTH
 TYPE: Final = "__type__"
 VALUE: Final = "__value__"
 ITEM_KINDS: Final = ("date", "datetime", "decimal", "time", "timedelta", "uuid")
-_TYPES: Final = tuple(each for each, name in PYTHON_TYPES.items() if name in ITEM_KINDS)
+_TYPES: Final = tuple(
+    python_type for python_type, name in PYTHON_TYPES.items() if name in ITEM_KINDS
+)
 
 
 def has_typed_items(value: Any) -> bool:
@@ -42,18 +44,21 @@ def _dumped(value: Any, depth: int = 0) -> Any:
     if depth > MAX_JSON_DEPTH:  # `require_json` refuses it
         return value
     if isinstance(value, dict):
-        return {key: _dumped(each, depth + 1) for key, each in value.items()}
+        return {key: _dumped(inner, depth + 1) for key, inner in value.items()}
     if isinstance(value, list | tuple):
-        return [_dumped(each, depth + 1) for each in value]
-    name = next((PYTHON_TYPES[each] for each in _TYPES if isinstance(value, each)), None)
+        return [_dumped(inner, depth + 1) for inner in value]
+    name = next(
+        (PYTHON_TYPES[python_type] for python_type in _TYPES if isinstance(value, python_type)),
+        None,
+    )
     return value if name is None else {TYPE: name, VALUE: BUILTIN[name].dump(value)}
 
 
 def _loaded(raw: Any) -> Any:
     if isinstance(raw, list):
-        return [_loaded(each) for each in raw]
+        return [_loaded(inner) for inner in raw]
     if not isinstance(raw, dict):
         return raw
     if raw.keys() == {TYPE, VALUE} and raw[TYPE] in ITEM_KINDS:
         return BUILTIN[raw[TYPE]].reads[raw[TYPE]](raw[VALUE])
-    return {key: _loaded(each) for key, each in raw.items()}
+    return {key: _loaded(inner) for key, inner in raw.items()}

@@ -28,7 +28,9 @@ def rewritten(state: State, command: Rewrite) -> State:
 
     def text_for(name: str, text: str) -> str:
         if is_off(text):
-            return off_text(*(each and text_for(name, each) for each in inner_texts(text)))
+            return off_text(
+                *(inner_text and text_for(name, inner_text) for inner_text in inner_texts(text))
+            )
         return command.texts.get(text_key(name, text), text)
 
     found = State()

@@ -24,7 +24,7 @@ from .values import Value
 SETTINGS_FORMAT, MACHINES_FORMAT = 1, 2
 """MACHINES_FORMAT adds the snapshots and the results of the project's own state machines."""
 
-_fields_of = attrgetter(*(each.name for each in fields(Note)))
+_fields_of = attrgetter(*(field.name for field in fields(Note)))
 """Returns the fields of a note. `dataclasses.astuple` would copy each, and is much slower."""
 
 
@@ -36,11 +36,11 @@ def dump_snapshot(state: State, history: Iterable[Record], *, only_settings: boo
     """
     # All changes of one entry share its note.
     entries = [
-        (index, _fields_of(note), {each.name: [each.old, each.new] for each in records})
+        (index, _fields_of(note), {record.name: [record.old, record.new] for record in records})
         for (index, note), records in groupby(history, attrgetter("index", "note"))
     ]
     first_answer = min((answer.index for answer in state.answered.values()), default=math.inf)
-    older = [each for each in entries if each[0] < first_answer]
+    older = [entry for entry in entries if entry[0] < first_answer]
     content: dict[str, Any] = {
         "format": SETTINGS_FORMAT,
         "values": {name: [value.text, value.index] for name, value in state.values.items()},
@@ -48,11 +48,11 @@ def dump_snapshot(state: State, history: Iterable[Record], *, only_settings: boo
             request_id: [answer.index, list(answer.conflicts)]
             for request_id, answer in state.answered.items()
         },
-        "scheduled": [_dump_scheduled(each) for _, each in sorted(state.scheduled.items())],
+        "scheduled": [_dump_scheduled(schedule) for _, schedule in sorted(state.scheduled.items())],
         "history": entries[len(older) :],
     }
     if (older or state.plans) and not only_settings:
-        content |= {"older_history": older, "plans": [_dump_plan(each) for each in state.plans]}
+        content |= {"older_history": older, "plans": [_dump_plan(plan) for plan in state.plans]}
     results = {id_: answer.result for id_, answer in state.answered.items() if answer.result}
     if (state.machines or results) and not only_settings:
         machines = {name: b64encode(data).decode() for name, data in state.machines.items()}
@@ -84,16 +84,16 @@ def _load(found: Any) -> tuple[State, list[Record]]:
         request_id: Answer(index, tuple(conflicts), results.get(request_id, ""))
         for request_id, (index, conflicts) in found["answered"].items()
     }
-    scheduled = [_load_scheduled(each) for each in found["scheduled"]]
+    scheduled = [_load_scheduled(schedule) for schedule in found["scheduled"]]
     state = State(
         {name: Value(text, index) for name, (text, index) in found["values"].items()},
         dict(sorted(answers.items(), key=lambda item: item[1].index)),
-        {each.schedule_id: each for each in scheduled},
+        {schedule.schedule_id: schedule for schedule in scheduled},
         {name: b64decode(text) for name, text in found.get("machines", {}).items()},
-        [_load_plan(*each) for each in found.get("plans", ())],
+        [_load_plan(*plan) for plan in found.get("plans", ())],
     )
     entries = [*found.get("older_history", ()), *found["history"]]
-    return state, [record for each in entries for record in _load_records(*each)]
+    return state, [record for entry in entries for record in _load_records(*entry)]
 
 
 def _dump_plan(plan: Plan) -> list[Any]:

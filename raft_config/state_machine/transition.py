@@ -148,7 +148,7 @@ def _cancel(state: State, command: CancelSchedule, index: int) -> Changes:
 
 def _combine(state: State, command: CombineParts, index: int) -> Changes:
     """Apply all parts of a large change, or none if one of them was cancelled."""
-    parts = [state.scheduled[each] for each in command.parts if each in state.scheduled]
+    parts = [state.scheduled[part_id] for part_id in command.parts if part_id in state.scheduled]
     gone = dict.fromkeys(part.schedule_id for part in parts)
     is_whole = len(parts) == len(command.parts)
     conflicts = _conflicts(state, command.expected) if is_whole else (NOT_PENDING,)

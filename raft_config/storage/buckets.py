@@ -75,7 +75,9 @@ class Group:
     def of(cls, buckets: Collection[Bucket]) -> Group:
         """The sum of these counts."""
         requests, failed = sum(b.requests for b in buckets), sum(b.failed for b in buckets)
-        return cls(requests, failed, _merged(each for each in buckets if each.number < BUCKETS))
+        return cls(
+            requests, failed, _merged(bucket for bucket in buckets if bucket.number < BUCKETS)
+        )
 
     @property
     def buckets(self) -> Iterator[Bucket]:

@@ -120,7 +120,7 @@ def _check_update(command: Command) -> None:
 
 def _check_switch(command: Command) -> None:
     switch = command.switch
-    if not isinstance(switch, dict) or not all(type(each) is bool for each in switch.values()):
+    if not isinstance(switch, dict) or not all(type(state) is bool for state in switch.values()):
         raise InvalidCommandError("The command's switches must be an object of true and false.")
     _check_names(switch)
     if "" in switch or any(map(is_internal, switch)):

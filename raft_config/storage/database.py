@@ -139,7 +139,7 @@ class DatabaseStorage:
             self._flushes.note_failure(error)
             raise
         except NoSnapshotError as error:
-            if any(isinstance(each, TakeSnapshot) for each in events):
+            if any(isinstance(event, TakeSnapshot) for event in events):
                 raise cast("StateMachineError", error.__cause__) from None
             logger.error("%s", error.__cause__)  # noqa: TRY400 - it says all there is to say
             self._compact_at = time.monotonic() + RETRY_SNAPSHOT_SECONDS
@@ -328,13 +328,17 @@ class DatabaseStorage:
             refuse_own_records(command)
             if isinstance(command, MachineCommand):
                 require_machine(command.machine)
-        changes = [each for each in commands if isinstance(each, Command) and each.makes_schedule]
+        changes = [
+            command
+            for command in commands
+            if isinstance(command, Command) and command.makes_schedule
+        ]
         if self._exceed(changes, self._machine.count_scheduled, MAX_SCHEDULED):
             raise InvalidCommandError(
                 f"{MAX_SCHEDULED} changes are scheduled already, which is the limit. "
                 "Cancel some, or wait until some are made."
             )
-        requests = [each for each in commands if isinstance(each, FileRequest)]
+        requests = [command for command in commands if isinstance(command, FileRequest)]
         if self._exceed(requests, self._machine.count_requests, MAX_REQUESTS):
             raise InvalidCommandError(
                 f"{MAX_REQUESTS} requests are open already, which is the limit. "
@@ -344,7 +348,9 @@ class DatabaseStorage:
     def _exceed(self, wanted: Sequence[AnyCommand], count: Callable[[], int], limit: int) -> bool:
         if not wanted or count() + len(wanted) <= limit:
             return False
-        return any(self.answer(each.request_id) is None for each in wanted)  # others are retries
+        return any(
+            self.answer(command.request_id) is None for command in wanted
+        )  # others are retries
 
     def snapshot(self, *, only_settings: bool = False) -> tuple[NodeState, bytes]:
         """The state, and a snapshot of the state machine at the same index.

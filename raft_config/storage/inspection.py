@@ -45,7 +45,7 @@ def examine(alias: str) -> Examined | None:
         snapshot = log.snapshot
         rows = MemberRow.objects.using(alias).order_by("node_id")
         names = Member.__dataclass_fields__
-        members = (Member(**{name: getattr(each, name) for name in names}) for each in rows)
+        members = (Member(**{name: getattr(row, name) for name in names}) for row in rows)
         return Examined(
             state=decode_state(row),
             base=(row["base_index"], row["base_term"]),

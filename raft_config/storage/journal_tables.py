@@ -78,8 +78,8 @@ class Rings:
     def measure(self, *measured: tuple[float, Measured]) -> None:
         """Add what was measured at these times to their samples, in one transaction."""
         with relaxed_transaction(self.alias):
-            for at, each in measured:
-                self._add(at, each)
+            for at, sample in measured:
+                self._add(at, sample)
 
     def _add(self, at: float, measured: Measured) -> None:
         """Add to the sample of this time, which replaces the one in its slot from an hour ago."""

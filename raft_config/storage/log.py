@@ -111,7 +111,7 @@ class DatabaseLog(LogView):
         begin = rows.filter(offset__lte=offset).order_by("-offset").values("offset")[:1]
         found = rows.filter(offset__gte=begin, offset__lt=offset + max_bytes).order_by("offset")
         chunks = list(found.values_list("offset", "data"))
-        data = b"".join(bytes(each) for _, each in chunks)
+        data = b"".join(bytes(chunk) for _, chunk in chunks)
         skipped = offset - chunks[0][0] if chunks else 0
         return data[skipped : skipped + max_bytes]
 
@@ -128,7 +128,7 @@ class DatabaseLog(LogView):
             self._entries().filter(index__gte=entries[0].index).delete()
         ENTRIES.insert(self.alias, [_row(entry) for entry in entries])
         # A follower often applies the entry before these in the same step.
-        before = [each for each in self.tail[-1:] if each.index == entries[0].index - 1]
+        before = [entry for entry in self.tail[-1:] if entry.index == entries[0].index - 1]
         self.tail = (*before, *entries) if self._base is not None else ()
 
     def compact(self, meta: SnapshotMeta, data: bytes, keep_from: int) -> tuple[int, int]:

@@ -56,7 +56,7 @@ _values_of: Final = attrgetter(*_STORED_FIELDS)
 Columns = dict[str, Any]
 """Values by column."""
 
-_ROLES: Final[Mapping[str, type[Role]]] = {each.name: each for each in get_args(Role)}
+_ROLES: Final[Mapping[str, type[Role]]] = {role.name: role for role in get_args(Role)}
 
 _DECODER: Final = Decoder(ignores_unknown=True)
 """While a node is restarted, a process of a newer release may have written the row."""

@@ -135,8 +135,8 @@ def _batches(rows: Sequence[Row]) -> Iterator[list[Row]]:
 
 def insert_if_missing(alias: str, row: Model) -> None:
     """Store it unless its key is there. If another process is storing that key, wait for it."""
-    key, *_ = columns = [each.attname for each in row._meta.fields]  # noqa: SLF001 - Django's own API
-    values = tuple(getattr(row, each) for each in columns)
+    key, *_ = columns = [field.attname for field in row._meta.fields]  # noqa: SLF001 - Django's own API
+    values = tuple(getattr(row, column) for column in columns)
     Table(type(row), *columns).insert(alias, [values], vendor_of(alias).on_conflict(f'"{key}"', ()))
 
 

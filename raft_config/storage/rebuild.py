@@ -65,7 +65,7 @@ def has_changes(alias: str) -> bool:
 
 def _is_unused(alias: str, state: NodeState) -> bool:
     traces = (StoredValue, Change, AnsweredRequest, ScheduledChange)
-    is_used = any(each.objects.using(alias).exists() for each in traces)
+    is_used = any(model.objects.using(alias).exists() for model in traces)
     return (state.is_alone or not state.last_log_index) and not is_used
 
 

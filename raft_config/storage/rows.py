@@ -15,7 +15,7 @@ from ..state_machine import Answer, Note, Origin, Plan, Record, Scheduled
 from .queries import Table, placeholders, select
 from .vendors import Row
 
-NOTE_COLUMNS = tuple(each.name for each in fields(Note))
+NOTE_COLUMNS = tuple(field.name for field in fields(Note))
 _note_row = attrgetter(*NOTE_COLUMNS)
 RECORD_COLUMNS = ("index", "name", "old_text", "new_text", *NOTE_COLUMNS)
 CHANGES = Table(Change, *RECORD_COLUMNS)

@@ -219,15 +219,15 @@ class DatabaseMachine:
         if outdated := schedule_ids - commands.keys():  # ended or rewritten
             self._rows(ScheduledChange).filter(pk__in=outdated).delete()
         changed = State(
-            {name: each for name, each in state.values.items() if name in names},
-            {id_: each for id_, each in state.answered.items() if each.index in commands},
-            {id_: each for id_, each in state.scheduled.items() if id_ in schedule_ids},
+            {name: value for name, value in state.values.items() if name in names},
+            {id_: answer for id_, answer in state.answered.items() if answer.index in commands},
+            {id_: schedule for id_, schedule in state.scheduled.items() if id_ in schedule_ids},
             plans=state.plans,
         )
         self._store(changed, records)
         self.answers.update(changed.answered)
         self.has_rescheduled |= bool(schedule_ids) or SEAL in names
-        self.has_relisted |= any(each.name == MACHINES for each in records)
+        self.has_relisted |= any(record.name == MACHINES for record in records)
         self._forget(failed[0] - 1 if failed else max(commands), commands)
         return hash_of(changed.values) - hash_of({name: before.get(name) for name in names}), failed
 
@@ -295,7 +295,10 @@ class DatabaseMachine:
 
     def settings(self) -> State:
         """All values and scheduled changes."""
-        return State(self.values(), scheduled={each.schedule_id: each for each in self.scheduled()})
+        return State(
+            self.values(),
+            scheduled={schedule.schedule_id: schedule for schedule in self.scheduled()},
+        )
 
     def unlisted_machines(self, listed: Iterable[str]) -> list[str]:
         """The state machines that are in use, but missing from the record MACHINES.
@@ -343,7 +346,7 @@ class DatabaseMachine:
 
     def _store(self, state: State, records: Iterable[Record]) -> None:
         """Store this part of the state; its scheduled changes and records must be new."""
-        values = [(name, each.text, each.index) for name, each in state.values.items()]
+        values = [(name, value.text, value.index) for name, value in state.values.items()]
         self.has_stored_conditions |= any(has_conditions(text) for _name, text, _index in values)
         VALUES.upsert(self.alias, values)
         SCHEDULE.insert(self.alias, [*map(scheduled_row, state.scheduled.values())])
@@ -355,7 +358,11 @@ class DatabaseMachine:
         """Delete answers and history that are older than the limits, after applying `index`."""
         if index > REMEMBERED_ENTRIES:
             ANSWERS.forget(self.alias, index - REMEMBERED_ENTRIES)
-        trims = [each for each in commands if each <= index and each % TRIMMED_EVERY == 0]
+        trims = [
+            command_index
+            for command_index in commands
+            if command_index <= index and command_index % TRIMMED_EVERY == 0
+        ]
         if not trims:
             return
         for table, rows in ((CHANGES, self._rows(Change)), (PLANS, self._rows(PlanRecord))):

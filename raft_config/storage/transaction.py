@@ -191,7 +191,7 @@ def mirror_members(alias: str, before: Configuration, after: Configuration) -> N
     gone = before.by_id.keys() - after.by_id.keys()
     if gone:
         Member.objects.using(alias).filter(node_id__in=gone).delete()
-    changed = [each for each in after.members if before.by_id.get(each.node_id) != each]
+    changed = [member for member in after.members if before.by_id.get(member.node_id) != member]
     MEMBERS.upsert(
-        alias, [tuple(getattr(each, name) for name in MEMBER_COLUMNS) for each in changed]
+        alias, [tuple(getattr(member, name) for name in MEMBER_COLUMNS) for member in changed]
     )

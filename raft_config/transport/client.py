@@ -245,7 +245,7 @@ def _failure(own_id: str, url: str, error: Exception) -> PeerError:
     kind, cause = sessions.failure_of(error)
     if kind is PeerSilentError:
         return kind(f"{url} does not answer in time.")
-    if any(isinstance(each, ssl.SSLCertVerificationError) for each in cause.args):
+    if any(isinstance(argument, ssl.SSLCertVerificationError) for argument in cause.args):
         # By name, because other nodes show this text too.
         return kind(
             f"Node {own_id} does not trust the certificate of {url}: {cause}. "

@@ -42,7 +42,7 @@ class SignatureForm:
         self.tag = tag
         self.components = (*bound, *(f'"{name.lower()}"' for name in ENVELOPE))
         self.covered = f"({' '.join(self.components)})"
-        lines = (f"{each}: {{}}" for each in (*self.components, '"@signature-params"'))
+        lines = (f"{component}: {{}}" for component in (*self.components, '"@signature-params"'))
         self._base = "\n".join(lines)
         self.pattern = re.compile(
             rf'raft=({re.escape(self.covered)};created=([0-9]{{1,12}});keyid="([0-9a-f]{{16}})"'

@@ -196,7 +196,7 @@ def failure_of(error: Exception) -> tuple[type[PeerError], BaseException]:
         return PeerSilentError, cause
     # A file of certificates cannot be read. `requests` raises OSError itself if it does not exist.
     is_of_a_file = isinstance(cause, _FILE_ERRORS) or type(error) is OSError
-    is_broken = any(each in str(cause) for each in _BROKEN_TLS)
+    is_broken = any(symptom in str(cause) for symptom in _BROKEN_TLS)
     is_of_certificates = isinstance(error, SSLError) and not is_broken
     if is_of_a_file or is_of_certificates or isinstance(error, ValueError):
         return PeerRejectedError, cause

@@ -64,7 +64,7 @@ def answering(
     """Start the span of a request from a peer, if its headers name a trace."""
     if not IS_AVAILABLE or "traceparent" not in received:
         return nullcontext()
-    carrier = {each: received.get(each, "") for each in HEADERS}
+    carrier = {header: received.get(header, "") for header in HEADERS}
     parent = _propagator.extract(carrier)
     return _span(f"raft_config.{name}", SpanKind.SERVER, {"raft_config.node": node_id}, parent)
 

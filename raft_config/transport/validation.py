@@ -84,7 +84,7 @@ def _check_integer(value: int) -> None:
 def _check_text(value: str) -> None:
     if len(value) > MAX_TEXT or "\0" in value:
         refuse("a text is too long or has a NUL")
-    if not value.isascii() and any("\ud800" <= each <= "\udfff" for each in value):
+    if not value.isascii() and any("\ud800" <= character <= "\udfff" for character in value):
         refuse("a text has half a surrogate pair")
 
 
@@ -136,4 +136,6 @@ _CHECKS: Final[Mapping[type, Check]] = {
     AppendEntries: _check_entries,
     InstallSnapshot: _check_chunk,
 }
-_DECODERS: Final = {each: Decoder(_CHECKS, ignores_unknown=each) for each in (False, True)}
+_DECODERS: Final = {
+    is_lenient: Decoder(_CHECKS, ignores_unknown=is_lenient) for is_lenient in (False, True)
+}

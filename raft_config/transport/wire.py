@@ -38,7 +38,9 @@ ANSWERS: Mapping[type[Message], type[Message]] = {
 SAVES_VERSION = 2
 """From this protocol version on, an envelope has `saves`."""
 
-_MESSAGES: Final[Mapping[str, type[Message]]] = {each.__name__: each for each in get_args(Message)}
+_MESSAGES: Final[Mapping[str, type[Message]]] = {
+    message_type.__name__: message_type for message_type in get_args(Message)
+}
 
 
 @dataclass(frozen=True, slots=True)

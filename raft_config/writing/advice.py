@@ -37,7 +37,7 @@ from ..schema.text import parse_decimal
 
 _EQUALITIES: Final = ("is", "is one of", "is not")
 _KINDS_OF_USERS: Final = {
-    **{each: each for each in FLAGS},
+    **{flag: flag for flag in FLAGS},
     "logged in": "authenticated",
     "anonymous": "not authenticated",
 }
@@ -60,9 +60,9 @@ class Attribute:
 
 def attributes() -> list[Attribute]:
     """The built-in attributes, then the project's own."""
-    built_in = [each for each in LABELS if each != NODE or is_node_built_in()]
+    built_in = [attribute for attribute in LABELS if attribute != NODE or is_node_built_in()]
     own = (attribute_names() or frozenset(ATTRIBUTES)).difference(built_in)
-    for_texts = (*_EQUALITIES, *(each for each in TEXTS if each not in _EQUALITIES))
+    for_texts = (*_EQUALITIES, *(operator for operator in TEXTS if operator not in _EQUALITIES))
     return [
         *(
             Attribute(
@@ -90,7 +90,7 @@ def _choices(name: str) -> dict[str, str]:
         with suppress(RaftConfigError):  # etcd does not answer
             # This lists all members, because none speaks the next protocol version.
             names = {get_node().node_id, *get_node().older_members(PROTOCOL_VERSION + 1)}
-    return {each: each for each in sorted(names)}
+    return {known_name: known_name for known_name in sorted(names)}
 
 
 def warnings_about(value: Any, asker: Any = None) -> list[str]:
@@ -101,14 +101,20 @@ def warnings_about(value: Any, asker: Any = None) -> list[str]:
     if not isinstance(value, Conditional):
         return []
     try:
-        clauses = dict.fromkeys(each for rule in value.rules for each in rule[1].comparisons)
-        known = {name: _choices(name) for name in {each.attribute for each in clauses} - {"user"}}
-        names = [name for each in clauses if each.attribute == "user" for name in each.operands]
+        clauses = dict.fromkeys(clause for rule in value.rules for clause in rule[1].comparisons)
+        known = {
+            name: _choices(name) for name in {clause.attribute for clause in clauses} - {"user"}
+        }
+        names = [
+            name for clause in clauses if clause.attribute == "user" for name in clause.operands
+        ]
         if names and (asker is None or permissions.sees_users(asker)):
             known["user"] = _users_among(names)
     except (SchemaError, DatabaseError):  # the write itself reports these
         return []
-    return list(islice((text for each in clauses for text in _warnings(each, known)), MAX_WARNINGS))
+    return list(
+        islice((text for clause in clauses for text in _warnings(clause, known)), MAX_WARNINGS)
+    )
 
 
 def warnings_about_steps(steps: Iterable[tuple[str, str]], asker: Any = None) -> list[str]:
@@ -119,7 +125,7 @@ def warnings_about_steps(steps: Iterable[tuple[str, str]], asker: Any = None) ->
 def _users_among(names: list[str]) -> dict[str, str]:
     """The users who have these names, also in another usual letter case."""
     users: Any = get_user_model()
-    asked = sorted({each for name in names for each in (name, name.lower(), name.title())})
+    asked = sorted({spelling for name in names for spelling in (name, name.lower(), name.title())})
     stored = users._default_manager.values_list(users.USERNAME_FIELD, flat=True)  # noqa: SLF001
     found: list[Any] = []
     for at in range(0, len(asked), _USERS_PER_QUERY):
@@ -127,7 +133,7 @@ def _users_among(names: list[str]) -> dict[str, str]:
             found += stored.filter(
                 **{f"{users.USERNAME_FIELD}__in": asked[at : at + _USERS_PER_QUERY]}
             )
-    return {str(each): str(each) for each in found}
+    return {str(value): str(value) for value in found}
 
 
 def _warnings(clause: Clause, known: Mapping[str, Mapping[str, str]]) -> Iterator[str]:
@@ -159,15 +165,17 @@ def _hint(meant: str) -> str:
 def _is_among(attribute: str, operand: str, choices: Mapping[str, str]) -> bool:
     if attribute in EXACT:
         return operand in choices
-    codes = {each.casefold() for each in choices}
+    codes = {choice.casefold() for choice in choices}
     if attribute == "language":  # "de" includes "de-ch"
-        codes |= {each.partition("-")[0] for each in codes}
+        codes |= {code.partition("-")[0] for code in codes}
         operand = operand.replace("_", "-")
     return operand.casefold() in codes
 
 
 def _nearest(attribute: str, operand: str, choices: Mapping[str, str]) -> str:
-    spellings = {each.casefold(): key for key, label in choices.items() for each in (label, key)}
+    spellings = {
+        spelling.casefold(): key for key, label in choices.items() for spelling in (label, key)
+    }
     for code in choices if attribute == "language" else ():
         info = LANG_INFO.get(code, {})
         spellings |= {str(info.get(key, code)).casefold(): code for key in ("name", "name_local")}
@@ -191,5 +199,5 @@ def _meant(clause: Clause, operand: str) -> str:
     if not re.search(r"[\n;]|^[\[{]|^(in|any of|equal to|==?) ", operand, re.IGNORECASE):
         return ""
     listed = re.sub(r"(?i)^(in|any of|equal to|==?) ", "", "\n".join(clause.operands))
-    parts = tuple(filter(None, (each.strip(" \r[]{}'") for each in re.split(r"[\n;]", listed))))
+    parts = tuple(filter(None, (part.strip(" \r[]{}'") for part in re.split(r"[\n;]", listed))))
     return str(Clause(clause.attribute, "is not" if is_negated else "is one of", parts))

@@ -82,7 +82,7 @@ def changeable_setting(name: str) -> Setting:
 
 def involves_conditions(values: Mapping[str, Any], reset: Sequence[str]) -> bool:
     """False if neither the new nor the stored values have conditions, so none must be loaded."""
-    is_given = any(isinstance(each, Conditional) for each in values.values())
+    is_given = any(isinstance(value, Conditional) for value in values.values())
     return is_given or may_have_conditions([*values, *reset], get_node().storage.recent)
 
 
@@ -170,7 +170,7 @@ def _rolled_out() -> dict[str, Any]:
     """The values that everybody has once the running roll-outs are finished."""
     loaded = latest()
     rollouts = {name: setting_state_of(name, loaded.stored).rollout for name in loaded.conditional}
-    return {name: state_in(name, each.value).value for name, each in rollouts.items() if each}
+    return {name: state_in(name, change.value).value for name, change in rollouts.items() if change}
 
 
 def _sealed(name: str, setting: Setting, text: str) -> str:
@@ -199,7 +199,9 @@ def expectations(expected: Mapping[str, Any]) -> dict[str, int]:
 
 def with_former_names(replaced: Collection[str], reset: Sequence[str]) -> tuple[str, ...]:
     """The names to reset, with former ones: a value under a former name must not come back."""
-    former = {each for name in (*replaced, *reset) for each in declared()[name].renamed_from}
+    former = {
+        old_name for name in (*replaced, *reset) for old_name in declared()[name].renamed_from
+    }
     if former:  # otherwise no value has to be loaded
         former &= latest().stored.keys()
     return tuple(dict.fromkeys([*reset, *sorted(former - {*replaced})]))
@@ -220,7 +222,9 @@ def move_needed(
     renamed = {name: former for name, former in found.items() if name in names}
     for name in names:
         former = declared()[name].renamed_from
-        texts = [latest().stored[each].text for each in former if each in latest().stored]
+        texts = [
+            latest().stored[old_name].text for old_name in former if old_name in latest().stored
+        ]
         hides_value = is_temporary and texts and get_node().all_speak(REWRITE_VERSION)
         if hides_value or any(name in switched or state_in(name, text).is_off for text in texts):
             renamed[name] = former

@@ -132,18 +132,18 @@ class Effects(NamedTuple):
     def warnings(self) -> dict[str, str]:
         """The consequences that may surprise, as one text for each setting."""
         found: dict[str, list[str]] = {}
-        for each in self.consequences:
-            if each.is_warning:
-                found.setdefault(each.name, []).append(each.text)
+        for consequence in self.consequences:
+            if consequence.is_warning:
+                found.setdefault(consequence.name, []).append(consequence.text)
         return {name: " ".join(texts) for name, texts in found.items()}
 
     def as_data(self) -> dict[str, Any]:
         """The consequences in an answer of the API, or of --json. What is empty is left out."""
         data = {
-            "consequences": [each.as_data() for each in self.consequences],
+            "consequences": [consequence.as_data() for consequence in self.consequences],
             "warnings": {name: [text] for name, text in self.warnings.items()},
         }
-        return {key: each for key, each in data.items() if each}
+        return {key: value for key, value in data.items() if value}
 
 
 def if_muted(present: Present | None = None) -> list[Consequence]:
@@ -322,7 +322,7 @@ class _Change:
             text += " " + _("Conditions that give other values stay, and come first.")
         to_come = rollout.steps[rollout.step :]
         listed = (
-            f"{phrase(parse_condition(each.condition))} ({each.duration})" for each in to_come
+            f"{phrase(parse_condition(step.condition))} ({step.duration})" for step in to_come
         )
         facts = {"steps": ", ".join(listed), "value": self.wording.quoted(final)}
         said = self._say(ConsequenceKind.ROLLOUT, text, **facts)
@@ -350,7 +350,7 @@ class _Change:
     def doubts(self, reader: Any) -> Iterator[Consequence]:
         """Warnings about likely mistakes in the conditions, or in the steps of a roll-out."""
         if rollout := self.after.rollout:
-            steps = [(each.condition, each.duration) for each in rollout.steps[rollout.step :]]
+            steps = [(step.condition, step.duration) for step in rollout.steps[rollout.step :]]
             found = warnings_about_steps(steps, reader)
         else:
             found = warnings_about(self.after.conditional, reader)

@@ -27,5 +27,5 @@ def text_to_show(name: str, value: Any) -> str:
     if setting.is_secret:
         return typed_text(ENCRYPTED, MASK)
     cases = value.cases if isinstance(value, Conditional) else ()
-    raw_cases = [(condition, setting.to_json(each)) for condition, each in cases]
+    raw_cases = [(condition, setting.to_json(case_value)) for condition, case_value in cases]
     return typed_text(setting.kind.stored, setting.to_json(for_everybody(value)), raw_cases)

@@ -44,16 +44,18 @@ def lacks_key(*, scheduled: bool = False) -> bool:
         loaded = latest()
     except ConfigurationError:  # the checks report it
         return False
-    if any(isinstance(each, DecryptionError) for each in loaded.unreadable.values()):
+    if any(isinstance(error, DecryptionError) for error in loaded.unreadable.values()):
         return True
-    looks_ahead = scheduled and any(each.secret for each in loaded.declared.values())
+    looks_ahead = scheduled and any(setting.secret for setting in loaded.declared.values())
     return looks_ahead and bool(undecryptable({}, history.scheduled()))
 
 
 def undecryptable(values: Mapping[str, Value], scheduled: Iterable[Scheduled]) -> list[str]:
     """The declared settings with a stored or scheduled value whose key this process lacks."""
     texts = list(State(dict(values)).texts())
-    texts += [(name, text) for each in scheduled for name, text in each.values.items() if text]
+    texts += [
+        (name, text) for schedule in scheduled for name, text in schedule.values.items() if text
+    ]
     found = set()
     for name, text in texts:
         setting = setting_of(name)

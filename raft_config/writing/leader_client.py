@@ -71,8 +71,8 @@ def _is_removed(node: Node) -> bool:
     state = node.state
     if node.node_id in state.configuration.removed:
         return state.configuration.index <= state.commit_index
-    kinds = (each.kind for each in node.journal.rings.events(KEPT_EVENTS))
-    return next((each for each in kinds if each in ("removed", "leader")), "") == "removed"
+    kinds = (event.kind for event in node.journal.rings.events(KEPT_EVENTS))
+    return next((kind for kind in kinds if kind in ("removed", "leader")), "") == "removed"
 
 
 class Attempts:
@@ -108,5 +108,5 @@ class Attempts:
         now, timing = time.monotonic(), self._node.config.timing
         self._upgrade_known_at = min(self._upgrade_known_at, now + timing.election_timeout_seconds)
         members = self._node.state.configuration.members
-        silent = {each.node_id for each in members if not each.incarnation}
+        silent = {member.node_id for member in members if not member.incarnation}
         return now < self._upgrade_known_at or (bool(node_ids) and silent.issuperset(node_ids))

@@ -42,7 +42,7 @@ def find_stale() -> Stale:
     state, present = _settings(), present_names()
     used = set(state.values).union(*map(state.still_wanted, state.scheduled.values()))
     rows = state.scheduled.values()
-    changes = [each for each in rows if not isinstance(read_scheduled(each), ChangeRequest)]
+    changes = [row for row in rows if not isinstance(read_scheduled(row), ChangeRequest)]
     removable = set(state.values).union(*map(state.still_wanted, changes))
     texts = salted_texts(state)
     unsalted = {name for name, text in state.texts() if text_key(name, text) in texts}

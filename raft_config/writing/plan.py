@@ -135,7 +135,7 @@ class ChangePlan:
         kept = frozenset(names)
 
         def part(given: Mapping[str, T]) -> dict[str, T]:
-            return {name: each for name, each in given.items() if name in kept}
+            return {name: value for name, value in given.items() if name in kept}
 
         return replace(
             self,
@@ -195,8 +195,8 @@ class ChangePlan:
     ) -> Effects:
         """Like `effects`, for values that are encoded already."""
         texts, kept = dict(made.texts), made.kept
-        texts |= {name: each.added_to(texts[name]) for name, each in self.rollouts.items()}
-        texts |= {**self.texts, **{name: each.text for name, each in self.unreadable.items()}}
+        texts |= {name: change.added_to(texts[name]) for name, change in self.rollouts.items()}
+        texts |= {**self.texts, **{name: value.text for name, value in self.unreadable.items()}}
         # Checking conditions queries the site's database, which may be down in an emergency.
         typed = () if self.stops else self.names if self.texts else self.values.keys() - kept
         # A request does not say whether its author has typed the conditions, or has kept them.
@@ -287,7 +287,7 @@ class ChangePlan:
 
     @property
     def _goes_back_while_off(self) -> bool:
-        is_paused = all(each.is_paused for each in self.rollouts.values())
+        is_paused = all(change.is_paused for change in self.rollouts.values())
         return is_paused and not latest().off.keys().isdisjoint(self.values)
 
     def _with_kept_conditions(

@@ -184,8 +184,10 @@ def logged(consequences: Sequence[Consequence]) -> Iterator[None]:
     """Log the consequences once the block has made the change, or has filed a request for it."""
 
     def log() -> None:
-        for each in consequences:
-            logger.log(logging.WARNING if each.is_warning else logging.INFO, "%s", each.text)
+        for consequence in consequences:
+            logger.log(
+                logging.WARNING if consequence.is_warning else logging.INFO, "%s", consequence.text
+            )
 
     try:
         yield

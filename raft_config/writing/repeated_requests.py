@@ -28,11 +28,11 @@ def equal_request(filing: FileRequest) -> int | None:
     new = ChangeRequest(0, filing.texts, filing.encoded_command, filing.deadline, filing.note)
     meaning = _meaning(new)
     equal = [
-        each
-        for each in pending()
-        if isinstance(each, ChangeRequest)
-        and _meaning(each) == meaning
-        and is_author(filing.note.user, each)
+        request
+        for request in pending()
+        if isinstance(request, ChangeRequest)
+        and _meaning(request) == meaning
+        and is_author(filing.note.user, request)
     ]
     return next((number for number, reason in outdated_among(equal).items() if not reason), None)
 

@@ -19,7 +19,7 @@ def outdated_among(requests: Sequence[ChangeRequest]) -> dict[int, str]:
     loaded, oldest = latest(), history.oldest_index()
     last = history.latest({name for request in requests for name in request.names})
     cancels = any(map(_removed_by, requests))
-    scheduled = {each.schedule_id for each in history.scheduled()} if cancels else set()
+    scheduled = {schedule.schedule_id for schedule in history.scheduled()} if cancels else set()
 
     def reason(request: ChangeRequest) -> str:
         for name in request.names:

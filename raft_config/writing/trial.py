@@ -48,7 +48,7 @@ class Present:
         self.values = {**stored, **resolve(stored)}
         """The stored values. Renamed settings are also listed under their current names."""
         rows = records.schedule_of(stored)
-        self.schedule = [each for each in rows if not isinstance(read_scheduled(each), ChangePart)]
+        self.schedule = [row for row in rows if not isinstance(read_scheduled(row), ChangePart)]
 
     @cached_property
     def temporary_changes(self) -> list[Plan]:

@@ -106,8 +106,8 @@ def send_before_the_commit() -> None:
     """Each storage knows its node, and hands over what is to be sent while it still writes."""
     journal = "self.journal = Journal("
     edit(runtime.BaseNode.__init__, journal, f"self.storage.owner = self; {journal}")()
-    sent = "(each.envelope for each in effects if type(each).__name__ == 'Send')"
-    early = f"stored.end(), [self.owner._send(each, stored.state) for each in {sent}]"
+    sent = "(effect.envelope for effect in effects if type(effect).__name__ == 'Send')"
+    early = f"stored.end(), [self.owner._send(envelope, stored.state) for envelope in {sent}]"
     edit(DatabaseStorage._commit, "stored.end()", early)()
 
 

@@ -339,7 +339,7 @@ BUGS = [
     Bug(
         "a member that is down prevents the rest",
         rest._may_rest,
-        "if context.is_recent(each.contact_at)",
+        "if context.is_recent(progress.contact_at)",
         "",
         rests=True,
         seeds=60,

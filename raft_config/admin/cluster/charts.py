@@ -58,7 +58,7 @@ class Spot:
     @property
     def address_parts(self) -> list[str]:
         """Its URL, cut where a line may break: after slashes, and between the names of a host."""
-        return [each for each in PART_OF_URL.split(self.seen.member.address) if each]
+        return [part for part in PART_OF_URL.split(self.seen.member.address) if part]
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,17 +83,17 @@ class Drawing:
     @property
     def view_box(self) -> str:
         """The bounding box, including the labels."""
-        top = min((each.y for each in self.spots), default=CENTRE_Y) - 78
-        bottom = max((each.y for each in self.spots), default=CENTRE_Y) + 76
+        top = min((spot.y for spot in self.spots), default=CENTRE_Y) - 78
+        bottom = max((spot.y for spot in self.spots), default=CENTRE_Y) + 76
         return f"0 {top:.0f} {WIDTH} {bottom - top:.0f}"
 
 
 def draw(overview: ClusterOverview) -> Drawing:
     """Draw the nodes in a ring, in the order of their ids, so that each keeps its place."""
     spots = tuple(_spot(overview, seen, place) for place, seen in enumerate(overview.nodes))
-    leader = next((each for each in spots if each.seen.node_id == overview.leader_id), None)
-    links = [_link(leader, each) for each in spots if leader is not None and each is not leader]
-    description = "; ".join(f"{each.seen.node_id}: {each.role}, {each.detail}" for each in spots)
+    leader = next((spot for spot in spots if spot.seen.node_id == overview.leader_id), None)
+    links = [_link(leader, spot) for spot in spots if leader is not None and spot is not leader]
+    description = "; ".join(f"{spot.seen.node_id}: {spot.role}, {spot.detail}" for spot in spots)
     return Drawing(spots, tuple(links), description)
 
 
@@ -172,12 +172,14 @@ Point = tuple[float, float]
 
 def graphs(samples: Sequence[Sample], now: float) -> list[Graph]:
     """The graphs of the samples, the newest at the right."""
-    seconds = [(each.at, each.write_seconds / each.writes) for each in samples if each.writes]
-    slowest = max((each.slowest_seconds for each in samples), default=0.0)
-    driven = [each for each in samples if each.commit_index or each.term]
+    seconds = [
+        (sample.at, sample.write_seconds / sample.writes) for sample in samples if sample.writes
+    ]
+    slowest = max((sample.slowest_seconds for sample in samples), default=0.0)
+    driven = [sample for sample in samples if sample.commit_index or sample.term]
     commits = [(at, max(0, count) / passed) for at, count, passed in _steps(driven, "commit_index")]
     elections = [(at, float(max(0, count))) for at, count, _passed in _steps(driven, "term")]
-    lag = [(each.at, float(each.lag_entries)) for each in driven]
+    lag = [(sample.at, float(sample.lag_entries)) for sample in driven]
     total = int(sum(count for _at, count in elections))
     return [
         _graph("latency", _("Write latency"), seconds, now, _milliseconds, highest=slowest),
@@ -201,9 +203,13 @@ def _short(number: float) -> str:
 
 def _steps(samples: Iterable[Sample], column: str) -> Iterator[tuple[float, int, float]]:
     """By how much a column grew from each sample to the next, and in how many seconds."""
-    for before, each in pairwise(samples):
-        if before.at < each.at:
-            yield each.at, getattr(each, column) - getattr(before, column), each.at - before.at
+    for before, sample in pairwise(samples):
+        if before.at < sample.at:
+            yield (
+                sample.at,
+                getattr(sample, column) - getattr(before, column),
+                sample.at - before.at,
+            )
 
 
 def _graph(

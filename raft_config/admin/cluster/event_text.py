@@ -92,7 +92,7 @@ class Line:
 def lines(entries: list[LogEntry], commit_index: int, user: Any) -> list[Line]:
     """Entries as this user may read them: hidden settings are counted, secrets are masked."""
     visible = visible_names(user)
-    return [_line(each, commit_index, visible) for each in entries]
+    return [_line(entry, commit_index, visible) for entry in entries]
 
 
 def _line(entry: LogEntry, commit_index: int, visible: Collection[str] | None) -> Line:

@@ -24,8 +24,8 @@ def headline(found: ClusterOverview) -> str:
     """The condition of the cluster in one or two short sentences."""
     if found.summary.code not in HAS_QUORUM:
         return found.summary.plain_text
-    count, up = len(found.nodes), sum(each.is_up for each in found.nodes)
-    if up == count and not any(each.disagrees for each in found.nodes):
+    count, up = len(found.nodes), sum(member.is_up for member in found.nodes)
+    if up == count and not any(member.disagrees for member in found.nodes):
         condition = _("All %d nodes agree.") % count
     else:
         condition = _("%(up)d of %(count)d nodes are up.") % {"up": up, "count": count}
@@ -38,9 +38,12 @@ def headline(found: ClusterOverview) -> str:
 
 def warnings(found: ClusterOverview) -> list[SafeString]:
     """What is wrong and what to do, below the headline. Errors of the system are details."""
-    others = [each for each in found.findings if each.code != MAY_BE_BEHIND.code]
-    texts = [found.summary.remedy, *(f"{each.plain_text} {each.remedy}" for each in others)]
-    return [with_commands(each) for each in texts if each]
+    others = [finding for finding in found.findings if finding.code != MAY_BE_BEHIND.code]
+    texts = [
+        found.summary.remedy,
+        *(f"{finding.plain_text} {finding.remedy}" for finding in others),
+    ]
+    return [with_commands(text) for text in texts if text]
 
 
 def whether_to_stop(found: ClusterOverview, seen: MemberOverview) -> str:

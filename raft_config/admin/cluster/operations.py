@@ -49,8 +49,8 @@ class OperationLabels:
 
 
 ACTIONS: Final = {
-    each.name.replace("_", "-"): each
-    for each in (
+    labels.name.replace("_", "-"): labels
+    for labels in (
         OperationLabels(
             "transfer",
             gettext_lazy("Transfer leadership"),

@@ -63,7 +63,7 @@ class ClusterPages(PageAdmin):
     def banner(self, _request: HttpRequest) -> HttpResponseBase:
         """The banner of the other pages; empty unless a node is down or changes are blocked."""
         found = _overview(trial=False)
-        is_well = all(each.is_up for each in found.nodes) and not found.summary.stops_changes
+        is_well = all(member.is_up for member in found.nodes) and not found.summary.stops_changes
         return plain_text("" if is_well else f"{headlines.headline(found)} {found.doubt}".strip())
 
     def _context(self, request: HttpRequest) -> dict[str, Any]:
@@ -94,7 +94,7 @@ class ClusterPages(PageAdmin):
             "tables": tables,
             "graphs": charts.graphs(rings.samples(now), now),
             "events": [
-                event_text.shown_event(each) for each in rings.events(event_text.SHOWN_EVENTS)
+                event_text.shown_event(event) for event in rings.events(event_text.SHOWN_EVENTS)
             ],
             "lines": event_text.lines(last, found.here.commit_index, request.user),
             "may_operate": permissions.operates(request.user),

@@ -31,7 +31,7 @@ SHOWN_CHARACTERS = 300
 def summary(entry: LogEntry, visible: Collection[str] | None) -> str:
     """What an entry does, with the names of its settings in `visible`, or all if that is None."""
     if entry.configuration:
-        members = (each["node_id"] for each in json.loads(entry.configuration)["members"])
+        members = (member["node_id"] for member in json.loads(entry.configuration)["members"])
         text = _("members: %s") % ", ".join(members)
     elif entry.command:
         text = _command_summary(bytes(entry.command), visible)

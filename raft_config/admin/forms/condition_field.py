@@ -55,7 +55,7 @@ class ConditionField(forms.CharField):
         if text != self.initial:
             text = _with_commas(text)
         if clauses := _built(text):
-            if not all(each.attribute and all(each.operands) for each in clauses):
+            if not all(clause.attribute and all(clause.operands) for clause in clauses):
                 raise forms.ValidationError(_("Finish this condition, or remove it."))
             text = str(Condition(tuple(map(_with_points, clauses))))
         try:
@@ -67,7 +67,7 @@ class ConditionField(forms.CharField):
 def row_numbers(data: QueryDict) -> list[str]:
     """The numbers of the submitted rows, in the page's order. A moved row keeps its number."""
     numbers = (key.removeprefix(IF) for key in data if key.startswith(IF))
-    return [each for each in numbers if each.isascii() and each.isdigit()]
+    return [number for number in numbers if number.isascii() and number.isdigit()]
 
 
 def _with_commas(text: str) -> str:
@@ -91,7 +91,9 @@ def _built(sent: str) -> tuple[Clause, ...]:
     """The clauses that rules.js has sent; none for any other text."""
     with suppress(SchemaError, IndexError, TypeError, ValueError):
         clauses = tuple(
-            Clause(str(attribute), str(operator), tuple(str(each).strip() for each in operands))
+            Clause(
+                str(attribute), str(operator), tuple(str(operand).strip() for operand in operands)
+            )
             for attribute, operator, operands in parse_json(sent)
         )
         str(Condition(clauses))  # raises IndexError for a share without a percentage
@@ -104,7 +106,10 @@ def _with_points(clause: Clause) -> Clause:
     if clause.operator not in ORDERS:
         return clause
     with suppress(ValueError):  # a date, a version, or a mistake that the save reports
-        numbers = (str(parse_decimal(each)) if "," in each else each for each in clause.operands)
+        numbers = (
+            str(parse_decimal(operand)) if "," in operand else operand
+            for operand in clause.operands
+        )
         return replace(clause, operands=tuple(numbers))
     return clause
 
@@ -115,7 +120,7 @@ def _for_builder(text: str) -> str:
         clauses = _built(text) or (parse_condition(text).clauses if text.strip() else ())
     except SchemaError:
         return "null"
-    operands = [each for clause in clauses for each in clause.operands]
-    fits = len(operands) <= MAX_OPERANDS and all(each.isprintable() for each in operands)
+    operands = [operand for clause in clauses for operand in clause.operands]
+    fits = len(operands) <= MAX_OPERANDS and all(operand.isprintable() for operand in operands)
     is_whole = bool(_built(text)) or all(operands)
     return json.dumps(list(map(astuple, clauses)) if fits and is_whole else None)

@@ -134,7 +134,7 @@ class ConditionsForm(SettingsForm):
     def _differ(self, *both: list[tuple[str, Any]]) -> bool:
         # As text, because True == 1 in Python.
         to_json = self.setting.to_json
-        first, second = (repr([(text, to_json(value)) for text, value in each]) for each in both)
+        first, second = (repr([(text, to_json(value)) for text, value in cases]) for cases in both)
         return first != second
 
     @property

@@ -135,7 +135,7 @@ def _holding(widget: Any, texts: list[str]) -> forms.Widget:
         elif isinstance(widget, forms.PasswordInput):  # of a public setting
             widget.render_value = True
             widget.attrs["autocomplete"] = "new-password"
-        elif kind not in PICKERS or not all(re.fullmatch(PICKERS[kind], each) for each in texts):
+        elif kind not in PICKERS or not all(re.fullmatch(PICKERS[kind], text) for text in texts):
             widget.input_type = "text"
             widget.attrs.pop("step", None)
     if isinstance(widget, forms.Textarea | forms.TextInput):
@@ -156,7 +156,11 @@ def _lacks_year(widget: forms.Widget, day: Any) -> bool:
 
 
 def _is_never_negative(field: forms.Field) -> bool:
-    limits = [each.limit_value for each in field.validators if isinstance(each, MinValueValidator)]
+    limits = [
+        validator.limit_value
+        for validator in field.validators
+        if isinstance(validator, MinValueValidator)
+    ]
     return any(not callable(limit) and limit >= 0 for limit in limits)
 
 
@@ -167,7 +171,7 @@ def _texts(field: forms.Field) -> list[str]:
         texts = [widget.format_value(value)]
     else:
         inputs = widget.get_context("", value, None)["widget"]["subwidgets"]
-        texts = [each["value"] for each in inputs]
+        texts = [subwidget["value"] for subwidget in inputs]
     return [str(text or "") for text in texts]
 
 
@@ -196,6 +200,6 @@ def is_untouched(
     if isinstance(field.widget, forms.MultiWidget):
         # A time input sends 08:00:00 as 08:00.
         parts = zip(sent, shown, strict=True)
-        if all(text in (each, f"{each}:00") for each, text in parts):
+        if all(text in (part, f"{part}:00") for part, text in parts):
             return True
     return [sent] == shown or not field.has_changed(value, sent)

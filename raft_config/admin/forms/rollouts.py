@@ -32,7 +32,7 @@ EMPTY: Final = ("", "1", "d")
 class ActionForm(CommentForm):
     """The buttons of a roll-out that is under way."""
 
-    action = forms.ChoiceField(choices=[(each, each) for each in changes.ACTIONS])
+    action = forms.ChoiceField(choices=[(action, action) for action in changes.ACTIONS])
     index = forms.IntegerField(min_value=0)
 
 

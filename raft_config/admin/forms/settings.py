@@ -57,7 +57,7 @@ class SettingsForm(WhenForm):
         """Whether the hidden fields are invalid: the page is from another release, or forged."""
         self.seen = self._known(shown)
         if self.is_outdated:  # keep what was typed, and compare it with the current values
-            typed = {name: each for name, each in self.present().items() if self._is_sent(name)}
+            typed = {name: state for name, state in self.present().items() if self._is_sent(name)}
             self.seen = typed | self.seen
         self.conflicting = self._known(conflicts)
         """For each setting that somebody else changed too: what the page had shown before."""
@@ -74,7 +74,8 @@ class SettingsForm(WhenForm):
         """What a freshly loaded page would show."""
         settings = self.settings.items()
         return {
-            name: shown_of(each, setting_state_of(name, self.stored)) for name, each in settings
+            name: shown_of(setting, setting_state_of(name, self.stored))
+            for name, setting in settings
         }
 
     def overtaken(self, names: Iterable[str]) -> list[str]:
@@ -83,7 +84,7 @@ class SettingsForm(WhenForm):
         return [name for name in names if present[name].index != self.seen[name].index]
 
     def _known(self, shown: Mapping[str, Shown] | None) -> dict[str, Shown]:
-        return {name: each for name, each in (shown or {}).items() if name in self.settings}
+        return {name: state for name, state in (shown or {}).items() if name in self.settings}
 
     def _is_sent(self, name: str) -> bool:
         return VALUE + name in self.posted
@@ -133,7 +134,9 @@ class SettingsForm(WhenForm):
     def plan(self) -> ChangePlan:
         """The changes that the user has made in the form. Call it only after is_valid()."""
         reset = tuple(name for name in self.seen if self._is_reset(name))
-        values = {name: each for name, each in self.typed_values().items() if self._is_edited(name)}
+        values = {
+            name: value for name, value in self.typed_values().items() if self._is_edited(name)
+        }
         expected = {name: self.seen[name].index for name in [*values, *reset]}
         return ChangePlan(values, reset, expected=expected)
 
@@ -218,9 +221,9 @@ class SettingsForm(WhenForm):
         present = self.present()
         data = self.posted.copy()
         data["shown"] = dump_shown(
-            {name: present[name] if name in names else each for name, each in self.seen.items()}
+            {name: present[name] if name in names else state for name, state in self.seen.items()}
         )
-        before = {name: each for name, each in self.seen.items() if name in names}
+        before = {name: state for name, state in self.seen.items() if name in names}
         data["conflicts"] = dump_shown({**self.conflicting, **before})
         for name in names:
             data.pop(CHOICE + name, None)

@@ -26,13 +26,13 @@ class Shown:
 
 def dump_shown(shown: Mapping[str, Shown]) -> str:
     """As JSON: {"LIMIT": [5, "..."]}."""
-    return json.dumps({name: [each.index, each.text] for name, each in shown.items()})
+    return json.dumps({name: [state.index, state.text] for name, state in shown.items()})
 
 
 def load_shown(sent: str | None) -> dict[str, Shown] | None:
     """What `dump_shown` has written; None if it is damaged."""
     try:
-        return {name: _shown_of(name, each) for name, each in parse_json(sent or "{}").items()}
+        return {name: _shown_of(name, pair) for name, pair in parse_json(sent or "{}").items()}
     except (SchemaError, AttributeError, TypeError, ValueError):
         return None
 

@@ -18,8 +18,9 @@ def vocabulary(request: HttpRequest) -> dict[str, Any]:
     lists = {
         # Choices are pairs: JavaScript would sort keys like "2".
         "attributes": [
-            asdict(each) | {"choices": sorted(each.choices.items(), key=lambda pair: pair[1])}
-            for each in known
+            asdict(attribute)
+            | {"choices": sorted(attribute.choices.items(), key=lambda pair: pair[1])}
+            for attribute in known
         ],
         "comparisons": dict(COMPARISONS),
         "words": {
@@ -41,6 +42,6 @@ def vocabulary(request: HttpRequest) -> dict[str, Any]:
         },
     }
     return {
-        "attributes": sorted(each.name for each in known),
+        "attributes": sorted(attribute.name for attribute in known),
         "vocabulary": None if "text" in request.GET else lists,
     }

@@ -104,7 +104,7 @@ class HistoryForm(forms.Form):
         if name := self.cleaned_data["name"]:
             return [name]
         if group := self.cleaned_data["group"]:
-            return [name for name, each in self.settings.items() if each.group == group]
+            return [name for name, setting in self.settings.items() if setting.group == group]
         return visible
 
     def asked(self) -> dict[str, Any]:
@@ -114,7 +114,9 @@ class HistoryForm(forms.Form):
         return {
             "text": found["q"],
             "user_prefix": found["user"],
-            "searched_values": [name for name, each in self.settings.items() if not each.is_secret],
+            "searched_values": [
+                name for name, setting in self.settings.items() if not setting.is_secret
+            ],
             "origin": found["origin"],
             "since": _midnight(found["since"]),
             "until": _midnight(until + dt.timedelta(days=1)) if until else None,

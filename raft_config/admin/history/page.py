@@ -65,19 +65,14 @@ class HistoryPages(PageAdmin):
                 planned += request_rows(events, request.user, names)
         # The end of a temporary change stands in the row of that change.
         ends = {
-            each.index: each.ends_at
-            for each in planned
-            if each.kind == "planned" and not each.starts_at
+            row.index: row.ends_at for row in planned if row.kind == "planned" and not row.starts_at
         }
         entries = [
+            *(replace(row, ends_at=ends.get(row.index)) for row in made_rows(found, request.user)),
             *(
-                replace(each, ends_at=ends.get(each.index))
-                for each in made_rows(found, request.user)
-            ),
-            *(
-                each
-                for each in planned
-                if (each.kind == "request" or each.index not in ends) and form.matches(each)
+                row
+                for row in planned
+                if (row.kind == "request" or row.index not in ends) and form.matches(row)
             ),
         ]
         return self.render(
@@ -86,7 +81,7 @@ class HistoryPages(PageAdmin):
             _("History"),
             problem=None if form.is_valid() else bad_request(_("Please correct the filter.")),
             form=form,
-            entries=sorted(entries, key=lambda each: each.index, reverse=True),
+            entries=sorted(entries, key=lambda row: row.index, reverse=True),
             older=f"?{urlencode({**form.query(), 'before': last})}" if last else "",
             newest=f"?{urlencode(form.query())}" if request.GET.get("before") else "",
             oldest=records.oldest_index(),

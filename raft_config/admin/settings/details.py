@@ -168,15 +168,23 @@ def details_of(
     """The details of each setting, in order, with a constant number of queries."""
     states = current_states(settings, stored)
     last = records.latest(settings.keys() if len(settings) <= MAX_NAMES_IN_QUERY else None)
-    waiting = {each.number: each for state in states.values() for each in state.requests}
-    own = {each.number for each in requests.waiting_for(user, waiting.values())}
+    waiting = {
+        change_request.number: change_request
+        for state in states.values()
+        for change_request in state.requests
+    }
+    own = {change_request.number for change_request in requests.waiting_for(user, waiting.values())}
     return {
         name: SettingDetails(
             states[name],
             setting,
             last.get(name),
             user,
-            [each for each in states[name].requests if each.number in own],
+            [
+                change_request
+                for change_request in states[name].requests
+                if change_request.number in own
+            ],
             name in last and is_dismissed(last[name], stored),
         )
         for name, setting in settings.items()

@@ -97,7 +97,7 @@ class Editor(SavingView):
         if not self.request.POST:
             return self.show()
         settings = self.target.settings.values()
-        if not any(permissions.may_change(self.request.user, each) for each in settings):
+        if not any(permissions.may_change(self.request.user, setting) for setting in settings):
             raise PermissionDenied
         self.form.full_clean()
         if ASKS_FOR_EFFECT in self.request.POST:
@@ -126,8 +126,12 @@ class Editor(SavingView):
         form, problem = self.form, None
         if fits(fields_of(form.posted)):
             return None
-        files = {key: each for key, each in form.cleaned_data.items() if type(each) is StoredFile}
-        texts = [self.editable[str(form[key].label)].encode(each) for key, each in files.items()]
+        files = {
+            key: upload for key, upload in form.cleaned_data.items() if type(upload) is StoredFile
+        }
+        texts = [
+            self.editable[str(form[key].label)].encode(upload) for key, upload in files.items()
+        ]
         try:
             store_contents(texts, proposals.submit)
         except RaftConfigError as error:
@@ -217,7 +221,7 @@ class Editor(SavingView):
         if period.expires_at and plan.reset:
             # A reset cannot expire, but the default as a value can.
             defaults = {
-                each: latest().exactly(each, self.editable[each].default) for each in plan.reset
+                name: latest().exactly(name, self.editable[name].default) for name in plan.reset
             }
             return replace(plan, values={**plan.values, **defaults}, reset=()), period
         if form.has_new_times and plan.is_empty and not form.conflicting and name in form.seen:
@@ -345,7 +349,9 @@ class Editor(SavingView):
     def _carried(self, but: Collection[str]) -> list[tuple[str, str]]:
         """What the person has entered, for the next page to carry along."""
         left_out = {*self.form.carries(), *but}
-        return list(sealed(each for each in fields_of(self.form.posted) if each[0] not in left_out))
+        return list(
+            sealed(field for field in fields_of(self.form.posted) if field[0] not in left_out)
+        )
 
     def render(
         self, template: str, title: str, problem: PageProblem | None, **context: Any

@@ -115,7 +115,7 @@ class SettingPage(Editor):
 
     def _answer(self, asked: VisitorForm, unsaved: Any) -> Answer | None:
         """The visitor's value: by the unsaved rules after a POST, otherwise by the stored ones."""
-        known = [each.strip() for each in asked.cleaned_data["known"].split(",") if each.strip()]
+        known = [pair.strip() for pair in asked.cleaned_data["known"].split(",") if pair.strip()]
         try:
             visitor = described_visitor(asked.cleaned_data["user"], known, self.request.user)
             if not self.request.POST:
@@ -130,8 +130,8 @@ class SettingPage(Editor):
 
     def _in_words(self, found: Explanation) -> Answer:
         verdicts = [
-            (phrase(parse_condition(each.condition)), each.decides, each.reason)
-            for each in found.verdicts
+            (phrase(parse_condition(verdict.condition)), verdict.decides, verdict.reason)
+            for verdict in found.verdicts
         ]
         value = display(self.setting, found.value) if found.is_certain else ""
         return Answer(value, found.reason, verdicts, found.assumed)

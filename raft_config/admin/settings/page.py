@@ -51,20 +51,22 @@ class SettingsPages(PageAdmin):
         details = details_of({name: settings[name] for name in in_groups}, stored, request.user)
         to_approve = {filed.number for row in details.values() for filed in row.to_answer}
         filters = ListForm(details, request.GET)
-        found = [Summary(each) for each in filters.find()] if filters.is_valid() else []
-        pages = _paged(request, sorted(found, key=lambda each: not each.needs_person))
+        found = [Summary(details) for details in filters.find()] if filters.is_valid() else []
+        pages = _paged(request, sorted(found, key=lambda summary: not summary.needs_person))
         editable = {
-            each.details.name: each.details.setting
-            for each in pages
-            if each.is_plain and each.details.can_edit and each.details.length <= MAX_CHARACTERS
+            summary.details.name: summary.details.setting
+            for summary in pages
+            if summary.is_plain
+            and summary.details.can_edit
+            and summary.details.length <= MAX_CHARACTERS
         }
         form = SettingsForm(editable, stored)
         rest = _("Settings without a group") if filters.has_groups else ""
-        if not rest and any(each.needs_person for each in pages):
+        if not rest and any(summary.needs_person for summary in pages):
             rest = _("Other settings")
         # If the page has every setting in full, the browser can search without a request.
         is_complete = not (pages.has_other_pages() or filters.is_filtered) and all(
-            each.details.length <= MAX_CHARACTERS for each in pages
+            summary.details.length <= MAX_CHARACTERS for summary in pages
         )
         return self.render(
             request,
@@ -75,7 +77,7 @@ class SettingsPages(PageAdmin):
             filters=filters,
             form=form,
             groups=[
-                (title, [Row.of(each.details, form) for each in members])
+                (title, [Row.of(summary.details, form) for summary in members])
                 for title, members in groupby(pages, key=lambda summary: _heading(summary, rest))
             ],
             changeable=permissions.changeable(request.user),

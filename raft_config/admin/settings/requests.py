@@ -30,7 +30,9 @@ LAST_EVENTS: Final = 20
 def list_page(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
     """The open requests that the user may see, and the last closed ones."""
     user = request.user
-    closed = [each for each in requests.events(LAST_EVENTS) if each[1].status != RequestStatus.OPEN]
+    closed = [
+        event for event in requests.events(LAST_EVENTS) if event[1].status != RequestStatus.OPEN
+    ]
     waiting = requests.open_requests()
     outdated = requests.why_each_outdated(waiting, user)
     return page.render(
@@ -38,9 +40,9 @@ def list_page(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
         "requests",
         _("Requests"),
         waiting=[
-            (row, outdated[each.number], requests.may_approve(user, each))
-            for each in waiting
-            for row in request_rows([(each.number, each)], user)
+            (row, outdated[change_request.number], requests.may_approve(user, change_request))
+            for change_request in waiting
+            for row in request_rows([(change_request.number, change_request)], user)
         ],
         closed=list(request_rows(closed, user)),
     )
@@ -94,7 +96,7 @@ class RequestPage(SavingView):
             row=row,
             author=author_of(found.note),
             is_open=is_open,
-            steps=[coming_step(*each) for each in differences],
+            steps=[coming_step(*difference) for difference in differences],
             consequences=[] if outdated else consequences,
             is_at_once=not (
                 cancels or any(said.kind is ConsequenceKind.PERIOD for said in consequences)

@@ -71,7 +71,7 @@ class RolloutPage(SavingView):
 
     def submit(self) -> HttpResponseBase:
         form = self.form
-        sent = {key: each for key, each in form.cleaned_data.items() if key != "comment"}
+        sent = {key: value for key, value in form.cleaned_data.items() if key != "comment"}
         if isinstance(form, ActionForm):
             return self.save(self._act, [self.name], form.request_id(sent))
         if "reviewed" in self.request.POST and self.has_reason([self.name]):
@@ -110,7 +110,7 @@ class RolloutPage(SavingView):
         except (ValidationError, CommandError) as error:
             return self.refused(error)
         left_out = {*self.form.carries(), "comment", "reviewed"}
-        typed = [each for each in fields_of(self.request.POST) if each[0] not in left_out]
+        typed = [field for field in fields_of(self.request.POST) if field[0] not in left_out]
         return self.render(
             "rollout_review",
             _("Review: roll-out of %s") % self.name,

@@ -124,5 +124,5 @@ class Row:
 
 def _limit(validators: Iterable[Any], kind: type[BaseValidator]) -> Any:
     """What a validator of this kind compares with; None if there is none."""
-    found = (each.limit_value for each in validators if isinstance(each, kind))
-    return next((each for each in found if not callable(each)), None)
+    found = (validator.limit_value for validator in validators if isinstance(validator, kind))
+    return next((limit for limit in found if not callable(limit)), None)

@@ -16,13 +16,16 @@ WITHOUT_GROUP: Final = "-"
 """The settings without a group, in a URL. An empty string means all groups."""
 
 STATES: Final[Mapping[str, tuple[Any, Callable[[SettingDetails], object]]]] = {
-    "rolling-out": (_("Rolling out"), lambda each: each.state.rollout),
-    "taken-back": (_("Taken back"), lambda each: each.taken_back),
-    "off": (_("Switched off"), lambda each: each.is_off),
-    "requested": (_("Waiting for approval"), lambda each: each.state.requests),
-    "scheduled": (_("Scheduled or temporary"), lambda each: each.state.planned or each.state.end),
-    "changed": (_("Changed"), lambda each: each.is_fixed or each.state.stored_name),
-    "to-remove": (_("To be removed"), lambda each: each.setting.remove_after),
+    "rolling-out": (_("Rolling out"), lambda details: details.state.rollout),
+    "taken-back": (_("Taken back"), lambda details: details.taken_back),
+    "off": (_("Switched off"), lambda details: details.is_off),
+    "requested": (_("Waiting for approval"), lambda details: details.state.requests),
+    "scheduled": (
+        _("Scheduled or temporary"),
+        lambda details: details.state.planned or details.state.end,
+    ),
+    "changed": (_("Changed"), lambda details: details.is_fixed or details.state.stored_name),
+    "to-remove": (_("To be removed"), lambda details: details.setting.remove_after),
 }
 """The filters by their key in the URL, each with its label and its test."""
 
@@ -54,7 +57,7 @@ class ListForm(forms.Form):
             data["state"] = "changed"
         super().__init__(data)
         self.details = details
-        groups = dict.fromkeys(each.setting.group for each in details.values())
+        groups = dict.fromkeys(entry.setting.group for entry in details.values())
         self.has_groups = any(groups)
         names = [(name or WITHOUT_GROUP, name or _("Without a group")) for name in groups]
         self.fields["group"] = forms.ChoiceField(
@@ -70,7 +73,7 @@ class ListForm(forms.Form):
         chosen = self.data.get("state", "")
         found = [StateLink("", str(_("All")), len(self.details), not chosen)]
         for key, (label, test) in STATES.items():
-            number = sum(bool(test(each)) for each in self.details.values())
+            number = sum(bool(test(details)) for details in self.details.values())
             if number or key == chosen:
                 found.append(StateLink(key, label, number, key == chosen))
         return found
@@ -79,17 +82,17 @@ class ListForm(forms.Form):
         """The settings that pass the filters; only after is_valid()."""
         group, state = self.cleaned_data["group"], self.cleaned_data["state"]
         return [
-            each
-            for each in self.search()
-            if not group or (each.setting.group or WITHOUT_GROUP) == group
-            if not state or STATES[state][1](each)
+            details
+            for details in self.search()
+            if not group or (details.setting.group or WITHOUT_GROUP) == group
+            if not state or STATES[state][1](details)
         ]
 
     def search(self) -> list[SettingDetails]:
         """The settings of all groups that contain each word in one of their searched texts."""
         words, found = self.cleaned_data["q"].lower().split(), list(self.details.values())
         texts = searched_texts(found) if words else {}
-        return [each for each in found if all(word in texts[each.name] for word in words)]
+        return [details for details in found if all(word in texts[details.name] for word in words)]
 
 
 def searched_texts(found: Iterable[SettingDetails]) -> dict[str, str]:

@@ -297,8 +297,8 @@ def _cases(setting: Setting[Any], whole: Conditional) -> str:
 
 
 def _who(conditions: list[str]) -> str:
-    named = [audience(parse_condition(each)) for each in conditions[:MAX_NAMED]]
-    named = [isolated(truncated(each, MAX_AUDIENCE)) for each in named]
+    named = [audience(parse_condition(condition)) for condition in conditions[:MAX_NAMED]]
+    named = [isolated(truncated(name, MAX_AUDIENCE)) for name in named]
     if more := len(conditions[MAX_NAMED:]):
         named.append(ngettext("%(more)d more", "%(more)d more", more) % {"more": more})
     return joined(named).replace(" %", "\N{NO-BREAK SPACE}%")

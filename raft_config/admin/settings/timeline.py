@@ -62,7 +62,7 @@ def rollout_section(details: SettingDetails) -> dict[str, Any]:
         "note": _note(found),
         "state_in_words": STATES[found.state],
         "chart": Chart.of(found.progress.points),
-        "events": [(author_of(each.note), _event(each)) for each in found.changes[::-1]],
+        "events": [(author_of(change.note), _event(change)) for change in found.changes[::-1]],
     }
 
 
@@ -83,8 +83,8 @@ def _stops(found: RolloutStatus) -> list[Stop]:
         done[step] = done[step]._replace(is_deferred=True)
     coming = planned_stops(steps[number + 1 :], None if found.waiting_for else found.due_at)
     if found.state == FINISHED:
-        return [each._replace(stage="done") for each in (*done, current, *coming)]
-    done = [each._replace(stage="done") for each in done]
+        return [event._replace(stage="done") for event in (*done, current, *coming)]
+    done = [event._replace(stage="done") for event in done]
     return [*done, current._replace(stage="current"), *coming]
 
 
@@ -142,19 +142,21 @@ class Chart:
 
     @classmethod
     def of(cls, points: Sequence[Point]) -> Chart | None:
-        rates = [rate for each in points for rate in (each.new, each.old) if rate is not None]
+        rates = [rate for point in points for rate in (point.new, point.old) if rate is not None]
         if not rates:
             return None
         first, last, top = points[0].at, points[-1].at, max(0.01, *rates)
-        runs = [list(run) for _step, run in groupby(points, lambda each: each.step)]
+        runs = [list(run) for _step, run in groupby(points, lambda point: point.step)]
 
         def x(point: Point) -> str:
             return f"{WIDTH * (point.at - first) / (last - first) if last > first else WIDTH:.1f}"
 
         def lines(value: str) -> Iterator[str]:
             for run in runs:
-                known = [(each, rate) for each in run if (rate := getattr(each, value)) is not None]
-                places = [f"{x(each)} {HEIGHT * (1 - rate / top):.1f}" for each, rate in known]
+                known = [
+                    (point, rate) for point in run if (rate := getattr(point, value)) is not None
+                ]
+                places = [f"{x(point)} {HEIGHT * (1 - rate / top):.1f}" for point, rate in known]
                 yield f"M{' L'.join(places)} h0" if places else ""  # h0 draws a single point
 
         return cls(

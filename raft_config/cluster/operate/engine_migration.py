@@ -249,7 +249,7 @@ def _end_log(node: EtcdNode) -> MovedLog:
 
 def _first_members(config: RaftConfig) -> Configuration:
     peers = config.peers or {config.node_id: config.url}
-    return initial_configuration(Member(each, url) for each, url in peers.items())
+    return initial_configuration(Member(node_id, url) for node_id, url in peers.items())
 
 
 # -- common steps

@@ -68,14 +68,16 @@ def note_event(node: Node, operation: Operation, text: str) -> None:
 def view_of(node: Node) -> QuorumView:
     """Ask every member: the leader alone would still count one that died a moment ago."""
     observed = combine(node, ask_others(node), trial=node.config.may_have_peers)
-    sound = [each for each in observed.survivors if not each.is_rolled_back]
+    sound = [facts for facts in observed.survivors if not facts.is_rolled_back]
     return QuorumView(
         configuration=observed.configuration,
         leader_id=observed.here.leader_id,
         last_log_index=observed.here.last_log_index,
-        up=frozenset(each.node_id for each in observed.nodes if each.is_up),
-        ineligible=frozenset(each.node_id for each in sound if each.drained or not each.may_lead),
-        match_index={each.node_id: each.last_log_index for each in sound},
+        up=frozenset(member.node_id for member in observed.nodes if member.is_up),
+        ineligible=frozenset(
+            facts.node_id for facts in sound if facts.drained or not facts.may_lead
+        ),
+        match_index={facts.node_id: facts.last_log_index for facts in sound},
         max_lag=node.config.timing.max_batch_entries,
     )
 

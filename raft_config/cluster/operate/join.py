@@ -86,8 +86,8 @@ class Joining:
             return True  # the next election asks `_found_or_join`
         if not self._has_compared_peers:
             self._has_compared_peers = True
-            for each in differences(node.config, state.configuration):
-                logger.warning("%s %s", each.problem, each.hint)
+            for difference in differences(node.config, state.configuration):
+                logger.warning("%s %s", difference.problem, difference.hint)
         if node.monotonic() >= self._retry_at:
             self._retry_at = node.monotonic() + RETRY_SECONDS
             if state.is_alone and new_peers(node.config, state.configuration):
@@ -247,7 +247,7 @@ class Joining:
         if len(found) == 1 and forget_all(node, *found, unused=state):
             (self._chosen,) = found
             return
-        names = ", ".join(sorted(each.node_id for each in found.values()))
+        names = ", ".join(sorted(facts.node_id for facts in found.values()))
         self._log_once(
             logging.WARNING,
             f"There are several clusters: node {node.node_id} does not join {names}, because "

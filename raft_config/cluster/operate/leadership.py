@@ -65,7 +65,7 @@ def transfer_leadership(node: Node) -> bool:
     if not node.state.is_leader:
         return False
     _, effects = node.process(TransferLeadership())
-    refused = any(isinstance(each, Refused) for each in effects)
+    refused = any(isinstance(effect, Refused) for effect in effects)
     if refused:
         return False
     try:

@@ -87,7 +87,7 @@ def _mark_after_restore(node: Node) -> str:
         return ""
     from ...notify.muting import is_muted  # noqa: PLC0415 - only with targets
 
-    sends = node.storage.values(BOOKMARKS + each.name for each in node.config.notify)
+    sends = node.storage.values(BOOKMARKS + target.name for target in node.config.notify)
     if sends and not is_muted(node):
         return ""
     mark = node.storage.values([MUTED]).get(MUTED)  # a detached copy stays one
@@ -139,8 +139,8 @@ def plan_recovery(node: Node) -> Recovery:
     _refuse_with_etcd(node)
     configuration = node.state.configuration
     answers = ask_all(node)
-    left = survivors(configuration, [each.facts for each in answers.values() if each.facts])
-    found = {each.node_id: each for each in left}
+    left = survivors(configuration, [answer.facts for answer in answers.values() if answer.facts])
+    found = {facts.node_id: facts for facts in left}
     if node.node_id not in found:
         raise MembershipError(
             noop(
@@ -150,7 +150,7 @@ def plan_recovery(node: Node) -> Recovery:
             node=node.node_id,
         )
     others = _("does not have the database that the members expect")
-    silent = {each: answers[each].problem or others for each in answers if each not in found}
+    silent = {peer: answers[peer].problem or others for peer in answers if peer not in found}
     own = found[node.node_id]
     answered = [answer.facts for answer in answers.values() if answer.facts]
     refusal = _refusal(configuration, own, left) or _settings_elsewhere(own, answered)
@@ -172,7 +172,7 @@ def _settings_elsewhere(own: Facts, answered: Sequence[Facts]) -> str:
 
 def _refusal(configuration: Configuration, own: Facts, left: Sequence[Facts]) -> str:
     """Why there must be no new cluster, or not here; `left` has the most complete log first."""
-    voters = {each.node_id for each in left if not each.is_rolled_back} & configuration.voters
+    voters = {facts.node_id for facts in left if not facts.is_rolled_back} & configuration.voters
     best = left[0]
     if configuration.is_majority(voters):
         return _(
@@ -220,7 +220,7 @@ def _continue_alone(
         muted = MUTED_UNLESS_MOVED
 
     def make_state(before: NodeState) -> tuple[NodeState, Sequence[Entry]]:
-        removed = [each for each in before.configuration.by_id if each not in (node_id, ETCD)]
+        removed = [peer for peer in before.configuration.by_id if peer not in (node_id, ETCD)]
         index, term = before.last_log_index + 1, before.current_term + 1
         state = _founder(node, index, term, removed=removed)
         facts = {"event": event, "without": removed, "index": before.last_log_index}

@@ -54,8 +54,8 @@ def _require_all_stopped(node: Node, index: int) -> None:
             name for name in announced if not announced[name].is_halted and name != node.node_id
         ]
     else:
-        others = [each.facts for each in ask_all(node).values() if each.facts]
-        further = [each.node_id for each in others if each.last_applied >= index]
+        others = [answer.facts for answer in ask_all(node).values() if answer.facts]
+        further = [facts.node_id for facts in others if facts.last_applied >= index]
     if further:
         raise InvalidCommandError(
             noop(
@@ -65,12 +65,12 @@ def _require_all_stopped(node: Node, index: int) -> None:
             node=further[0],
             index=index,
         )
-    for each in others:
-        is_longer = each.log > (state.last_log_term, state.last_log_index)
-        if is_longer and each.node_id in state.configuration.voters and state.leader_id is None:
+    for facts in others:
+        is_longer = facts.log > (state.last_log_term, state.last_log_index)
+        if is_longer and facts.node_id in state.configuration.voters and state.leader_id is None:
             raise InvalidCommandError(
                 noop("Node %(node)s has a longer log, so it must lead. Run the command there."),
-                node=each.node_id,
+                node=facts.node_id,
             )
 
 

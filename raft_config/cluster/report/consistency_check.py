@@ -60,7 +60,7 @@ class ConsistencyCheck:
                 # In a thread: heartbeats must not wait for a snapshot.
                 start_thread("raft-digests", self._renew_digests, node)
             if self._under_way:
-                if all(each.done() for each in self._under_way.values()):
+                if all(future.done() for future in self._under_way.values()):
                     answers, self._under_way = collect(self._under_way, 0.0), {}
                     compare_hashes(node, self._before, answers)
             elif time.monotonic() >= self._next_at:
@@ -115,13 +115,15 @@ def compare_hashes(
     is_wrong = not any(agrees.values()) and (len(differing) > 1 or known == node.node_id)
     wrong = [node.node_id] if is_wrong else differing
     agrees[node.node_id] = any(agrees.values())
-    others = [each.facts for each in answers.values()]
+    others = [answer.facts for answer in answers.values()]
     own = stored_digests(node.config.database, node.node_id)
     machines = compare_machines(generation, own, others) if names_of_machines() else []
     # With etcd, the other nodes are known by their digests alone.
-    equal = {name for each in machines for name in each.groups[0]} - answers.keys()
+    equal = {name for comparison in machines for name in comparison.groups[0]} - answers.keys()
     agrees = dict.fromkeys(equal, True) | agrees
-    if not differing and (found := next((each for each in machines if each.differing), None)):
+    if not differing and (
+        found := next((comparison for comparison in machines if comparison.differing), None)
+    ):
         if known not in found.differing:
             with translation.override(None):
                 logger.critical("%s", found.finding().sentence, extra={"node": node.node_id})

@@ -86,23 +86,23 @@ def diagnose(observed: Observation, probes: Probes | None = None) -> list[Findin
         return [older_copy(observed, observed.own)]
     if observed.is_between_engines and not observed.own.write_fault:
         return _during_move(observed, probes)
-    for each in observed.others:
-        if each.facts and _was_removed_by(each.facts, observed.own):
+    for member in observed.others:
+        if member.facts and _was_removed_by(member.facts, observed.own):
             names = {
-                "leader": each.node_id,
+                "leader": member.node_id,
                 "node": observed.own.node_id,
-                "url": each.member.address,
+                "url": member.member.address,
             }
             return [findings.REMOVED("node", **names)]
     if found := _before_founding(observed, probes):
         return found
     found = [*_this_node(observed, probes), *_clocks(observed), *_outsiders(observed)]
     found += _differences(observed)
-    for each in observed.nodes:
-        found += _member(observed, each, probes)
+    for member in observed.nodes:
+        found += _member(observed, member, probes)
     if observed.is_out_of_contact:
         found.append(findings.MAY_BE_BEHIND("node", since=local_time(observed.here.contact_at)))
-    found.sort(key=lambda each: WORST_FIRST.index(each.level))
+    found.sort(key=lambda finding: WORST_FIRST.index(finding.level))
     summary = _summary(observed, probes)
     if observed.is_alone and summary.level is Level.OK:
         # "This site runs alone" would hide that visitors of the other nodes get other values.
@@ -154,11 +154,11 @@ def _outsiders(observed: Observation) -> Iterator[Finding]:
 
 
 def _differences(observed: Observation) -> Iterator[Finding]:
-    own, others = observed.own, (each.facts for each in observed.others)
+    own, others = observed.own, (member.facts for member in observed.others)
     machines = compare_machines(own.generation, own.machine_digests, others)
-    yield from (each.finding() for each in machines if each.differing)
-    named = {node_id for each in machines for node_id in each.differing}
-    differing = [each.node_id for each in observed.nodes if each.disagrees]
+    yield from (comparison.finding() for comparison in machines if comparison.differing)
+    named = {node_id for comparison in machines for node_id in comparison.differing}
+    differing = [member.node_id for member in observed.nodes if member.disagrees]
     if not named.issuperset(differing):
         yield findings.DISAGREEMENT("values", nodes=", ".join(differing))
 
@@ -180,8 +180,8 @@ def _copy(observed: Observation) -> Finding:
 
 def _during_move(observed: Observation, probes: Probes) -> list[Finding]:
     """During a move between engines the nodes disagree anyway, so report only silent ones."""
-    silent = [each for each in observed.others if each.facts is None]
-    found = [finding for each in silent for finding in _member(observed, each, probes)]
+    silent = [member for member in observed.others if member.facts is None]
+    found = [finding for member in silent for finding in _member(observed, member, probes)]
     return [findings.MOVE_UNFINISHED("node", node=observed.own.node_id), *found]
 
 
@@ -203,10 +203,13 @@ def _summary(observed: Observation, probes: Probes) -> Finding:
     if not observed.voters:
         return _not_a_member(observed, probes)
     if halted := _all_halted(observed):
-        names = {"node": ", ".join(each.node_id for each in halted), "reason": halted[0].halted_by}
+        names = {
+            "node": ", ".join(facts.node_id for facts in halted),
+            "reason": halted[0].halted_by,
+        }
         return findings.ALL_HALTED("node", index=halted[0].last_applied + 1, **names)
     if ETCD in observed.configuration.voters:
-        etcd = next(each for each in observed.nodes if each.node_id == ETCD)
+        etcd = next(member for member in observed.nodes if member.node_id == ETCD)
         is_up = observed.leader_id is not None and etcd.is_up
         kind = findings.ETCD_ANSWERS if is_up else findings.ETCD_DOWN
         return kind("leader", problem=etcd.problem)
@@ -222,27 +225,28 @@ def _all_halted(observed: Observation) -> list[Facts]:
     """The nodes that have halted for the same reason, if no healthy one is left to lead."""
     if ETCD in observed.configuration.voters:
         return [observed.own] if observed.own.halted_by else []
-    up = [each.facts for each in observed.voters if each.is_up and each.facts]
-    halted, majority = [each for each in up if each.halted_by], observed.configuration.majority
+    up = [member.facts for member in observed.voters if member.is_up and member.facts]
+    halted, majority = [facts for facts in up if facts.halted_by], observed.configuration.majority
     # Halted nodes still vote, but not for a node that has missed the entry at which they stopped.
     can_lead = any(
-        each.node_id == observed.leader_id or sum(other.log <= each.log for other in up) >= majority
-        for each in up
-        if not each.halted_by
+        facts.node_id == observed.leader_id
+        or sum(other.log <= facts.log for other in up) >= majority
+        for facts in up
+        if not facts.halted_by
     )
     if len(up) < majority or not halted or can_lead:
         return []
-    furthest = max(halted, key=lambda each: each.last_applied)
-    return [each for each in halted if each.halted_by == furthest.halted_by]
+    furthest = max(halted, key=lambda facts: facts.last_applied)
+    return [facts for facts in halted if facts.halted_by == furthest.halted_by]
 
 
 def _quorum(observed: Observation) -> Finding:
     if observed.is_leader_slow:
         return findings.LEADER_SLOW("leader", leader=observed.leader_id)
     up, voters, spare = observed.up_voters, len(observed.voters), observed.spare_voters
-    if spare < 0 and (refusing := [each.node_id for each in observed.voters if each.refuses]):
+    if spare < 0 and (refusing := [member.node_id for member in observed.voters if member.refuses]):
         return findings.REFUSED_BY_MEMBERS("leader", nodes=", ".join(refusing))
-    if spare < 0 and (moving := [each for each in observed.others if each.follows_etcd]):
+    if spare < 0 and (moving := [member for member in observed.others if member.follows_etcd]):
         return findings.MOVE_UNFINISHED("leader", node=moving[0].node_id)
     if spare < 0:
         remedy, places = how_to_recover(observed)
@@ -262,7 +266,9 @@ def _not_a_member(observed: Observation, probes: Probes) -> Finding:
         if isinstance(probes.join, RaftConfigError):
             return findings.ETCD_DOWN("leader", problem=localized_message(probes.join))
         return findings.NOT_A_MEMBER("node", url=ETCD)
-    peers = [url for each, url in observed.config.peers.items() if each != observed.own.node_id]
+    peers = [
+        url for node_id, url in observed.config.peers.items() if node_id != observed.own.node_id
+    ]
     url = observed.config.join or ", ".join(peers)
     names = {"node": observed.own.node_id, "url": url}
     if not url:
@@ -293,10 +299,10 @@ def _this_node(observed: Observation, probes: Probes) -> Iterator[Finding]:
     if not observed.nodes:  # not a member yet: its driver asks the cluster to add it
         yield from _condition(observed, observed.own, probes)
     yield from _schedule(observed)
-    for each in observed.rollouts:
-        kind = _OF_ROLLOUTS.get(each.verdict.outcome, findings.ROLLOUT_WAITS)
-        if problem := each.waiting_for:
-            yield kind("roll-out", name=each.name, node=here.node_id, problem=problem)
+    for progress in observed.rollouts:
+        kind = _OF_ROLLOUTS.get(progress.verdict.outcome, findings.ROLLOUT_WAITS)
+        if problem := progress.waiting_for:
+            yield kind("roll-out", name=progress.name, node=here.node_id, problem=problem)
 
 
 def _own_url(observed: Observation, probes: Probes) -> Iterator[Finding]:
@@ -339,13 +345,15 @@ def _schedule(observed: Observation) -> Iterator[Finding]:
 
 def _clocks(observed: Observation) -> Iterator[Finding]:
     """The clocks that are wrong. If this node differs from all others, it is this node's."""
-    others = [each for each in observed.others if each.facts is not None and each.node_id != ETCD]
-    offsets = [each.offset_seconds or 0.0 for each in others]
+    others = [
+        member for member in observed.others if member.facts is not None and member.node_id != ETCD
+    ]
+    offsets = [member.offset_seconds or 0.0 for member in others]
     if len(offsets) > 1 and (min(offsets) > SKEW_SECONDS or max(offsets) < -SKEW_SECONDS):
         yield _clock(observed, observed.own.node_id, -sum(offsets) / len(offsets), 0.0)
         return
-    for each, offset in zip(others, offsets, strict=True):
-        yield _clock(observed, each.node_id, offset, each.uncertain_seconds)
+    for member, offset in zip(others, offsets, strict=True):
+        yield _clock(observed, member.node_id, offset, member.uncertain_seconds)
 
 
 def _clock(observed: Observation, node_id: str, offset: float, uncertain: float) -> Finding:
@@ -359,26 +367,28 @@ def _clock(observed: Observation, node_id: str, offset: float, uncertain: float)
 # -- one member
 
 
-def _member(observed: Observation, each: MemberOverview, probes: Probes) -> Iterator[Finding]:
-    if each.node_id == ETCD:
+def _member(observed: Observation, member: MemberOverview, probes: Probes) -> Iterator[Finding]:
+    if member.node_id == ETCD:
         return  # the summary is about it, and raft_doctor asks each endpoint
-    subject = observed.subject_of(each.node_id)
-    names = {"node": each.node_id, "url": each.member.address}
-    facts = each.facts
+    subject = observed.subject_of(member.node_id)
+    names = {"node": member.node_id, "url": member.member.address}
+    facts = member.facts
     if facts is None:
-        yield _no_answer(observed, each.node_id, each.member.address, each)
+        yield _no_answer(observed, member.node_id, member.member.address, member)
         return
-    if not each.member.is_self:
-        if (fault := wrong_database(observed, each, facts)) is not None:
+    if not member.member.is_self:
+        if (fault := wrong_database(observed, member, facts)) is not None:
             yield fault
             return
         yield findings.NODE_ANSWERS(subject, **names)
         yield from _comparison(observed.own, facts, subject)
-        if each.node_id in probes.reverse_probes:
-            yield _reverse_probe_finding(each.node_id, subject, probes.reverse_probes[each.node_id])
-    if not each.is_up and observed.leader_id and not facts.write_fault:
+        if member.node_id in probes.reverse_probes:
+            yield _reverse_probe_finding(
+                member.node_id, subject, probes.reverse_probes[member.node_id]
+            )
+    if not member.is_up and observed.leader_id and not facts.write_fault:
         yield findings.NODE_NOT_HEARD(subject, leader=observed.leader_id, **names)
-    if each.node_id in probes.stuck:
+    if member.node_id in probes.stuck:
         yield findings.NODE_STUCK(subject, leader=observed.leader_id, **names)
     yield from _condition(observed, facts, probes)
 

@@ -68,13 +68,13 @@ def _examine(node: Node) -> list[Finding]:
 def _check_project(node: Node) -> Iterator[Finding]:
     """The system checks: RAFT_CONFIG, declarations, the database's durability, the queue."""
     found = run_checks(tags=["raft_config"], databases=[node.config.database])
-    messages = [each for each in found if not each.is_silenced()]
-    for each in messages:
-        level = Level.WARNING if each.level >= WARNING else Level.OK
-        if each.is_serious():
+    messages = [message for message in found if not message.is_silenced()]
+    for message in messages:
+        level = Level.WARNING if message.level >= WARNING else Level.OK
+        if message.is_serious():
             level = Level.ERROR
-        text = as_sentence(str(each.msg))
-        yield Finding(str(each.id), level, str(each.id), text, str(each.hint or ""))
+        text = as_sentence(str(message.msg))
+        yield Finding(str(message.id), level, str(message.id), text, str(message.hint or ""))
     if not messages:
         yield findings.SETTINGS_VALID("settings")
 
@@ -125,10 +125,12 @@ def _probe(node: Node, observed: Observation) -> Probes:
     if isinstance(node, EtcdNode):  # nobody calls a node that follows etcd
         return Probes(queue=queue, join=None if configuration.members else _ask_etcd(node))
     addresses = {  # read here, because a thread of the pool would leave its connection open
-        each.node_id: node.address_of(each.node_id) for each in observed.others if each.facts
+        member.node_id: node.address_of(member.node_id)
+        for member in observed.others
+        if member.facts
     }
     with ThreadPoolExecutor(max(1, len(addresses)), "raft-doctor") as pool:
-        found = pool.map(lambda each: (each[0], _reverse_probe(node, *each)), addresses.items())
+        found = pool.map(lambda peer: (peer[0], _reverse_probe(node, *peer)), addresses.items())
         reverse_probes = dict(found)
     return Probes(
         queue=queue,
@@ -143,17 +145,17 @@ def _probe(node: Node, observed: Observation) -> Probes:
 def _stuck_members(node: Node, observed: Observation) -> tuple[str, ...]:
     """The members that lack committed entries, and receive none within STUCK_SECONDS."""
     committed = observed.leader.commit_index if observed.leader else 0
-    up = [each.facts for each in observed.nodes if each.is_up and each.facts]
+    up = [member.facts for member in observed.nodes if member.is_up and member.facts]
     behind = {
-        (each.node_id, each.last_log_index)
-        for each in up
-        if each.last_log_index < committed and not each.halted_by
+        (facts.node_id, facts.last_log_index)
+        for facts in up
+        if facts.last_log_index < committed and not facts.halted_by
     }
     deadline = time.monotonic() + STUCK_SECONDS
     while behind and time.monotonic() < deadline:
         time.sleep(STUCK_SECONDS / 10)
-        again = [each.facts for each in ask_all(node).values() if each.facts]
-        behind &= {(each.node_id, each.last_log_index) for each in again}
+        again = [answer.facts for answer in ask_all(node).values() if answer.facts]
+        behind &= {(facts.node_id, facts.last_log_index) for facts in again}
     return tuple(node_id for node_id, _index in behind)
 
 
@@ -170,11 +172,15 @@ def _ask_member_to_join(node: Node) -> Facts | RaftConfigError | None:
     url = node.config.join
     if not url:
         answers = ask_others(node, node.config.peers)
-        members = [each.facts for each in answers.values() if each.facts and each.facts.members]
+        members = [
+            answer.facts for answer in answers.values() if answer.facts and answer.facts.members
+        ]
         generation = node.state.configuration.generation
-        refusals = (each.error for each in answers.values())
-        refusal = next((each for each in refusals if isinstance(each, PeerRejectedError)), None)
-        return next((each for each in members if each.generation == generation), refusal)
+        refusals = (answer.error for answer in answers.values())
+        refusal = next(
+            (refusal for refusal in refusals if isinstance(refusal, PeerRejectedError)), None
+        )
+        return next((facts for facts in members if facts.generation == generation), refusal)
     try:
         return ask(node, node.transport.identify(url), url)
     except RaftConfigError as problem:
@@ -199,7 +205,7 @@ def _check_etcd(node: EtcdNode) -> Iterator[Finding]:
     except RaftConfigError as problem:
         yield findings.ETCD_LAG_UNKNOWN("lag", problem=localized_message(problem))
         return
-    for node_id in sorted(each for each in keys if keys[each] != key_ids()):
+    for node_id in sorted(node_id for node_id in keys if keys[node_id] != key_ids()):
         yield findings.OTHER_KEYS(f"node {node_id}", node=node_id)
     ours = with_protocol(__version__, PROTOCOL_VERSION)
     for node_id, other in sorted(nodes.items()):

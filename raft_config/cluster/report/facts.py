@@ -172,9 +172,11 @@ def describe(node: Node, here: status.ClusterStatus | None = None, *, trial: boo
         lacks_key=lacks_key(scheduled=True),
         has_changes=_has_changes(node),
         members=tuple(configuration.by_id),
-        member_incarnations=tuple(each.incarnation for each in configuration.members),
+        member_incarnations=tuple(member.incarnation for member in configuration.members),
         write_fault=fault[0].value if (fault := node.storage.write_fault(trial=trial)) else "",
-        up=tuple(each.node_id for each in here.members if each.is_up) if state.is_leader else (),
+        up=tuple(member.node_id for member in here.members if member.is_up)
+        if state.is_leader
+        else (),
     )
 
 
@@ -191,9 +193,9 @@ def survivors(configuration: Configuration, found: Iterable[Facts]) -> list[Fact
     An older copy may have forgotten votes, so it cannot vote. Its log counts all the same: the
     first of these logs has each committed entry that any of them has (Raft §5.4.1).
     """
-    own = [each for each in found if has_known_database(configuration, each)]
-    own.sort(key=lambda each: each.node_id)
-    return sorted(own, key=lambda each: (each.log, not each.is_rolled_back), reverse=True)
+    own = [facts for facts in found if has_known_database(configuration, facts)]
+    own.sort(key=lambda facts: facts.node_id)
+    return sorted(own, key=lambda facts: (facts.log, not facts.is_rolled_back), reverse=True)
 
 
 def has_known_database(configuration: Configuration, found: Facts) -> bool:

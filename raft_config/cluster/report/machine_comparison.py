@@ -31,7 +31,7 @@ class Comparison:
     def differing(self) -> list[str]:
         """The nodes that may be wrong."""
         groups = self.groups[1:] if self.has_majority else self.groups
-        return sorted(each for group in groups for each in group)
+        return sorted(node_id for group in groups for node_id in group)
 
     def finding(self) -> Finding:
         """For a comparison that has found a difference."""
@@ -49,17 +49,23 @@ def compare_machines(
 ) -> list[Comparison]:
     """One for each state machine that can be compared; a difference, if there is one."""
     digests: dict[tuple[str, int], dict[str, str]] = {}
-    theirs = (each.machine_digests for each in others if each and each.generation == generation)
+    theirs = (facts.machine_digests for facts in others if facts and facts.generation == generation)
     # Its own come last: an etcd also names those that this node has announced earlier.
-    for each in chain(*theirs, own):
-        digests.setdefault((each.machine, each.index), {})[each.node_id] = each.digest
+    for digest in chain(*theirs, own):
+        digests.setdefault((digest.machine, digest.index), {})[digest.node_id] = digest.digest
     found = [
         Comparison(machine, index, groups_of(by_node))
         for (machine, index), by_node in digests.items()
         if len(by_node) > 1
     ]
-    found.sort(key=lambda each: (bool(each.differing), sum(map(len, each.groups)), each.index))
-    return [*{each.machine: each for each in found}.values()]
+    found.sort(
+        key=lambda comparison: (
+            bool(comparison.differing),
+            sum(map(len, comparison.groups)),
+            comparison.index,
+        )
+    )
+    return [*{comparison.machine: comparison for comparison in found}.values()]
 
 
 def groups_of(by_node: Mapping[str, object]) -> list[list[str]]:

@@ -81,15 +81,15 @@ class Observation:
 
     @property
     def others(self) -> tuple[MemberOverview, ...]:
-        return tuple(each for each in self.nodes if not each.member.is_self)
+        return tuple(member for member in self.nodes if not member.member.is_self)
 
     @property
     def voters(self) -> tuple[MemberOverview, ...]:
-        return tuple(each for each in self.nodes if each.member.is_voter)
+        return tuple(member for member in self.nodes if member.member.is_voter)
 
     @property
     def up_voters(self) -> int:
-        return sum(each.is_up for each in self.voters)
+        return sum(member.is_up for member in self.voters)
 
     @property
     def spare_voters(self) -> int:
@@ -111,24 +111,30 @@ class Observation:
         if voters and (voters == {ETCD}) != (self.config.engine == ETCD):
             return True
         # A move begins a new term. A member in an earlier one has yet to move back from etcd.
-        terms = [each.facts.term for each in self.others if each.facts and each.follows_etcd]
+        terms = [
+            member.facts.term for member in self.others if member.facts and member.follows_etcd
+        ]
         return bool(terms) and (self.here.is_sealed or max(terms) > self.own.term)
 
     @property
     def leader(self) -> Facts | None:
         """The facts of the leader, if it answers."""
-        return next((each.facts for each in self.nodes if each.node_id == self.leader_id), None)
+        return next(
+            (member.facts for member in self.nodes if member.node_id == self.leader_id), None
+        )
 
     @property
     def survivors(self) -> list[Facts]:
         """The members that still have their own database, the most complete log first."""
-        return survivors(self.configuration, [each.facts for each in self.nodes if each.facts])
+        return survivors(
+            self.configuration, [member.facts for member in self.nodes if member.facts]
+        )
 
     @property
     def sound_voters(self) -> list[str]:
         """The voters that answer with their own, current database, the most complete log first."""
-        sound = [each.node_id for each in self.survivors if not each.is_rolled_back]
-        return [each for each in sound if each in self.configuration.voters]
+        sound = [facts.node_id for facts in self.survivors if not facts.is_rolled_back]
+        return [node_id for node_id in sound if node_id in self.configuration.voters]
 
     def subject_of(self, node_id: str) -> str:
         """For a finding about this member; see `Finding.subject`."""
@@ -156,11 +162,13 @@ def observe(
     outside = config.peers.keys() - configuration.by_id.keys() - {here.node_id}
     outsiders = {node_id: answer for node_id, answer in answers.items() if node_id in outside}
     answers = {node_id: answer for node_id, answer in answers.items() if node_id not in outside}
-    facts = {node_id: each.facts for node_id, each in answers.items() if each.facts is not None}
+    facts = {
+        node_id: answer.facts for node_id, answer in answers.items() if answer.facts is not None
+    }
     counting = {
-        node_id: each
-        for node_id, each in facts.items()
-        if has_known_database(configuration, each) and not each.is_rolled_back
+        node_id: report
+        for node_id, report in facts.items()
+        if has_known_database(configuration, report) and not report.is_rolled_back
     }
     leader_id = _leader(here, facts, counting)
     leader = facts.get(leader_id or "")
@@ -168,16 +176,18 @@ def observe(
     is_leader_slow = heard.is_silent
     up = _up(here, leader, facts, counting)
     # Such a node may answer heartbeats, but it stores no change.
-    up -= {node_id for node_id, each in facts.items() if each.write_fault}
+    up -= {node_id for node_id, report in facts.items() if report.write_fault}
     if is_leader_slow:
         up.add(str(leader_id))
-    last_index = max([here.commit_index, *(each.commit_index for each in counting.values())])
+    last_index = max([here.commit_index, *(report.commit_index for report in counting.values())])
     # A node that answers has stored what it was sent, even if it cannot store more.
     has_majority = configuration.is_majority(up | counting.keys())
     is_led = heard.is_silent or heard.refuses
     is_out_of_contact = bool(configuration.voters) and not (has_majority or is_led)
     ours = {
-        name: each for name, each in facts.items() if each.generation == configuration.generation
+        name: report
+        for name, report in facts.items()
+        if report.generation == configuration.generation
     }
     differing = _disagreeing(ours) | {here.disagreement}
     nodes = []
@@ -213,7 +223,9 @@ def _leader(
     here: ClusterStatus, facts: Mapping[str, Facts], counting: Mapping[str, Facts]
 ) -> str | None:
     """The leader of this cluster: one of another cluster, or with another database, is ignored."""
-    claims = [(each.term, node_id) for node_id, each in counting.items() if each.role == "leader"]
+    claims = [
+        (report.term, node_id) for node_id, report in counting.items() if report.role == "leader"
+    ]
     term, node_id = max(claims, default=(-1, ""))
     if term >= here.term:
         return node_id
@@ -236,15 +248,15 @@ def _up(
     if leader.node_id == here.node_id:
         # It may have just failed to reach a member that answered a moment ago.
         up &= facts.keys()
-    ahead = {node_id for node_id, each in facts.items() if each.is_ahead_of(leader)}
+    ahead = {node_id for node_id, report in facts.items() if report.is_ahead_of(leader)}
     return up - ahead - (facts.keys() - counting.keys())
 
 
 def _disagreeing(facts: Mapping[str, Facts]) -> set[str]:
     """The nodes whose hash differs from that of most others at the same index."""
     by_index: dict[int, dict[str, object]] = {}
-    for node_id, each in facts.items():
-        for index, values_hash in each.hashes.items():
+    for node_id, report in facts.items():
+        for index, values_hash in report.hashes.items():
             by_index.setdefault(index, {})[node_id] = values_hash
     compared = (Comparison("", index, groups_of(hashes)) for index, hashes in by_index.items())
-    return {node_id for each in compared for node_id in each.differing}
+    return {node_id for comparison in compared for node_id in comparison.differing}

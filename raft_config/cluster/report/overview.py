@@ -48,20 +48,22 @@ class ClusterOverview(Observation):
     def warnings(self) -> tuple[str, ...]:
         """What is wrong and what to do about it, after the headline."""
         remedy = (self.summary.remedy,) if self.summary.remedy else ()
-        return (*remedy, *(each.sentence for each in self.findings))
+        return (*remedy, *(finding.sentence for finding in self.findings))
 
     @property
     def health(self) -> Health:
         if self.summary.stops_changes:
             return Health.NO_QUORUM
-        codes = {each.code for each in self.findings} - EXPECTED_DURING_A_DEPLOY
+        codes = {finding.code for finding in self.findings} - EXPECTED_DURING_A_DEPLOY
         is_well = self.summary.level is Level.OK and not codes
         return Health.HEALTHY if is_well else Health.DEGRADED
 
     @property
     def doubt(self) -> str:
         """That this node may lack changes, and since when; "" if it is in contact."""
-        return next((each.text for each in self.findings if each.code == MAY_BE_BEHIND.code), "")
+        return next(
+            (finding.text for finding in self.findings if finding.code == MAY_BE_BEHIND.code), ""
+        )
 
     @property
     def can_change_members(self) -> bool:
@@ -105,5 +107,5 @@ def overview_of(observed: Observation, *more: Finding) -> ClusterOverview:
     )
     if missing and has_peers:  # raft_doctor has W036 instead
         others.append(PEERS_NOT_JOINED("node", nodes=", ".join(missing)))
-    wrong = tuple(each for each in others if each.level is not Level.OK)
+    wrong = tuple(finding for finding in others if finding.level is not Level.OK)
     return ClusterOverview(**vars(observed), summary=summary, findings=wrong)

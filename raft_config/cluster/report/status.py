@@ -104,10 +104,12 @@ def read() -> ClusterStatus:
     last_applied, values_hash = storage.applied_hash()  # read together, so they match
     log_entries, log_bytes = storage.log.size()
     snapshot = storage.log.snapshot
-    latest = [each for each in rings.samples(now) if each.ticks][-LATEST_SAMPLES:]
+    latest = [sample for sample in rings.samples(now) if sample.ticks][-LATEST_SAMPLES:]
     # An idle node stores samples once a minute, so a late one may long remain among the last.
-    latest = [each for each in latest if not each.late_ticks or now - each.at < DRIVER_SECONDS]
-    lateness_seconds = max((each.lateness_seconds for each in latest), default=0.0)
+    latest = [
+        sample for sample in latest if not sample.late_ticks or now - sample.at < DRIVER_SECONDS
+    ]
+    lateness_seconds = max((sample.lateness_seconds for sample in latest), default=0.0)
     differing = rings.disagreement()
     return ClusterStatus(
         node_id=state.node_id,
@@ -121,7 +123,7 @@ def read() -> ClusterStatus:
         snapshot_index=state.snapshot_index,
         halted_by=storage.halted_by(),
         members=tuple(
-            _member_status(each, state, now, silence) for each in state.configuration.members
+            _member_status(member, state, now, silence) for member in state.configuration.members
         ),
         may_lead=state.may_lead,
         drained=state.drained,

@@ -83,7 +83,7 @@ def begin_survey(
 ) -> dict[str, Future[PeerAnswer]]:
     """Ask every other member, or the nodes at `urls`; `collect` has the answers."""
     if urls is None:
-        urls = {each: node.address_of(each) for each in node.state.configuration.by_id}
+        urls = {node_id: node.address_of(node_id) for node_id in node.state.configuration.by_id}
     peers = {node_id: url for node_id, url in urls.items() if node_id != node.node_id}
     if not peers:
         return {}
@@ -135,7 +135,7 @@ def ask_all(node: Node) -> dict[str, PeerAnswer]:
     members = node.state.configuration.by_id
     if node.node_id in members:
         answers[node.node_id] = PeerAnswer(describe(node), offset_seconds=0.0)
-    return {each: answers[each] for each in members if each in answers}
+    return {node_id: answers[node_id] for node_id in members if node_id in answers}
 
 
 class _LastSurvey:

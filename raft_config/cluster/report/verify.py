@@ -88,7 +88,7 @@ def check(found: Examined, on_progress: ProgressListener = ignore_progress) -> l
     remedy = _(RESTORE if found.state.is_alone else REJOIN)
     findings: list[Finding] = []
     for subject, problems, text in checks:
-        errors = [error(subject, each, remedy) for each in problems]
+        errors = [error(subject, problem, remedy) for problem in problems]
         findings += errors or [ok(subject, text)]
     return findings
 
@@ -153,11 +153,11 @@ def _wrong_snapshot(found: Examined) -> Iterator[str]:
 
 
 def _wrong_members(found: Examined) -> Iterator[str]:
-    configurations = [each.configuration for each in found.entries if each.configuration]
+    configurations = [entry.configuration for entry in found.entries if entry.configuration]
     if found.snapshot is not None:
         configurations.insert(0, found.snapshot.configuration)
     own = found.state.configuration
-    if configurations and max(configurations, key=lambda each: each.index) != own:
+    if configurations and max(configurations, key=lambda configuration: configuration.index) != own:
         yield _("the members in force, of index %d, are not the latest in the log") % own.index
     if found.members.members != own.members:
         names = {"table": ", ".join(found.members.by_id), "own": ", ".join(own.by_id)}
@@ -205,7 +205,7 @@ def _differences(expected: dict[str, Any], actual: dict[str, Any]) -> Iterator[s
     """Which rows differ; values are not shown, because they may be secret."""
     for section, wanted in expected.items():
         should, is_now = _keyed(wanted), _keyed(actual.get(section))
-        names = sorted(each for each in {*should, *is_now} if should.get(each) != is_now.get(each))
+        names = sorted(name for name in {*should, *is_now} if should.get(name) != is_now.get(name))
         if names:
             shown = ", ".join(names[:MAX_SHOWN]) + (", …" if len(names) > MAX_SHOWN else "")
             facts = {"section": section, "count": len(names), "names": shown}
@@ -228,7 +228,7 @@ def check_peers(node: Node, found: Examined) -> list[Finding]:
     """Compare with each peer, at the index that it has applied."""
     # An etcd applies nothing, and nodes that follow it do not speak to each other.
     peers = found.state.configuration.by_id.keys() - {node.node_id, ETCD}
-    return [_check_peer(node, each) for each in sorted(peers)]
+    return [_check_peer(node, peer) for peer in sorted(peers)]
 
 
 def _check_peer(node: Node, peer: str) -> Finding:
@@ -264,10 +264,10 @@ def check_machines(node: Node) -> Iterator[Finding]:
     if not names or node.state.is_alone:
         return
     take_digests(node.config.database)
-    others = (each.facts for each in ask_all(node).values())
+    others = (answer.facts for answer in ask_all(node).values())
     own = describe(node)
     comparisons = compare_machines(own.generation, own.machine_digests, others)
-    compared = {each.machine: each for each in comparisons}
+    compared = {comparison.machine: comparison for comparison in comparisons}
     for name in names:
         subject = _("state machine %(machine)s") % {"machine": name}
         if (found := compared.get(name)) is None:

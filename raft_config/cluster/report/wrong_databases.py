@@ -13,25 +13,25 @@ from .finding_types import Finding
 from .observation import MemberOverview, Observation
 
 
-def wrong_database(observed: Observation, each: MemberOverview, facts: Facts) -> Finding | None:
-    subject, names = f"node {each.node_id}", {"node": each.node_id}
+def wrong_database(observed: Observation, member: MemberOverview, facts: Facts) -> Finding | None:
+    subject, names = f"node {member.node_id}", {"node": member.node_id}
     if facts.is_rolled_back:
         return older_copy(observed, facts)
-    if each.follows_etcd:
+    if member.follows_etcd:
         return findings.MOVE_UNFINISHED(subject, **names)
     if (facts.is_newcomer and not facts.generation) or (facts.members and not facts.last_log_index):
         # It is empty, and has no cluster yet. With another generation, it will ask to join ours.
         is_newcomer = facts.is_newcomer or facts.generation != observed.own.generation
         facts = replace(facts, generation=observed.own.generation, is_newcomer=is_newcomer)
     if facts.generation != observed.own.generation:
-        return other_cluster(observed, each.node_id, each.member.address, facts)
+        return other_cluster(observed, member.node_id, member.member.address, facts)
     if not has_known_database(observed.configuration, facts):
-        remedy, places = how_to_rejoin(observed, each.node_id)
+        remedy, places = how_to_rejoin(observed, member.node_id)
         if facts.is_newcomer and remedy == findings.REJOIN:
             remedy = findings.REMOVE_NEWCOMER
         return findings.DATABASE_REPLACED(subject, remedy=remedy, **places)
     leader = observed.leader
-    if leader and not each.is_up and facts.commit_index > leader.last_log_index:
+    if leader and not member.is_up and facts.commit_index > leader.last_log_index:
         # Most databases were wiped, and the new majority must not remove the node that was not.
         return findings.UNKNOWN_CHANGES(subject, **names)
     return None
@@ -105,7 +105,7 @@ def _how_to_join_another(observed: Observation) -> tuple[str, dict[str, str]] | 
 
 def how_to_rejoin(observed: Observation, node_id: str) -> tuple[str, dict[str, str]]:
     """The next step for a node whose database does not count."""
-    address = {each.node_id: each.member.address for each in observed.nodes}
+    address = {peer.node_id: peer.member.address for peer in observed.nodes}
     places = {"node": node_id, "own": node_id}
     if observed.is_alone:
         return findings.GO_ON_WITH_COPY, places
@@ -126,7 +126,7 @@ def how_to_rejoin(observed: Observation, node_id: str) -> tuple[str, dict[str, s
 
 def how_to_recover(observed: Observation) -> tuple[str, dict[str, str]]:
     """The next step if too few voters are left."""
-    down = ", ".join(each.node_id for each in observed.voters if each.facts is None)
+    down = ", ".join(peer.node_id for peer in observed.voters if peer.facts is None)
     survivor = next(iter(observed.survivors), observed.own)
     places = {"down": down, "survivor": survivor.node_id}
     if step := _how_to_join_another(observed):

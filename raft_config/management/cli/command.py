@@ -103,7 +103,7 @@ class TerminalCommand(TranslatedCommand):
         except ValidationError as error:
             raise CommandError(one_line(_validation_text(error))) from error
         except RaftConfigError as error:
-            codes = (each for kind, each in _EXIT_OF.items() if isinstance(error, kind))
+            codes = (code for kind, code in _EXIT_OF.items() if isinstance(error, kind))
             text = one_line(localized_message(error))
             raise CommandError(text, returncode=next(codes, Exit.REFUSED)) from error
         except DatabaseFailure as error:

@@ -30,7 +30,7 @@ def value_text(setting: Setting, value: Any) -> str:
 def value_line(setting: Setting, value: Any) -> str:
     """A value within a line: in quotes if it is empty or has several lines; a file by its name."""
     if isinstance(value, Conditional):
-        return value.written(lambda each: value_line(setting, each))
+        return value.written(lambda plain: value_line(setting, plain))
     if isinstance(value, StoredFile):
         return value.described()
     text = value_text(setting, value)
@@ -72,14 +72,14 @@ def difference_lines(differences: Iterable[Difference]) -> list[str]:
 
 
 def difference_data(differences: Iterable[Difference]) -> dict[str, dict[str, Any]]:
-    return {each.name: pair_data("from", "to", each) for each in differences}
+    return {difference.name: pair_data("from", "to", difference) for difference in differences}
 
 
 def pair_data(old: str, new: str, difference: Difference) -> dict[str, Any]:
     """Both values under these keys; a key is missing where nothing is set."""
     texts = {old: difference.old, new: difference.new}
     return {
-        key: text_data(difference.name, each) for key, each in texts.items() if each is not None
+        key: text_data(difference.name, text) for key, text in texts.items() if text is not None
     }
 
 

@@ -64,8 +64,8 @@ def _history(terminal: Terminal, options: Namespace) -> Exit:
     for name in () if found else options.names:
         require_setting(name)  # A removed setting still has a history; a misspelt one has none.
     names_node = not is_single_site()
-    lines = (_change_line(each, names_node=names_node) for each in found)
-    return terminal.answer([_change_data(each) for each in found], lines)
+    lines = (_change_line(change, names_node=names_node) for change in found)
+    return terminal.answer([_change_data(change) for change in found], lines)
 
 
 def _change_data(change: Change) -> dict[str, Any]:

@@ -56,16 +56,18 @@ def _notify(terminal: Terminal, options: Namespace) -> Exit:
         catch_up()
         for target in targets:
             dropped += _move_on(node, target, options)
-    states = [_state(node, each) for each in targets]
-    found = [each.sentence for each in check_notifications(node)]
-    lines = [_("%(name)s: %(waiting)d waiting") % each + _problem(each) for each in states]
+    states = [_state(node, target) for target in targets]
+    found = [finding.sentence for finding in check_notifications(node)]
+    lines = [_("%(name)s: %(waiting)d waiting") % state + _problem(state) for state in states]
     data = {"targets": states, "findings": found} | ({"dropped": dropped} if dropped else {})
-    terminal.answer(data, [*(_("Dropped: %s") % each for each in dropped), *lines, *found])
-    return Exit.FOUND if found or any(each["problem"] for each in states) else Exit.DONE
+    terminal.answer(
+        data, [*(_("Dropped: %s") % description for description in dropped), *lines, *found]
+    )
+    return Exit.FOUND if found or any(state["problem"] for state in states) else Exit.DONE
 
 
 def _chosen(node: Node, names: list[str]) -> list[Target]:
-    known = {each.name: each for each in node.config.notify}
+    known = {target.name: target for target in node.config.notify}
     if not known and not wrong_targets():
         raise CommandError(
             _("RAFT_CONFIG has no targets in NOTIFY. In tests, those of the project are left out.")
@@ -81,19 +83,19 @@ def _test(terminal: Terminal, node: Node, targets: list[Target]) -> Exit:
     from ...notify.messages import Message
     from ...notify.muting import is_muted
 
-    found = [findings.NOTIFY_WRONG("notifications", problem=each) for each in wrong_targets()]
+    found = [findings.NOTIFY_WRONG("notifications", problem=problem) for problem in wrong_targets()]
     if is_muted(node):  # staging must not write to the chat of production, even for a test
         found.append(findings.NOTIFY_MUTED("notifications"))
         problems = [_("muted")] * len(targets)
     else:
         message = Message("test", 0, Note(time.time(), login_name(), "cli", node.node_id))
-        outcomes = (deliver(each, message) for each in targets)
-        problems = [each.problem or each.refused for each in outcomes]
+        outcomes = (deliver(target, message) for target in targets)
+        problems = [outcome.problem or outcome.refused for outcome in outcomes]
     results = [
-        {"name": each.name, "problem": it} for each, it in zip(targets, problems, strict=True)
+        {"name": target.name, "problem": it} for target, it in zip(targets, problems, strict=True)
     ]
-    lines = [each["name"] + (_problem(each) or ": " + _("delivered")) for each in results]
-    sentences = [each.sentence for each in found]
+    lines = [result["name"] + (_problem(result) or ": " + _("delivered")) for result in results]
+    sentences = [finding.sentence for finding in found]
     terminal.answer({"targets": results, "findings": sentences}, [*lines, *sentences])
     return Exit.REFUSED if found or any(problems) else Exit.DONE
 

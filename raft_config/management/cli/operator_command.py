@@ -95,8 +95,8 @@ def report(
     terminal: Terminal, findings: Sequence[Finding], only_in_json: Collection[str] = ()
 ) -> Exit:
     """Answer with each finding and a summary. The exit code is 1 if there is an error."""
-    errors = sum(each.level is Level.ERROR for each in findings)
-    warnings = sum(each.level in (Level.WARNING, Level.UNKNOWN) for each in findings)
+    errors = sum(finding.level is Level.ERROR for finding in findings)
+    warnings = sum(finding.level in (Level.WARNING, Level.UNKNOWN) for finding in findings)
     if errors:
         summary = ngettext(
             "Found %(count)d error. Correct it, then run this command again.",
@@ -112,7 +112,7 @@ def report(
     else:
         summary = _("Everything is in order.")
     facts = {"count": errors or warnings}
-    data = {"errors": errors, "findings": [each.as_data() for each in findings]}
-    lines = [str(each) for each in findings if each.code not in only_in_json]
+    data = {"errors": errors, "findings": [finding.as_data() for finding in findings]}
+    lines = [str(finding) for finding in findings if finding.code not in only_in_json]
     terminal.answer(data, [*lines, summary % facts])
     return Exit.REFUSED if errors else Exit.DONE

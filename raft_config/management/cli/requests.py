@@ -23,8 +23,8 @@ def _requests(terminal: Terminal, _options: Namespace) -> Exit:
     found = requests.open_requests()
     outdated, present = requests.why_each_outdated(found), Present()
     rows = [
-        (each, outdated[each.number], requests.effects_of_request(each, present=present))
-        for each in found
+        (request, outdated[request.number], requests.effects_of_request(request, present=present))
+        for request in found
     ]
     data, lines = [_data(*row) for row in rows], [line for row in rows for line in _lines(*row)]
     return terminal.answer(data, lines or [_("No request is waiting.")])
@@ -38,7 +38,9 @@ def _data(request: ChangeRequest, outdated: str, effects: Effects) -> dict[str, 
         "user": request.note.user,
         "comment": request.note.comment,
         "changes": difference_data(effects.differences),
-        "consequences": [] if outdated else [each.as_data() for each in effects.consequences],
+        "consequences": []
+        if outdated
+        else [consequence.as_data() for consequence in effects.consequences],
         **{
             name: at and local_time(at)
             for name, at in {**times, "deadline": request.deadline}.items()
@@ -53,7 +55,7 @@ def _lines(request: ChangeRequest, outdated: str, effects: Effects) -> list[str]
     notes = [f"{_('Out of date:')} {outdated}"] if outdated else [c.text for c in consequences]
     details = [*difference_lines(differences), *notes]
     title = f"{request.number}  {local_time(note.changed_at)}  {note.user}  # {note.comment}"
-    return [one_line(title), *(f"    {one_line(each)}" for each in details)]
+    return [one_line(title), *(f"    {one_line(detail)}" for detail in details)]
 
 
 def _close_arguments(parser: ArgumentParser) -> None:
@@ -68,7 +70,7 @@ def _close(status: RequestStatus, terminal: Terminal, options: Namespace) -> Exi
     index = requests.close(options.number, status, **change_options(options))
     closed = requests.find_request(options.number)
     lines = [one_line(requests.status_in_words(closed))] if closed else []
-    lines += [one_line(each.text) for each in consequences]
+    lines += [one_line(consequence.text) for consequence in consequences]
     data = {"index": index, "number": options.number, "status": status}
     return terminal.answer(data | Effects([], consequences).as_data(), lines)
 

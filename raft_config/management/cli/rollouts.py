@@ -70,9 +70,9 @@ def _rollout(terminal: Terminal, options: Namespace) -> Exit:
     if name is None:
         with one_version():
             found = under_way()
-        lines = [line for each in found for line in _lines(each)]
+        lines = [line for progress in found for line in _lines(progress)]
         return terminal.answer(
-            [each.as_data() for each in found], lines or [_("No roll-out is under way")]
+            [progress.as_data() for progress in found], lines or [_("No roll-out is under way")]
         )
     require_setting(name)
     described: dict[str, Any] = {"index": None}
@@ -124,14 +124,14 @@ def _lines(found: RolloutStatus) -> Iterator[str]:
         is_deferred = number in found.rollout.deferred_steps
         note = f" ({_('too few requests to judge')})" if is_deferred else ""
         yield one_line(f"  {mark} {step.condition}, {step.duration}{note}")
-    yield from (f"  {one_line(each)}" for each in _notes(found) if each)
+    yield from (f"  {one_line(note)}" for note in _notes(found) if note)
     if found.is_over:
         yield present_line(found.name, latest())
 
 
 def _notes(found: RolloutStatus) -> Iterator[str]:
     if found.is_over:
-        yield from (each.note.comment for each in found.changes[-1:])
+        yield from (change.note.comment for change in found.changes[-1:])
         return
     if waiting_for := found.waiting_for:
         yield from (waiting_for, found.advice)

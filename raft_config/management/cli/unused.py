@@ -62,9 +62,9 @@ def _unused(terminal: Terminal, options: Namespace) -> Exit:
     words, unreadable = _words_below(folders)
     # A class's own setting SHOP_LIMIT is also read as Shop.LIMIT.
     named = {
-        each.name
+        attribute.name
         for owner in registry.classes
-        for short, each in attributes(owner).items()
+        for short, attribute in attributes(owner).items()
         if short in words
     }
     removable = [name for name, setting in declared().items() if not setting.permanent]
@@ -85,7 +85,7 @@ def _unused(terminal: Terminal, options: Namespace) -> Exit:
     notes += [others % " ".join(sorted({".py", *TEXTS}))]
     if lines:
         notes += [_("To keep a setting out of this list, declare it with permanent=True.")]
-    notes += [_("Not searched, because it cannot be read: %s") % each for each in unreadable]
+    notes += [_("Not searched, because it cannot be read: %s") % path for path in unreadable]
     data = {"unnamed": unnamed, "settled": settled, "notes": notes}
     terminal.answer(data, map(one_line, [*(lines or [_("Nothing is unused")]), *notes]))
     return Exit.FOUND if lines else Exit.DONE
@@ -93,12 +93,14 @@ def _unused(terminal: Terminal, options: Namespace) -> Exit:
 
 def _settled(loaded: Loaded) -> Iterator[tuple[str, int]]:
     """The flags with one value for everybody and no scheduled change, and for how many days."""
-    planned = {name for each in history.scheduled() for name in each.values}
+    planned = {name for schedule in history.scheduled() for name in schedule.values}
     last = history.latest()
     oldest = Change.objects.using(get_config().database).aggregate(at=Min("changed_at"))["at"]
     for name, setting in declared().items():
         conditional, value = loaded.conditional.get(name), loaded.values[name]
-        differs = conditional and any(each != value for _text, each in conditional.cases)
+        differs = conditional and any(
+            case_value != value for _text, case_value in conditional.cases
+        )
         if not isinstance(value, bool) or differs or name in planned or setting.is_from_environment:
             continue
         # A stored value whose change is forgotten is older than all of the history.
@@ -111,20 +113,20 @@ def _folders_of_project() -> Iterator[Path]:
     """The folders of manage.py, the apps and the templates, except for installed packages."""
     main = Path(getattr(sys.modules["__main__"], "__file__", None) or "")
     found = [main.parent] if main.name == "manage.py" else [Path.cwd()]
-    found += [Path(each.path) for each in apps.get_app_configs() if each.name != "raft_config"]
-    found += [each for each in _folders_of_templates() if not each.is_relative_to(OWN_FOLDER)]
-    return (each for each in found if not {"site-packages", "dist-packages"} & {*each.parts})
+    found += [Path(app.path) for app in apps.get_app_configs() if app.name != "raft_config"]
+    found += [folder for folder in _folders_of_templates() if not folder.is_relative_to(OWN_FOLDER)]
+    return (folder for folder in found if not {"site-packages", "dist-packages"} & {*folder.parts})
 
 
 def _outermost(folders: Iterable[Path]) -> list[Path]:
-    found = {each.resolve() for each in folders}
-    return sorted(each for each in found if found.isdisjoint(each.parents))
+    found = {folder.resolve() for folder in folders}
+    return sorted(folder for folder in found if found.isdisjoint(folder.parents))
 
 
 def _folders_of_templates() -> set[Path]:
     """All template folders, including those that are named only in a loader's arguments."""
-    given = (Path(each) for engine in engines.all() for each in engine.template_dirs)
-    return {each.resolve() for each in (*given, *get_template_directories()) if each.is_dir()}
+    given = (Path(folder) for engine in engines.all() for folder in engine.template_dirs)
+    return {folder.resolve() for folder in (*given, *get_template_directories()) if folder.is_dir()}
 
 
 def _words_below(folders: Iterable[Path]) -> tuple[set[str], list[str]]:
@@ -157,7 +159,7 @@ def _files_in(
             and TEMPLATE_FOLDERS.isdisjoint(folder.relative_to(top.parent).parts)
         )
         # The templates of an app may be in templates/tests. Tests have Python beside them.
-        is_code = not has_templates or any(each.endswith(".py") for each in files)
+        is_code = not has_templates or any(name.endswith(".py") for name in files)
         left_out = FOREIGN + NOT_IN_PRODUCTION if is_code else FOREIGN
         if "pyvenv.cfg" in files or folder.resolve() in seen:
             below.clear()
@@ -165,15 +167,15 @@ def _files_in(
         seen.add(folder.resolve())
         # Links are followed among templates only: others may lead anywhere, such as to uploads.
         below[:] = [
-            each
-            for each in _without(below, left_out)
-            if has_templates or each in TEMPLATE_FOLDERS or not (folder / each).is_symlink()
+            name
+            for name in _without(below, left_out)
+            if has_templates or name in TEMPLATE_FOLDERS or not (folder / name).is_symlink()
         ]
-        yield from ((folder / each, has_templates) for each in _without(files, left_out))
+        yield from ((folder / name, has_templates) for name in _without(files, left_out))
 
 
 def _without(names: Iterable[str], patterns: Iterable[str]) -> list[str]:
-    return [name for name in names if not any(fnmatch(name, each) for each in patterns)]
+    return [name for name in names if not any(fnmatch(name, pattern) for pattern in patterns)]
 
 
 def _is_text(path: Path) -> bool:

@@ -139,10 +139,10 @@ def _explain(terminal: Terminal, options: Namespace) -> Exit:
         "value": json_value(setting, found.value),
         "source": found.source,
         "condition": found.condition or None,
-        "verdicts": [asdict(each) for each in found.verdicts],
+        "verdicts": [asdict(verdict) for verdict in found.verdicts],
     }
-    reasons = [one_line(f"  {each.condition}: {each.reason}") for each in found.verdicts]
-    reasons += [one_line("  " + _("Assumed: %s") % each) for each in found.assumed]
+    reasons = [one_line(f"  {verdict.condition}: {verdict.reason}") for verdict in found.verdicts]
+    reasons += [one_line("  " + _("Assumed: %s") % assumption) for assumption in found.assumed]
     line = f"{options.name} = {value_line(setting, found.value)}  ({one_line(found.reason)})"
     if not found.is_certain:
         line = f"{options.name}: {one_line(found.reason)}"
@@ -203,8 +203,8 @@ def _set(terminal: Terminal, options: Namespace) -> Exit:
             raise CommandError(_("Conditions are set for one setting at a time."))
         for name, value in values.items():
             cases = [
-                (text, settings[name].parse(_with_file_content(settings[name], each)))
-                for text, each in options.when
+                (text, settings[name].parse(_with_file_content(settings[name], raw)))
+                for text, raw in options.when
             ]
             values[name] = Conditional(value, cases)
     plan = ChangePlan(values, expected=expected)

@@ -41,7 +41,7 @@ def _copy(terminal: Terminal, options: Namespace) -> Exit:
     values: dict[str, Any] = {}
     for name, stored in found.items():
         several = noop("waffle has more than one of this name: %(names)s")
-        names = ", ".join(f"{type(each).__name__} {each}" for each in stored)
+        names = ", ".join(f"{type(toggle).__name__} {toggle}" for toggle in stored)
         values[name] = SchemaError(several, names=names) if stored[1:] else _value_of(stored[0])
     undeclared = [name for name in found if name not in declared()]
     if undeclared:
@@ -78,8 +78,8 @@ def _stored() -> dict[str, list[models.Model]]:
     found: dict[str, list[models.Model]] = {}
     try:
         for kind in kinds:
-            for each in kind._default_manager.order_by("name"):  # noqa: SLF001 - Django's own API
-                found.setdefault(setting_name(each.name), []).append(each)
+            for toggle in kind._default_manager.order_by("name"):  # noqa: SLF001 - Django's own API
+                found.setdefault(setting_name(toggle.name), []).append(toggle)
     except DatabaseError as error:
         raise CommandError(_("The tables of waffle cannot be read: %s") % error) from error
     return found
@@ -103,8 +103,8 @@ def _value_of(stored: Any) -> Any:
     if stored.percent:
         if _has_usual_cookie():  # waffle has drawn lots, and each browser remembers its own
             when |= {
-                str(Clause(WAFFLE_COOKIE, "is", (f"{stored.name}={each}",))): each
-                for each in (True, False)
+                str(Clause(WAFFLE_COOKIE, "is", (f"{stored.name}={is_on}",))): is_on
+                for is_on in (True, False)
             }
         when[_share(stored)] = True
     return Conditional(False, when) if when else False  # noqa: FBT003 - the value
@@ -120,24 +120,24 @@ def _has_usual_cookie() -> bool:
 
 def _languages(flag: Any) -> tuple[list[str], list[str]]:
     """Those that can decide in waffle, which reads `request.LANGUAGE_CODE`, and the others."""
-    named = [each.strip() for each in flag.languages.split(",") if each.strip()]
+    named = [language.strip() for language in flag.languages.split(",") if language.strip()]
     possible = site_languages() if has_locale_middleware() else {}
-    return [each for each in named if each in possible], [
-        each for each in named if each not in possible
+    return [language for language in named if language in possible], [
+        language for language in named if language not in possible
     ]
 
 
 def _conditions(flag: Any) -> Iterator[str]:
     """In the order in which waffle asks them."""
     languages, _others = _languages(flag)
-    users = [each.get_username() for each in flag.users.all()] if hasattr(flag, "users") else []
-    groups = [each.name for each in flag.groups.all()] if hasattr(flag, "groups") else []
+    users = [user.get_username() for user in flag.users.all()] if hasattr(flag, "users") else []
+    groups = [group.name for group in flag.groups.all()] if hasattr(flag, "groups") else []
     if languages:
         # Here "de" includes "de-ch", but not in waffle.
         variants = [
-            each
-            for each in site_languages()
-            if each not in languages and each.partition("-")[0] in languages
+            language
+            for language in site_languages()
+            if language not in languages and language.partition("-")[0] in languages
         ]
         without = [Clause("language", "is not", tuple(variants))] if variants else []
         yield str(Condition((_one_of("language", languages), *without)))
@@ -180,7 +180,7 @@ def _notes(name: str, stored: Any) -> Iterator[str]:
             "waffle decides again at each call; here a visitor keeps the answer, and without a "
             "request or a named user, as in a task, it is off"
         )
-    own = {each.name for each in stored._meta.get_fields()} - _KNOWN_FIELDS  # noqa: SLF001 - likewise
+    own = {field.name for field in stored._meta.get_fields()} - _KNOWN_FIELDS  # noqa: SLF001 - likewise
     if own:
         yield _("these fields are the project's own, and are not copied: %s") % ", ".join(
             sorted(own)

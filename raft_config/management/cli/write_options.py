@@ -167,7 +167,9 @@ def consequence_lines(done: Mapping[str, Any]) -> list[str]:
         ConsequenceKind.RETURNS,
         *((ConsequenceKind.PERIOD, ConsequenceKind.CANCELS) if done["index"] else ()),
     )
-    return [one_line(each["text"]) for each in found if each["kind"] not in is_said]
+    return [
+        one_line(consequence["text"]) for consequence in found if consequence["kind"] not in is_said
+    ]
 
 
 def write_plan(

@@ -71,7 +71,7 @@ def show(terminal: Terminal) -> Exit:
         _member(member, answers[member.node_id]) for member in node.state.configuration.members
     ]
     lines = [ROW.format("member", "kind", "role", "stored", "applied", "release", "address")]
-    lines += [_row(each) for each in members]
+    lines += [_row(member) for member in members]
     return terminal.answer({"members": members}, lines)
 
 

@@ -109,7 +109,7 @@ class Command(TerminalCommand):
         with terminal.progress(_("Applying the log ...")) as progress:
             state = detach(node, user=login_name(), on_progress=progress.part)
         data = {"generation": state.configuration.generation, "index": state.last_applied}
-        muted = [each.sentence for each in check_notifications(node)]
+        muted = [finding.sentence for finding in check_notifications(node)]
         return terminal.answer(
             data, [text, _("Node %s is now a cluster of one.") % node.node_id, *muted]
         )
@@ -134,7 +134,7 @@ WARNING = noop(
 def as_data(found: Recovery) -> dict[str, Any]:
     """For scripts."""
     return {
-        "survivors": {each: facts.last_log_index for each, facts in found.survivors.items()},
+        "survivors": {node_id: facts.last_log_index for node_id, facts in found.survivors.items()},
         "silent": dict(found.silent),
         "loss": found.loss,
         "words": found.words,

@@ -74,7 +74,7 @@ class Command(TerminalCommand):
             % {"node": node.node_id, "index": backup.index},
             _(NEXT) % {"url": node.config.url or "URL"},
         ]
-        lines += [each.sentence for each in check_notifications(node)]
+        lines += [finding.sentence for finding in check_notifications(node)]
         return terminal.answer({"index": backup.index, "generation": generation}, lines)
 
 
@@ -82,7 +82,10 @@ def _check_keys(terminal: Terminal, backup: Backup, *, force: bool) -> None:
     state, _history = load_snapshot(backup.data)
     # Ignore the end of a temporary value that has since been replaced: it restores nothing, and
     # `reencrypt` leaves it with its old key.
-    coming = [replace(each, values=state.still_wanted(each)) for each in state.scheduled.values()]
+    coming = [
+        replace(schedule, values=state.still_wanted(schedule))
+        for schedule in state.scheduled.values()
+    ]
     names = ", ".join(undecryptable(state.values, coming))
     if names and not force:
         problem = _(

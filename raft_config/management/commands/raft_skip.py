@@ -40,13 +40,13 @@ class Command(TerminalCommand):
             terminal.notify(_("Waiting for the cluster ..."))
             user, seconds = login_name(), options.timeout
             skip(node, command, user=user, comment=options.comment, timeout_seconds=seconds)
-        found = [each for each in skipped(node) if options.index in (None, each["index"])]
-        for each in found:
-            at = datetime.fromtimestamp(each["skipped_at"], timezone.utc)
-            each["skipped_at"] = at.isoformat(timespec="seconds")
+        found = [record for record in skipped(node) if options.index in (None, record["index"])]
+        for record in found:
+            at = datetime.fromtimestamp(record["skipped_at"], timezone.utc)
+            record["skipped_at"] = at.isoformat(timespec="seconds")
         line = _(
             "Entry %(index)d (%(machine)s %(command)s) was skipped by %(user)s at %(skipped_at)s. "
             "%(comment)s"
         )
-        lines = [(line % each).strip() for each in found] or [_("No command was skipped.")]
+        lines = [(line % record).strip() for record in found] or [_("No command was skipped.")]
         return terminal.answer({"skipped": found}, lines)

@@ -58,8 +58,8 @@ def as_data(found: ClusterOverview) -> dict[str, Any]:
         "health": found.health.value,
         "quorum": found.headline,
         "warnings": list(found.warnings),
-        "findings": [each.as_data() for each in (found.summary, *found.findings)],
-        "members": [_member(each, found.leader_id) for each in found.nodes],
+        "findings": [finding.as_data() for finding in (found.summary, *found.findings)],
+        "members": [_member(member, found.leader_id) for member in found.nodes],
     }
 
 
@@ -77,7 +77,7 @@ def _member(seen: MemberOverview, leader_id: str | None) -> dict[str, Any]:
 
 def as_lines(found: ClusterOverview) -> list[str]:
     """For people: a few lines, a table, and what is wrong."""
-    here, warnings = found.here, [f"! {each}" for each in found.warnings]
+    here, warnings = found.here, [f"! {warning}" for warning in found.warnings]
     if is_single_site() and not found.may_be_a_copy:
         is_well = found.health is Health.HEALTHY
         return [found.headline, *([_("All is well.")] if is_well and not warnings else warnings)]
@@ -96,7 +96,7 @@ def as_lines(found: ClusterOverview) -> list[str]:
     }
     heading = _("member"), _("role"), _("stored"), _("behind"), _("state"), _("address")
     lines = [f"{role} {found.headline}", log, ROW.format(*heading)]
-    lines += [_row(each, found.leader_id) for each in found.nodes]
+    lines += [_row(member, found.leader_id) for member in found.nodes]
     return lines + warnings
 
 
@@ -106,6 +106,6 @@ def _row(seen: MemberOverview, leader_id: str | None) -> str:
     role = _("leader") if seen.node_id == leader_id else kind
     known = seen.facts.last_log_index if seen.facts else member.match_index
     name = ("*" if member.is_self else " ") + seen.node_id
-    stored, behind = ("" if each is None else str(each) for each in (known, seen.lag_entries))
+    stored, behind = ("" if number is None else str(number) for number in (known, seen.lag_entries))
     state = _("up") if seen.is_up else _("down")
     return ROW.format(name, role, stored, behind, state, member.address)

@@ -140,7 +140,7 @@ class EtcdClient:
             finally:
                 outcomes.put(outcome)
 
-        untried = [(self._preferred + each) % len(endpoints) for each in range(len(endpoints))]
+        untried = [(self._preferred + offset) % len(endpoints) for offset in range(len(endpoints))]
         problems: list[PeerUnavailableError] = []
         while len(problems) < len(endpoints):
             if untried:
@@ -239,7 +239,7 @@ class EtcdClient:
 
 def _all_unreached(problems: Iterable[PeerUnavailableError]) -> bool:
     """Whether none of them can have received anything."""
-    return all(isinstance(each, PeerUnreachableError) for each in problems)
+    return all(isinstance(problem, PeerUnreachableError) for problem in problems)
 
 
 def _answer(endpoint: str, status: int, body: bytes) -> Answer:

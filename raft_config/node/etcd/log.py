@@ -103,9 +103,9 @@ class EtcdLog:
     def read(self, start: int, *, limit: int = MAX_READ) -> LogPage | None:
         """The log from `start` on; None if there is no log yet. Linearizable."""
         entries = self._range("log/" + _number(start), "log0", limit=limit)
-        keys = [self._range(each) for each in ("life", "tail", "snapshot", "generation")]
+        keys = [self._range(key) for key in ("life", "tail", "snapshot", "generation")]
         answer = self._txn([], [*keys, entries])
-        life, tail, snapshot, whose, found = (_found(each) for each in answer["responses"])
+        life, tail, snapshot, whose, found = (_found(response) for response in answer["responses"])
         if not life:
             return None
         identity = _life(life[0][1])  # first, because another format may have other keys
@@ -117,7 +117,7 @@ class EtcdLog:
             identity,
             self._tail,
             EtcdSnapshot(**json.loads(snapshot[0][1])),
-            tuple(each for place, each in enumerate(numbered) if each[0] == numbered[0][0] + place),
+            tuple(pair for place, pair in enumerate(numbered) if pair[0] == numbered[0][0] + place),
             has_ended=whose[0][1] == MOVED,
         )
 
@@ -193,7 +193,7 @@ class EtcdLog:
         if answer.get("succeeded"):
             self._tail = last
             return first
-        whose, tail, found = (_found(each) for each in answer["responses"])
+        whose, tail, found = (_found(response) for response in answer["responses"])
         if bool(whose) != bool(tail):
             raise self._damaged_log_error()
         self._require(whose, generation)
@@ -358,8 +358,8 @@ def _chunk_key(digest: str, offset: int) -> str:
 def _found(response: Mapping[str, Any]) -> list[tuple[str, bytes]]:
     """Keys and values of a range within a transaction."""
     return [
-        (decoded(each["key"]).decode(), decoded(each.get("value", "")))
-        for each in response["response_range"].get("kvs", ())
+        (decoded(pair["key"]).decode(), decoded(pair.get("value", "")))
+        for pair in response["response_range"].get("kvs", ())
     ]
 
 

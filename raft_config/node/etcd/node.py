@@ -141,7 +141,7 @@ class EtcdNode(Node):
 
     def _store(self, commands: Sequence[bytes]) -> Accepted:
         version = self._check(commands)
-        if any(len(each) > self.config.timing.max_command_bytes for each in commands):
+        if any(len(command) > self.config.timing.max_command_bytes for command in commands):
             raise error_for(Refused(Refusal.TOO_LARGE), self.state.current_term)
         self.require_version(version)
         _state, accepted = self._proposals.propose(commands)
@@ -202,7 +202,10 @@ class EtcdNode(Node):
         return self.roster.older_than(version)
 
     def keys_of_others(self) -> dict[str, tuple[str, ...]]:
-        announced = {name: each.encryption_keys for name, each in self.roster.read().nodes.items()}
+        announced = {
+            name: announcement.encryption_keys
+            for name, announcement in self.roster.read().nodes.items()
+        }
         announced.pop(self.node_id, None)
         return {node_id: keys for node_id, keys in announced.items() if keys is not None}
 
@@ -231,8 +234,8 @@ class EtcdNode(Node):
         tallies = Tallies(self.config.database).current(self.clock()) if has_rollout else ()
         # etcd keeps every revision, so counts are written ever more rarely as they grow.
         self._tallies = tuple(
-            next((known for known in self._tallies if each.is_close_to(known)), each)
-            for each in tallies
+            next((known for known in self._tallies if tally.is_close_to(known)), tally)
+            for tally in tallies
         )
         return Announcement(
             __version__, PROTOCOL_VERSION, is_halted, key_ids(), digests, self._tallies
@@ -421,5 +424,5 @@ def configuration_of(config: RaftConfig, identity: LogIdentity) -> Configuration
         Member(ETCD, ", ".join(config.etcd.endpoints)),
         Member(config.node_id, config.url, voter=False, promote=False),
     )
-    ordered = sorted(members, key=lambda each: each.node_id)
+    ordered = sorted(members, key=lambda member: member.node_id)
     return Configuration(tuple(ordered), generation=identity.generation)

@@ -115,7 +115,10 @@ class Roster:
     @property
     def agreed_version(self) -> int:
         """The protocol version that all nodes spoke when this process last looked."""
-        return min((each.version for each in self._seen.nodes.values()), default=FIRST_VERSION)
+        return min(
+            (announcement.version for announcement in self._seen.nodes.values()),
+            default=FIRST_VERSION,
+        )
 
     def read(self) -> Attendance:
         """Who is there now. Linearizable; raises as `EtcdClient.request`."""
@@ -127,10 +130,10 @@ class Roster:
         ]
         answer = self._client.request("kv/txn", {"success": [{"request_range": r} for r in ranges]})
         nodes, leader, mark = (
-            each["response_range"].get("kvs", ()) for each in answer["responses"]
+            response["response_range"].get("kvs", ()) for response in answer["responses"]
         )
-        stored = {decoded(each["key"]).decode().rpartition("/")[2]: each for each in nodes}
-        found = {node_id: _announcement(each) for node_id, each in stored.items()}
+        stored = {decoded(pair["key"]).decode().rpartition("/")[2]: pair for pair in nodes}
+        found = {node_id: _announcement(pair) for node_id, pair in stored.items()}
 
         def rank(node_id: str) -> tuple[bool, int, int]:
             """The oldest protocol first, because every node can read the snapshots of that."""
@@ -138,8 +141,8 @@ class Roster:
             return own.is_halted, own.version, int(stored[node_id]["create_revision"])
 
         seen = Attendance(
-            announced={each: found[each] for each in sorted(found, key=rank)},
-            leases={node_id: each.get("lease", "") for node_id, each in stored.items()},
+            announced={node_id: found[node_id] for node_id in sorted(found, key=rank)},
+            leases={node_id: pair.get("lease", "") for node_id, pair in stored.items()},
             unannounced=decoded(leader[0]["value"]).decode() if leader else "",
             do_all_announce=bool(mark),
         )
@@ -175,7 +178,11 @@ class Roster:
             time.sleep(TAKEOVER_SECONDS)
             self._note_all_announce()
             seen = self.read()
-        return {name: each.version for name, each in seen.nodes.items() if each.version < version}
+        return {
+            name: announcement.version
+            for name, announcement in seen.nodes.items()
+            if announcement.version < version
+        }
 
     def _note_all_announce(self) -> None:
         """Note that no node of an earlier release is running, unless one has its key."""

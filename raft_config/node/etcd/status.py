@@ -31,8 +31,8 @@ def describe_etcd(
         raise log.missing_log_error()
     checked_index, published_hash = log.published_hash()
     status = log.client.status(log.client.endpoint)
-    digests = [each for node in nodes.values() for each in node.machine_digests]
-    tallies = [each for id_, node in nodes.items() for each in node.tallies or [Tally(id_)]]
+    digests = [digest for node in nodes.values() for digest in node.machine_digests]
+    tallies = [tally for id_, node in nodes.items() for tally in node.tallies or [Tally(id_)]]
     return {
         **json.loads(dump_json({"machine_digests": digests, "counts": tallies})),
         "without_tallies": [node_id for node_id, node in nodes.items() if node.tallies is None],

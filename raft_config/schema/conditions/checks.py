@@ -55,15 +55,15 @@ def distinct_conditions(texts: Iterable[str]) -> list[str]:
     filed: defaultdict[str | None, list[int]] = defaultdict(list)
     for place, condition in enumerate(found):
         _check_alone(condition)
-        named = [each.folded for each in condition.comparisons if each.operator in _IS]
-        names = {name for each in named for name in each}
+        named = [clause.folded for clause in condition.comparisons if clause.operator in _IS]
+        names = {name for names in named for name in names}
         names |= {name.split("-")[0] for name in names}  # "de" includes "de-ch"
-        earlier = {each for name in (None, *names) for each in filed[name][-_COMPARED:]}
-        _check_after([found[each] for each in sorted(earlier)], condition)
-        rarest = min(named, key=lambda each: sum(len(filed[name]) for name in each), default=None)
+        earlier = {position for name in (None, *names) for position in filed[name][-_COMPARED:]}
+        _check_after([found[position] for position in sorted(earlier)], condition)
+        rarest = min(named, key=lambda names: sum(len(filed[name]) for name in names), default=None)
         for name in rarest or [None]:
             filed[name].append(place)
-    return [str(each) for each in found]
+    return [str(problem) for problem in found]
 
 
 def _parsed(texts: Iterable[str]) -> list[Condition]:
@@ -105,7 +105,7 @@ def _check_alone(condition: Condition) -> None:
                 ),
                 text=clause,
             )
-    if len({each.operands[1:] for each in condition.clauses if each.attribute == SHARE}) > 1:
+    if len({clause.operands[1:] for clause in condition.clauses if clause.attribute == SHARE}) > 1:
         problem = noop("has the condition “%(text)s”, which has two shares; keep one")
         raise SchemaError(problem, text=condition)
     pairs = permutations(condition.comparisons, 2)
@@ -157,12 +157,13 @@ def _implies(clause: Clause, operator: str, other: Clause) -> bool:
         case ("is" | "is one of", "is" | "is one of"):
             is_language = clause.attribute == "language"
             found = all(
-                each in others or (is_language and each.split("-")[0] in others) for each in own
+                operand in others or (is_language and operand.split("-")[0] in others)
+                for operand in own
             )
         case ("is" | "is one of", "is not"):
             found = clause.attribute in _SINGLE and own.isdisjoint(others)
         case (given, "starts with" | "ends with" | "contains") if given in {*_IS, operator}:
-            found = all(any(TEXTS[operator](each, part) for part in others) for each in own)
+            found = all(any(TEXTS[operator](operand, part) for part in others) for operand in own)
         case ("is not", "is not"):
             found = own >= others
         case (given, _) if {ORDERS.get(given), ORDERS.get(operator)} in _SAME_DIRECTION:

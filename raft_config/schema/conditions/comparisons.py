@@ -77,7 +77,7 @@ def matches(value: Any, operator: str, operand: str, *, is_exact: bool = False) 
     if isinstance(value, Enum):
         # Earlier releases compared only what `str` gives, such as "Plan.PRO".
         both = (value.value, str(value)) if operator in TEXTS else (value.value,)
-        return any(matches(each, operator, operand, is_exact=is_exact) for each in both)
+        return any(matches(form, operator, operand, is_exact=is_exact) for form in both)
     try:
         if operator in ORDERS:
             return ORDERS[operator](*_comparable(value, operand))
@@ -134,9 +134,9 @@ def _version(text: str) -> tuple[object, ...]:
     found = _VERSION.fullmatch(text)
     if found is None:
         raise ValueError(text)
-    numbers = [int(each) for each in found["numbers"].split(".")]
+    numbers = [int(part) for part in found["numbers"].split(".")]
     while numbers and numbers[-1] == 0:
         numbers.pop()
     preview = re.findall(r"\d+|[a-z]+", (found["preview"] or "").lower())
-    parts = [(0, int(each)) if each.isdigit() else (1, _STAGES.get(each, each)) for each in preview]
+    parts = [(0, int(part)) if part.isdigit() else (1, _STAGES.get(part, part)) for part in preview]
     return numbers, not preview, parts

@@ -54,7 +54,7 @@ _OPERATORS: Final = {
     "is not one of": "is not",
     **dict.fromkeys(("is at least", "version at least", "at least"), "at least"),
     **dict.fromkeys(("is before", "before"), "before"),
-    **{each: each for each in ("is one of", "is not", *TEXTS, *ORDERS)},
+    **{operator: operator for operator in ("is one of", "is not", *TEXTS, *ORDERS)},
     **dict.fromkeys(("greater than", "over", "above", ">"), "more than"),
     **dict.fromkeys(("fewer than", "under", "below", "<"), "less than"),
     ">=": "at least",
@@ -134,7 +134,9 @@ class Clause:
     @cached_property
     def folded(self) -> frozenset[str]:
         """The operands as they are compared."""
-        return frozenset(text_of(each, is_exact=self.attribute in EXACT) for each in self.operands)
+        return frozenset(
+            text_of(operand, is_exact=self.attribute in EXACT) for operand in self.operands
+        )
 
     @property
     def is_new(self) -> bool:
@@ -154,8 +156,8 @@ class Clause:
         is_negated = self.operator == "is not"
         operator = "is" if is_negated else self.operator
         return is_negated is not any(
-            matches(each, operator, operand, is_exact=self.attribute in EXACT)
-            for each in _values_in(found)
+            matches(value, operator, operand, is_exact=self.attribute in EXACT)
+            for value in _values_in(found)
             for operand in self.operands
         )
 
@@ -172,10 +174,10 @@ class Condition:
     def in_words(self, value: str) -> str:
         """With its value: “For 10 % of visitors: on”, “If country is CH: on”."""
         visitors = all_of(
-            _("%s of visitors") % each
-            if each.is_share and not self.share_of
-            else clause_phrase(each)
-            for each in self.clauses
+            _("%s of visitors") % clause
+            if clause.is_share and not self.share_of
+            else clause_phrase(clause)
+            for clause in self.clauses
         )
         if self.clauses[0].operands and not self.clauses[0].is_share:
             return _("If %(condition)s: %(value)s") % {"condition": visitors, "value": value}
@@ -184,25 +186,26 @@ class Condition:
     @cached_property
     def share(self) -> float | None:
         """The percentage of visitors that it applies to; None if it has no share."""
-        shares = [float(each.operands[0]) for each in self.clauses if each.attribute == SHARE]
+        shares = [float(clause.operands[0]) for clause in self.clauses if clause.attribute == SHARE]
         return min(shares, default=None)
 
     @cached_property
     def share_of(self) -> str:
         """The attribute that its share goes by; "" for the visitors themselves."""
         return next(
-            ("".join(each.operands[1:]) for each in self.clauses if each.attribute == SHARE), ""
+            ("".join(clause.operands[1:]) for clause in self.clauses if clause.attribute == SHARE),
+            "",
         )
 
     @cached_property
     def attributes(self) -> frozenset[str]:
         """All that it asks about a visitor; `SHARE` too, if it has one."""
-        return frozenset({self.share_of, *(each.attribute for each in self.clauses)} - {""})
+        return frozenset({self.share_of, *(clause.attribute for clause in self.clauses)} - {""})
 
     @cached_property
     def comparisons(self) -> tuple[Clause, ...]:
         """The clauses other than the share."""
-        return tuple(each for each in self.clauses if each.attribute != SHARE)
+        return tuple(clause for clause in self.clauses if clause.attribute != SHARE)
 
     def is_meant_for(self, visitor: VisitorFacts) -> bool:
         """Whether the visitor matches every clause, ignoring the share."""
@@ -216,7 +219,7 @@ class Condition:
         if not self.share_of:
             return visitor.visitor_id
         found = _values_in(visitor.attribute(self.share_of))
-        return min((text_of(each, is_exact=self.share_of in EXACT) for each in found), default="")
+        return min((text_of(value, is_exact=self.share_of in EXACT) for value in found), default="")
 
     def place_of(self, visitor: VisitorFacts, salt: str) -> float:
         """From 0 to 100: evenly distributed, and different for each salt. Without an id, inf."""
@@ -282,7 +285,9 @@ class Conditional:
 
     @cached_property
     def attributes(self) -> frozenset[str]:
-        return frozenset(name for _text, each, _value in self.rules for name in each.attributes)
+        return frozenset(
+            name for _text, condition, _value in self.rules for name in condition.attributes
+        )
 
     @cached_property
     def for_nodes(self) -> Conditional | None:
@@ -290,8 +295,9 @@ class Conditional:
         try:
             cases = [
                 (text, value)
-                for text, each, value in self.rules
-                if each.attributes - {SHARE} == {NODE} and (each.share is None or each.share_of)
+                for text, condition, value in self.rules
+                if condition.attributes - {SHARE} == {NODE}
+                and (condition.share is None or condition.share_of)
             ]
         except SchemaError:  # a later release has written it
             return None
@@ -310,7 +316,7 @@ class Conditional:
             f"{parse_condition(text).in_words(write(value))}." for text, value in self.cases
         ]
         sentences.append(_("Else: %s.") % write(self.value))
-        return " ".join(_DOUBLE_FULL_STOP.sub(r"\1", each) for each in sentences)
+        return " ".join(_DOUBLE_FULL_STOP.sub(r"\1", sentence) for sentence in sentences)
 
     def written(self, write: Callable[[Any], str]) -> str:
         """The short form: “staff: on; 10 %: on; else: off”."""
@@ -378,4 +384,4 @@ def _quoted(operand: str) -> str:
 
 def _values_in(attribute: Any) -> list[Any]:
     several = attribute if isinstance(attribute, (list, tuple, set, frozenset)) else [attribute]
-    return [each for each in several if each is not None]
+    return [value for value in several if value is not None]

@@ -85,9 +85,9 @@ function gatherChanges(form) {
   ["change", "click", "focusin"].forEach((type) => document.addEventListener(type, () => setTimeout(apply)));
   // The browser refuses to send half a date, and can only say so where it is seen.
   form.addEventListener("invalid", ({ target }) => {
-    for (let each = target; each !== form; each = each.parentElement) {
-      each.hidden = false;
-      if (each.tagName === "DETAILS") each.open = true;
+    for (let ancestor = target; ancestor !== form; ancestor = ancestor.parentElement) {
+      ancestor.hidden = false;
+      if (ancestor.tagName === "DETAILS") ancestor.open = true;
     }
   }, true);
   form.addEventListener("reset", () => setTimeout(apply));

@@ -33,8 +33,8 @@ function mustReload(fresh) {
 function replaceContent(text) {
   const before = headline();
   const focused = document.activeElement && live.contains(document.activeElement) ? document.activeElement.id : "";
-  const scrolled = Array.from(live.querySelectorAll("[tabindex][id]")).map((each) => [each.id, each.scrollTop, each.scrollLeft]);
-  const open = Array.from(live.querySelectorAll("details[open]"), (each) => each.id);
+  const scrolled = Array.from(live.querySelectorAll("[tabindex][id]")).map((pane) => [pane.id, pane.scrollTop, pane.scrollLeft]);
+  const open = Array.from(live.querySelectorAll("details[open]"), (details) => details.id);
   const fresh = new DOMParser().parseFromString(text, "text/html").body;
   if (mustReload(fresh)) window.location.reload();
   live.replaceChildren(...fresh.childNodes);

@@ -12,8 +12,8 @@
   const GROUP = "group:";
   const LISTS = ["is one of", "is not"];
   // A site that runs alone has no other node to tell apart.
-  const offered = attributes.filter((each) => each.name !== "node" || each.choices.length !== 1);
-  const groups = attributes.find((each) => each.name === "group")?.choices ?? [];
+  const offered = attributes.filter((known) => known.name !== "node" || known.choices.length !== 1);
+  const groups = attributes.find((known) => known.name === "group")?.choices ?? [];
   const notify = (element) => element.dispatchEvent(new Event("input", { bubbles: true }));
 
   function element(tag, properties, ...children) {
@@ -49,7 +49,7 @@
   function valuesIn(text, operator) {
     const quoted = text.trim().match(/^["“„]([^"“”„]+)["“”]$/);
     if (quoted) return [quoted[1]];
-    const values = text.split(operator === "is one of" ? "," : /,(?!\d)|(?<!\d),/).filter((each) => each.trim());
+    const values = text.split(operator === "is one of" ? "," : /,(?!\d)|(?<!\d),/).filter((value) => value.trim());
     return values.length ? values : [""];
   }
 
@@ -69,7 +69,7 @@
   function clauseControls(clause, update) {
     const rest = element("span", { className: "raft-parts" });
     const values = element("span", { className: "raft-parts" });
-    const attribute = () => attributes.find((each) => each.name === clause[0]) ?? { operators: Object.keys(comparisons), choices: [] };
+    const attribute = () => attributes.find((known) => known.name === clause[0]) ?? { operators: Object.keys(comparisons), choices: [] };
     const isGroup = clause[0] === "group" && clause[1] === "is" && clause[2].length === 1 && groups.some(([key]) => key === clause[2][0]);
 
     function drawValues(focused) {
@@ -94,7 +94,7 @@
 
     function shareControls() {
       const operands = clause[2];
-      const by = [["", words.visitors], ...offered.filter((each) => each.can_share).map((each) => [each.name, each.label])];
+      const by = [["", words.visitors], ...offered.filter((known) => known.can_share).map((known) => [known.name, known.label])];
       const setBy = (value) => { operands.splice(1, 1, ...(value ? [value] : [])); update(); };
       const setPercent = (text) => { operands[0] = text.replace(/\s*%\s*$/, ""); update(); };
       const percent = input(words.percent, operands[0], setPercent, { className: "raft-number", inputMode: "decimal" });
@@ -111,13 +111,13 @@
     function drawRest(chosen) {
       if (!chosen || chosen.startsWith(GROUP)) return rest.replaceChildren();
       if (chosen === SHARE) return rest.replaceChildren(...shareControls());
-      const operators = [...new Set([...attribute().operators, clause[1]])].map((each) => [each, comparisons[each] ?? each]);
+      const operators = [...new Set([...attribute().operators, clause[1]])].map((operator) => [operator, comparisons[operator] ?? operator]);
       drawValues();
       return rest.replaceChildren(select(words.comparison, operators, clause[1], setOperator), values);
     }
 
     function setAttribute(chosen) {
-      const [usual] = attributes.find((each) => each.name === chosen)?.operators ?? [""];
+      const [usual] = attributes.find((known) => known.name === chosen)?.operators ?? [""];
       if (chosen.startsWith(GROUP)) clause.splice(0, 3, "group", "is", [chosen.slice(GROUP.length)]);
       else clause.splice(0, 3, chosen, usual, usual || chosen === SHARE ? [""] : []);
       drawRest(chosen);
@@ -126,7 +126,7 @@
 
     // Each group is offered by itself too, which is the shortest way to the most usual rule.
     const chosen = isGroup ? GROUP + clause[2][0] : clause[0];
-    const named = [[SHARE, words.share], ...offered.map((each) => [each.name, each.label])];
+    const named = [[SHARE, words.share], ...offered.map((known) => [known.name, known.label])];
     const first = required(select(words.attribute, named, chosen, setAttribute, isGroup));
     if (groups.length) first.append(element("optgroup", { label: words.groups }, ...options(groups.map(([key, text]) => [GROUP + key, text]), chosen)));
     if (isGroup) first.value = chosen;
@@ -168,7 +168,7 @@
     const body = builder.querySelector("tbody");
     const version = () => (form.elements.shown ?? form.elements.index).value;
     const fields = (row) => Array.from(row.querySelectorAll("[name]:not([type=file])"));
-    const read = (field) => (field.options ? Array.from(field.options, (each) => each.selected) : [field.value, field.checked]);
+    const read = (field) => (field.options ? Array.from(field.options, (option) => option.selected) : [field.value, field.checked]);
 
     form.addEventListener("submit", () => {
       const rows = Array.from(body.children, (row) => [row.dataset.raftNumber, fields(row).map(read)]);
@@ -179,7 +179,7 @@
     const rows = kept.rows.map(([number, values]) => {
       const row = body.querySelector(`[data-raft-number="${number}"]`) ?? addRow(number);
       fields(row).forEach((field, place) => {
-        if (field.options) Array.from(field.options).forEach((each, at) => { each.selected = values[place]?.[at]; });
+        if (field.options) Array.from(field.options).forEach((option, at) => { option.selected = values[place]?.[at]; });
         else if (values[place]) [field.value, field.checked] = values[place];
       });
       return row;
@@ -239,7 +239,7 @@
       rows().forEach((row) => (conditionOf(row).value || row.querySelector(".errorlist") ? enhanceRow(row) : row.remove()));
       builder.querySelector(".raft-builder-foot").prepend(add);
       builder.querySelector(".raft-rule-list")?.toggleAttribute("open", true); // without rows it is empty
-      builder.querySelectorAll("[data-raft-with-script]").forEach((each) => { each.hidden = each.dataset.raftWithScript === "no"; });
+      builder.querySelectorAll("[data-raft-with-script]").forEach((part) => { part.hidden = part.dataset.raftWithScript === "no"; });
     }
 
     keepAcrossBack(builder, key, addRow);

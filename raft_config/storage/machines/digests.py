@@ -78,7 +78,8 @@ def _store(alias: str, index: int, digests: dict[str, str], kept: list[int]) -> 
     if {*replaced.values_list("machine", "index", "digest")} != rows:  # idle: no write
         replaced.delete()
         MachineDigest.objects.using(alias).bulk_create(
-            MachineDigest(machine=name, index=index, digest=each) for name, each in digests.items()
+            MachineDigest(machine=name, index=index, digest=digest)
+            for name, digest in digests.items()
         )
 
 
@@ -107,8 +108,8 @@ def _comparable(machine: Machine) -> bytes:
 def _unordered(value: Any, *, is_row: bool = False) -> Any:
     """Sort each list, unless it is in a list: then it is a row, and its order names its columns."""
     if isinstance(value, dict):
-        return {key: _unordered(each) for key, each in value.items()}
+        return {key: _unordered(inner) for key, inner in value.items()}
     if not isinstance(value, list):
         return value
-    items = [_unordered(each, is_row=True) for each in value]
-    return items if is_row else sorted(items, key=lambda each: json.dumps(each, sort_keys=True))
+    items = [_unordered(inner, is_row=True) for inner in value]
+    return items if is_row else sorted(items, key=lambda inner: json.dumps(inner, sort_keys=True))

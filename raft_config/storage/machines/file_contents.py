@@ -40,8 +40,8 @@ class FileContents:
     def snapshot(self) -> bytes:
         """A line that names the files, then their contents."""
         found = list(FileContent.objects.using(get_config().database).order_by("digest"))
-        names = [[each.digest, each.stored_at, len(each.content)] for each in found]
-        return b"\n".join([json.dumps(names).encode(), b"".join(each.content for each in found)])
+        names = [[file.digest, file.stored_at, len(file.content)] for file in found]
+        return b"\n".join([json.dumps(names).encode(), b"".join(file.content for file in found)])
 
     def restore(self, data: bytes) -> None:
         files = FileContent.objects.using(get_config().database)

@@ -128,7 +128,7 @@ class MachineInAttributes(Machine):
 def _plain_attributes(made: object) -> str:
     plain = (int, float, str, bytes, list, tuple, dict, set)
     return repr(
-        [each for each in getattr(made, "__dict__", {}).values() if isinstance(each, plain)]
+        [value for value in getattr(made, "__dict__", {}).values() if isinstance(value, plain)]
     )
 
 
@@ -205,7 +205,7 @@ def make_machine(path: str) -> ProjectStateMachine:
     except Exception as error:
         problem = f"names {path!r}, which cannot be instantiated: {described(error)}"
         raise ConfigurationError(name_of("STATE_MACHINES"), problem) from error
-    missing = [each for each in ("apply", "snapshot", "restore") if not hasattr(made, each)]
+    missing = [method for method in ("apply", "snapshot", "restore") if not hasattr(made, method)]
     if missing:
         problem = f"names {path!r}, which has no {' and no '.join(missing)}."
         raise ConfigurationError(name_of("STATE_MACHINES"), problem)

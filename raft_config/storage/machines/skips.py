@@ -56,10 +56,10 @@ class AppliedSkippedError(StateMachineError):
 def skipped_among(alias: str, commands: Mapping[int, AnyCommand], committed: int) -> set[int]:
     """The indexes that these commands skip, and those after them in the log up to `committed`."""
     found, last = list(commands.values()), max(commands)
-    if last < committed and any(isinstance(each, MachineCommand) for each in found):
+    if last < committed and any(isinstance(command, MachineCommand) for command in found):
         rows = select(alias, _SKIPS, {"after": last, "through": committed, "prefix": SKIP_PREFIX})
         found += (decode_command(bytes(data)) for (data,) in rows)
-    return {each.index for each in found if isinstance(each, SkipCommand)}
+    return {command.index for command in found if isinstance(command, SkipCommand)}
 
 
 def require_skipped(skip: SkipCommand, answer: Answer | None) -> None:

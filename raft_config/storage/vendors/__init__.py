@@ -35,4 +35,4 @@ def vendor_class(connection: BaseDatabaseWrapper) -> type[Vendor]:
 
 def vendor_raising(error: DatabaseFailure) -> type[Vendor]:
     """The class that knows the code of this error. One without a code is read like SQLite's."""
-    return next((each for each in _CLASSES.values() if each.code_of(error)), SQLite)
+    return next((vendor for vendor in _CLASSES.values() if vendor.code_of(error)), SQLite)

@@ -92,7 +92,7 @@ class Vendor:
 
     def on_conflict(self, key: str, replaced: Sequence[str]) -> str:
         """The end of an INSERT that replaces these columns, if any, of a row with the same key."""
-        changes = ", ".join([f"{each} = EXCLUDED.{each}" for each in replaced])
+        changes = ", ".join([f"{column} = EXCLUDED.{column}" for column in replaced])
         return f"ON CONFLICT ({key}) DO {f'UPDATE SET {changes}' if replaced else 'NOTHING'}"
 
     # -- transactions

@@ -83,7 +83,7 @@ class MySQL(Vendor):
     def on_conflict(self, key: str, replaced: Sequence[str]) -> str:
         """Never INSERT IGNORE: it shares the row's lock, and two that then want it deadlock."""
         alias, new = ("", "VALUE({})") if is_mariadb(self.connection) else ("AS new ", "new.{}")
-        changes = ", ".join(f"{each} = {new.format(each)}" for each in replaced or [key])
+        changes = ", ".join(f"{column} = {new.format(column)}" for column in replaced or [key])
         return f"{alias}ON DUPLICATE KEY UPDATE {changes}"
 
     @contextmanager
@@ -106,7 +106,9 @@ class MySQL(Vendor):
     def _limited(self, limits: dict[str, int]) -> AbstractContextManager[None]:
         """Lower these variables of the session for the block."""
         (row,) = self.select(f"SELECT {', '.join(f'@@{name}' for name in limits)}")
-        before = {name: each for name, each in zip(limits, row, strict=True) if each > limits[name]}
+        before = {
+            name: value for name, value in zip(limits, row, strict=True) if value > limits[name]
+        }
         if not before:
             return nullcontext()
         return self._changed(
@@ -141,7 +143,7 @@ class MySQL(Vendor):
 
     def unprepared_tables(self) -> list[str]:
         models = apps.get_app_config("raft_config").get_models()
-        tables = tuple(each._meta.db_table for each in models)  # noqa: SLF001 - Django's own API
+        tables = tuple(model._meta.db_table for model in models)  # noqa: SLF001 - Django's own API
         found = self.select(_UNPREPARED, {"tables": tables, "collation": self._collation})
         return sorted(name for (name,) in found)
 
@@ -159,4 +161,4 @@ class MySQL(Vendor):
 
 
 def _assignment(variables: dict[str, int]) -> str:
-    return f"SET {', '.join(f'SESSION {name} = {each}' for name, each in variables.items())}"
+    return f"SET {', '.join(f'SESSION {name} = {value}' for name, value in variables.items())}"

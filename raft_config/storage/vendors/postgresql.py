@@ -77,7 +77,8 @@ class PostgreSQL(Vendor):
             if timeout == "0":
                 limits["lock_timeout"] = LOCK_TIMEOUT_SECONDS
             calls = (
-                f"set_config('{name}', '{each * 1000:.0f}', true)" for name, each in limits.items()
+                f"set_config('{name}', '{seconds * 1000:.0f}', true)"
+                for name, seconds in limits.items()
             )
             isolation = [] if level == "read committed" else [_READ_COMMITTED]
             self.openings[key] = [*isolation, f"SELECT {', '.join(calls)}"]

@@ -104,7 +104,7 @@ class SQLite(Vendor):
             fitting = LEVELS[2:] if flush else ("NORMAL", "OFF")
         chosen: AbstractContextManager[None] = nullcontext()
         if level not in fitting:
-            chosen = self._changed(*(f"PRAGMA synchronous={each}" for each in (fitting[0], level)))
+            chosen = self._changed(*(f"PRAGMA synchronous={mode}" for mode in (fitting[0], level)))
         atomic = partial(super().transaction, durable=durable, flush=flush)
         with chosen, ExitStack() as stack:
             if self.site_waits_for_lock or not self._begin_in_gap(stack, atomic):
@@ -176,7 +176,7 @@ class SQLite(Vendor):
 
         def note(execute: Callable[..., Any], statement: str, *more: Any) -> Any:
             if not re.match(_READS, text := statement.lower()):
-                names = {each.strip('"') for each in re.findall(_NAME, text)}
+                names = {name.strip('"') for name in re.findall(_NAME, text)}
                 written.update(names)
                 if names & {"update", "delete", "replace"}:
                     changed.update(names)

@@ -141,7 +141,7 @@ have settings of their own.
 
 EXPECTED_DURING_A_DEPLOY: Final = frozenset(
     {OTHER_SECRETS.code, OTHER_KEYS.code, OTHER_RELEASE.code, PEERS_NOT_JOINED.code}
-    | {each.code for each in OF_NOTIFICATIONS}
+    | {kind.code for kind in OF_NOTIFICATIONS}
 )
 """A cluster is healthy all the same: a deploy waits for that before it goes on to the next node."""
 
