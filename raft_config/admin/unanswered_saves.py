@@ -18,7 +18,7 @@ from django.utils.translation import gettext as _
 from .. import health
 from ..cluster.report import overview
 from ..cluster.report.finding_types import Finding, Level
-from ..cluster.report.findings import NO_QUORUM
+from ..cluster.report.findings import NO_QUORUM, WAITS_FOR_PEERS
 from ..exceptions import (
     AwaitingApprovalError,
     CommandError,
@@ -45,7 +45,7 @@ def saving(request: HttpRequest, names: Iterable[str], request_id: str) -> Itera
     was_sent = request.session.get(SESSION_KEY, [""])[0] == request_id
     try:
         found = None if was_sent else cluster_problem()
-        if found is not None and found.code == NO_QUORUM.code:
+        if found is not None and found.code in (NO_QUORUM.code, WAITS_FOR_PEERS.code):
             raise UnavailableError(found.text)
         yield
     except AwaitingApprovalError:
