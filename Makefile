@@ -18,17 +18,18 @@ PIP_INSTALL := $(PYTHON) -m pip install -qq --disable-pip-version-check
 # whole suite would take twice as long.
 COVERED_BY := tests/core tests/simulation tests/storage tests/cluster/test_consistency_check.py tests/writing/test_replicate.py
 # One order, so that a run can be repeated; pytest by itself draws a new one each time.
-QUICK := -m "not long" --hypothesis-profile quick --randomly-seed=1
+REPEATABLE := --hypothesis-profile quick --randomly-seed=1
+QUICK := -m "not long and not slow"
 
 .PHONY: demo test check fix messages bench docs pictures faults power clean
 
 demo: $(RUNS)
 	@$(PYTHON) -m demo_site
 
-# Three workers on two cores, because tests spend half their time waiting. Keep this under six
+# Three workers on two cores, because tests spend half their time waiting. Keep this under three
 # minutes: .ci/run has the slower tests, and those that need a server or a browser.
 test: $(INSTALLED)
-	$(PYTHON) -m pytest -n 3 --dist worksteal $(QUICK)
+	$(PYTHON) -m pytest -n 3 --dist worksteal $(QUICK) $(REPEATABLE)
 
 # pytest comes last: its closing line, after the coverage report, is the verdict.
 check: $(INSTALLED)
@@ -50,7 +51,7 @@ check: $(INSTALLED)
 	@echo "== mkdocs: the pages, and their links"
 	@$(PYTHON) -m mkdocs build --site-dir $(VENV)/site 2>$(VENV)/mkdocs.log || { cat $(VENV)/mkdocs.log >&2; exit 1; }
 	@echo "== pytest: branch coverage of core, state_machine and storage"
-	@$(PYTHON) -m pytest -n 2 $(QUICK) $(COVERED_BY) --cov
+	@$(PYTHON) -m pytest -n 2 -m "not long" $(REPEATABLE) $(COVERED_BY) --cov
 
 fix: $(INSTALLED)
 	$(PYTHON) -m ruff check --fix .
