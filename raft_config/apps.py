@@ -15,7 +15,18 @@ from django.db.models.signals import post_migrate, pre_save
 from django.utils.module_loading import autodiscover_modules
 from django.utils.translation import gettext_lazy
 
+from . import _hooks
 from .compat import settings_at_start
+
+# Not in `ready`: an app that is listed earlier may read or change a setting in its own.
+_hooks.register(
+    begin_notifications="raft_config.notify.positions.begin",
+    is_muted="raft_config.notify.muting.is_muted",
+    count_reads="raft_config.rollouts.counting.counted",
+    store_counts="raft_config.background.jobs.store_counts",
+    rollout_requirement="raft_config.rollouts.needs.requirement",
+    unwatched_steps="raft_config.rollouts.shares.unwatched_steps",
+)
 
 
 class RaftConfigConfig(AppConfig):

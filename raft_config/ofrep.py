@@ -26,6 +26,7 @@ from .api.parsing import StrictJSONParser, content_of
 from .api.problems import Problem
 from .api.visitors import UNKNOWN_TOKEN, VisitorView, is_token_ignored
 from .compat import django_request
+from .live import config
 from .live.explanation import find_user
 from .live.flags import FOR_EVERYBODY, FlagVisitor, evaluate
 from .live.pins import pinned
@@ -126,7 +127,7 @@ class EvaluationView(VisitorView):
 
     def _flag(self, name: str, conditional: Conditional | None) -> dict[str, Any]:
         is_trusted = name in self.trusted
-        found = evaluate(name, self._described if is_trusted else self._caller)
+        found = evaluate(config, name, self._described if is_trusted else self._caller)
         if found.error_code:
             return {"key": name, "errorCode": found.error_code, "errorDetails": found.error}
         # The protocol has no reason DEFAULT. A condition may name users, so only services see it.

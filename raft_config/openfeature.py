@@ -60,7 +60,7 @@ def _resolver(convert: Callable[[Setting, Any], Any]) -> Callable[..., FlagResol
         around = current_visitor.get()
         visitor = FlagVisitor(context.targeting_key or "", context.attributes, around)
         visitor.within = served_visitor()  # the guard of a roll-out counts this request
-        found = evaluate(flag_key, visitor)
+        found = evaluate(config, flag_key, visitor)
         if found.error_code:
             raise OpenFeatureError(ErrorCode(found.error_code), found.error)
         try:

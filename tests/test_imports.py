@@ -68,6 +68,7 @@ def test_start_of_django_loads_the_tables_and_hardly_more(tmp_path):
     assert loaded == {"raft_config"} | {
         f"raft_config.{each}"
         for each in (
+            "_hooks",
             *("admin", "admin.index", "admin.model_admins", "apps", "checks", "compat"),
             *("exceptions", "models", "permissions", "schema"),
             *("storage", "storage.atomic_requests", "storage.database_entry"),

@@ -5,12 +5,13 @@ Every web process imports this module, so it imports their code only when there 
 
 from __future__ import annotations
 
+import atexit
 import os
+from functools import cache
 from typing import Final
 
 from ..compat import is_under_test
 from ..process.threads import start_thread
-from ..rollouts import on_count
 
 
 def send_notifications(delay_seconds: float = 0.0) -> None:
@@ -44,4 +45,20 @@ def supervise_rollouts() -> None:
         start_thread("raft-rollouts", run)
 
 
-on_count.append(supervise_rollouts)
+def store_counts() -> None:
+    """Store this process's request counts regularly, and at exit. Each counted request calls it."""
+    _register_exit_handler()
+    supervise_rollouts()
+
+
+@cache
+def _register_exit_handler() -> None:
+    atexit.register(_store_counts_at_exit)
+
+
+def _store_counts_at_exit() -> None:
+    """Store the last counts of a worker that is recycled, or stopped after a timeout."""
+    if not is_under_test():
+        from ..rollouts.batch import batch  # noqa: PLC0415 - only during a roll-out
+
+        batch.store_at_exit()

@@ -17,8 +17,8 @@ from ..exceptions import InvalidCommandError, noop
 from ..schema import Conditional, Setting, declared, display
 from ..schema.conditions.conditional import ALL, NODE, Clause, Condition, parse_condition
 from ..schema.conditions.localized import clause_phrase, phrase
-from ..writing.config_object import config
 from .pins import pinned
+from .reader import Reader
 from .visitors import USER_ATTRIBUTES, Visitor, for_everybody
 
 logger = logging.getLogger("raft_config")
@@ -65,7 +65,7 @@ class _Check(NamedTuple):
 def explain(name: str, visitor: Visitor) -> Explanation:
     """The value of a declared setting for this visitor, and its reason."""
     with pinned() as loaded:
-        source = config.source(name)
+        source = Reader().source(name)
         if (conditional := loaded.conditional.get(name)) is not None:
             return replace(explain_conditions(name, conditional, visitor), source=source)
         reasons = {

@@ -7,9 +7,9 @@ from typing import Any, Final, NamedTuple
 
 from ..schema import Conditional, declared, own
 from ..schema.conditions import parse_condition
-from ..writing.config_object import config
 from .cache import state
 from .pins import current
+from .reader import Reader
 from .visitors import Visitor, lower_names
 
 FOR_EVERYBODY: Final = "everybody"
@@ -49,7 +49,7 @@ class Evaluation(NamedTuple):
     error: str = ""
 
 
-def evaluate(name: str, visitor: Visitor) -> Evaluation:
+def evaluate(config: Reader, name: str, visitor: Visitor) -> Evaluation:
     """Evaluate a setting for this visitor. Where `config` would fall back, return an error."""
     loaded = current()
     if not (name in state.overlay or declared()[name].is_from_environment):

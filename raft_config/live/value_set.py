@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
 from django.utils.translation import gettext as _
 
+from .._hooks import hook
 from ..conf.translation import localized_message
 from ..process.refresher import Refresher
 from ..schema import Conditional, SchemaError, Setting, stored_name_of
@@ -16,6 +17,8 @@ from ..schema.resolution import declared_salt
 from ..schema.strict_json import ROLLOUT
 from ..state_machine import Value
 from .visitors import current_visitor, value_for_visitor
+
+_count_reads: Callable[[str, Conditional, str], Conditional] = hook("count_reads")
 
 
 class ValuesForVisitor(dict[str, Any]):
@@ -71,9 +74,7 @@ class Loaded:
         stored = self.stored_value(name)
         if stored is None or f'"{ROLLOUT}":' not in stored.text:
             return conditional
-        from ..rollouts.counting import counted  # noqa: PLC0415 - only during a roll-out
-
-        return counted(name, conditional, stored.text)
+        return _count_reads(name, conditional, stored.text)
 
     def stored_value(self, name: str) -> Value | None:
         """The stored value of a declared setting, even if it is under a former name."""

@@ -14,13 +14,13 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, suppress
 from contextvars import ContextVar, copy_context
 from functools import cache, partial
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import Any, Final, Protocol, TypeVar
 
 from django.apps import apps
 from django.core.exceptions import ImproperlyConfigured, SynchronousOnlyOperation, ValidationError
 from django.db import DEFAULT_DB_ALIAS
 from django.db.models import QuerySet
-from django.http import HttpRequest
+from django.http import HttpRequest, HttpResponseBase
 from django.http.request import split_domain_port
 from django.utils.functional import LazyObject, cached_property
 from django.utils.translation import get_language
@@ -34,9 +34,6 @@ from ..schema import Conditional, SchemaError
 from ..schema.callables import load_callable
 from ..schema.conditions.conditional import NODE, SHARE, WAFFLE_COOKIE
 from ..schema.resolution import declared_salt
-
-if TYPE_CHECKING:
-    from ..rollouts.counting import Visit
 
 logger = logging.getLogger("raft_config")
 
@@ -216,10 +213,18 @@ class Visitor:
         return self._of_project
 
 
+class CountedRequest(Protocol):
+    """A request that a roll-out's guard counts. The middleware reports how it has ended."""
+
+    def answer(self, request: HttpRequest, response: HttpResponseBase) -> None: ...
+    def cancel(self, request: HttpRequest) -> None: ...
+    def fail(self) -> None: ...
+
+
 class RequestVisitor(Visitor):
     """The visitor whose request is being answered."""
 
-    visit: Visit | None = None
+    visit: CountedRequest | None = None
     """Set once the request has read a setting whose roll-out is watched."""
     reports_failure = False
     is_answered = False

@@ -18,8 +18,7 @@ Counts never enter the log. Each node judges for itself, so the guard does not d
 leads.
 """
 
-from collections.abc import Callable
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from .._lazy import exports
 
@@ -48,6 +47,3 @@ __getattr__ = exports(
         ".progress": ("RolloutStatus", "under_way"),
     },
 )
-
-on_count: Final[list[Callable[[], None]]] = []
-"""Called when a request first reads a watched setting, to start the job that stores the counts."""

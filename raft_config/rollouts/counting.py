@@ -6,13 +6,11 @@ unanswered while it runs, so that it counts as failed if its process is killed.
 
 from __future__ import annotations
 
-import atexit
 import hashlib
 import time
 from collections import deque
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from dataclasses import dataclass
-from functools import cache
 from http import HTTPStatus
 from operator import sub
 from typing import Any, Final, NamedTuple, cast
@@ -21,7 +19,7 @@ from django.core.signals import got_request_exception
 from django.dispatch import receiver
 from django.http import HttpRequest, HttpResponseBase, StreamingHttpResponse
 
-from ..compat import is_under_test
+from .._hooks import hook
 from ..live.setting_state import state_in
 from ..live.visitors import VISITOR_COOKIE, RequestVisitor, Visitor, served_visitor
 from ..process.forks import on_fork
@@ -29,9 +27,10 @@ from ..schema import Conditional
 from ..schema.conditions.conditional import VisitorFacts
 from ..schema.strict_json import parse_cases
 from ..storage.buckets import CERTAIN, MARKS, Bucket, bucket_count
-from . import on_count
 from .clients import client_of
 from .shares import chance_of, watched_case
+
+_store_counts: Callable[[], None] = hook("store_counts")
 
 StepId = tuple[str, int]
 """The id of a roll-out, and the number of its step."""
@@ -106,7 +105,8 @@ class Counted(Conditional):
         found = super().case_for(visitor, salt)
         served = cast("Visitor", visitor).served()
         if served and not served.is_answered and (draw := self.draw_of(visitor, found[0])):
-            served.visit = served.visit or Visit()
+            if not isinstance(served.visit, Visit):
+                served.visit = Visit()
             served.visit.note(_with_sender(draw, cast("Visitor", visitor), served))
         return found
 
@@ -163,9 +163,7 @@ class Visit:
         """The ids under which it is stored as unanswered. Only `batch` uses them."""
         self._counts: Counts | None = None
         running.add(self)
-        _prepare_exit()
-        for call in on_count:
-            call()
+        _store_counts()
 
     def note(self, draw: Draw) -> None:
         of_step = sum(other.step == draw.step for other in self.draws)
@@ -237,20 +235,6 @@ ended: Final[deque[tuple[Visit, Counts, float]]] = deque(maxlen=100_000)
 def _fail_after_all(request: HttpRequest | None = None, **_: object) -> None:
     if visit := getattr(request, _VISIT, None):
         visit.fail()
-
-
-@cache
-def _prepare_exit() -> None:
-    """Register the exit handler: once, and only in a process that counts requests."""
-    atexit.register(_store_at_exit)
-
-
-def _store_at_exit() -> None:
-    """Store the last counts of a worker that is recycled, or stopped after a timeout."""
-    if not is_under_test():
-        from .batch import batch  # noqa: PLC0415 - it needs the models
-
-        batch.store_at_exit()
 
 
 # A child must not count them a second time.

@@ -7,13 +7,14 @@ change and to its approver.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
 from django.utils.translation import gettext as _
 
+from .._hooks import hook
 from ..history import records
 from ..history.forecast import Span, Timeline
 from ..history.timeline_text import (
@@ -29,8 +30,6 @@ from ..history.timeline_text import (
 )
 from ..live.rollout import Rollout
 from ..live.setting_state import SettingState, state_in
-from ..rollouts.needs import requirement
-from ..rollouts.shares import unwatched_steps
 from ..schema.conditions import parse_condition
 from ..schema.conditions.localized import phrase
 from ..state_machine import CancelSchedule, Command, StrEnum
@@ -39,6 +38,9 @@ from .differences import Difference
 from .gate import is_emergency, names_that_wait
 from .rule_warnings import redundancy_warnings, rules_matter
 from .trial import Clash, Present, Trial, is_node_muted, tried
+
+_rollout_requirement: Callable[[Rollout, str], str] = hook("rollout_requirement")
+_unwatched_steps: Callable[[Rollout, str], list[str]] = hook("unwatched_steps")
 
 
 class ConsequenceKind(StrEnum):
@@ -326,9 +328,9 @@ class _Change:
         )
         facts = {"steps": ", ".join(listed), "value": self.wording.quoted(final)}
         said = self._say(ConsequenceKind.ROLLOUT, text, **facts)
-        needs = requirement(rollout, self.after.value_text or "")
+        needs = _rollout_requirement(rollout, self.after.value_text or "")
         yield replace(said, text=f"{said.text} {needs}".strip(), then=final)
-        for gap in unwatched_steps(rollout, self.after.value_text or ""):
+        for gap in _unwatched_steps(rollout, self.after.value_text or ""):
             yield Consequence(ConsequenceKind.UNGUARDED, self.name, gap)
 
     def of_visitors(self, *, keeps_conditions: bool) -> Iterator[Consequence]:

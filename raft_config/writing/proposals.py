@@ -16,7 +16,6 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import datetime
 from functools import partial
-from importlib import import_module
 from typing import Any
 
 from django.core.exceptions import SynchronousOnlyOperation
@@ -25,6 +24,7 @@ from django.db import connections
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.utils import translation
 
+from .._hooks import hook
 from ..exceptions import (
     AwaitingApprovalError,
     ConflictError,
@@ -74,6 +74,8 @@ from .repeated_requests import equal_request
 from .trial import Present, is_node_muted
 
 logger = logging.getLogger("raft_config")
+
+_begin_notifications: Callable[[Node, float | None], None] = hook("begin_notifications")
 
 LONGEST_SECONDS = 24 * 3600.0
 """The longest timeout, because locks and sockets accept no infinite one."""
@@ -239,7 +241,7 @@ def send(command: AnyCommand, timeout_seconds: float | None = None) -> Answer:
     ):
         node.leader_or_self()  # if the database fails here, certainly nothing is stored
         if node.config.notify and not isinstance(command, Bookmark | MachineCommand):
-            import_module("raft_config.notify.positions").begin(node, timeout_seconds)
+            _begin_notifications(node, timeout_seconds)
         deadline = _deadline(node, timeout_seconds)
         try:
             index = store_at_leader(node, command, deadline)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from functools import cached_property
@@ -11,10 +11,11 @@ from typing import NamedTuple
 
 from django.db import Error as DatabaseFailure
 
+from .._hooks import hook
 from ..history import records
 from ..history.forecast import Span, Timeline, machine_state_of, timeline_in
 from ..live.setting_state import SettingState, setting_state_of, state_in
-from ..node.node import get_node
+from ..node.node import Node, get_node
 from ..schema import resolve
 from ..state_machine import (
     CancelSchedule,
@@ -28,15 +29,15 @@ from ..state_machine import (
 )
 from ..storage import stored_settings
 
+_is_muted: Callable[[Node], bool] = hook("is_muted")
+
 
 def is_node_muted() -> bool:
     """Whether this node has notification targets, but is muted."""
     if not (node := get_node()).config.notify:
         return False
-    from ..notify.muting import is_muted  # noqa: PLC0415 - only with targets
-
     with suppress(DatabaseFailure):  # the change itself reports that
-        return is_muted(node)
+        return _is_muted(node)
     return False
 
 

@@ -1,0 +1,28 @@
+"""Lets a lower layer call a feature above it without importing it.
+
+The lower layer declares a hook, and `apps` registers the function that implements it. That is a
+dotted path, imported at the first call, so a process loads a feature only if it uses it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+from django.utils.module_loading import import_string
+
+_paths: Final[dict[str, str]] = {}
+
+
+def register(**paths: str) -> None:
+    """Give each named hook the dotted path of its function."""
+    _paths.update(paths)
+
+
+def hook(name: str) -> Callable[..., Any]:
+    """A function that calls the one that is registered under this name."""
+
+    def call(*arguments: Any) -> Any:
+        return import_string(_paths[name])(*arguments)
+
+    return call
