@@ -1,6 +1,7 @@
 """Changing settings from code, where `config.set` is not enough."""
 
-from .writing.proposals import catch_up, earlier_answer, propose, read_index, read_latest, submit
+from .writing.delivery import catch_up, earlier_answer, read_index, read_latest, submit
+from .writing.proposals import propose
 from .writing.schedule_changes import cancel_schedule, edit_schedule, end_now, keep_for_good
 
 __all__ = [

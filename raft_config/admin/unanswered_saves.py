@@ -28,7 +28,7 @@ from ..exceptions import (
     RaftConfigError,
     UnavailableError,
 )
-from ..writing import gate, proposals
+from ..writing import delivery, gate
 
 SESSION_KEY: Final = "raft_config_unanswered"
 NOTICE_SECONDS: Final = 600.0
@@ -79,10 +79,10 @@ def show_notices(request: HttpRequest) -> None:
     if SESSION_KEY not in request.session:
         return
     request_id, names, at = request.session[SESSION_KEY]
-    answer = proposals.earlier_answer(request_id)
+    answer = delivery.earlier_answer(request_id)
     if answer:
         messages.success(request, _("Your last change was stored after all: %s.") % names)
-    elif proposals.earlier_answer(gate.filing_id(request_id)):
+    elif delivery.earlier_answer(gate.filing_id(request_id)):
         messages.warning(request, _("Your last change is waiting for an approval: %s.") % names)
     elif time.time() - at < NOTICE_SECONDS:
         text = _("It is not known yet whether your last change was stored: %s.")

@@ -36,7 +36,7 @@ from ..live.visitors import for_everybody
 from ..schema import declared
 from ..storage import exempt_from_atomic_requests
 from ..storage.write_faults import is_fault_of_database
-from ..writing import proposals
+from ..writing import delivery
 from . import etags, problems
 from .fields import StrictSerializer
 from .parsing import StrictJSONParser
@@ -202,6 +202,6 @@ def wait_until_fresh(query: Mapping[str, Any]) -> None:
     begun_at = time.monotonic()
     needed = query.get("at_least", 0)
     if query.get("consistency") == "linearizable":
-        needed = max(needed, proposals.read_index())
+        needed = max(needed, delivery.read_index())
     if needed:
         wait_until_applied(needed, begun_at=begun_at)

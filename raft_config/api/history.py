@@ -12,7 +12,8 @@ from rest_framework.response import Response
 from .. import history, permissions
 from ..live.cache import latest
 from ..writing.differences import Difference
-from ..writing.plan import ChangePlan, plan_restore, plan_revert
+from ..writing.plan import ChangePlan
+from ..writing.reverts import plan_restore, plan_revert
 from ..writing.schedule_changes import Cancellation, plan_undo
 from . import answers, inputs
 from .base import SettingsView

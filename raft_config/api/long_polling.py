@@ -34,7 +34,7 @@ from ..live.cache import latest
 from ..process.refresher import refresher_of
 from ..state_machine import Record
 from ..storage.local.version_file import TOKEN
-from ..writing import proposals
+from ..writing import delivery
 from .base import SettingsView
 from .problems import RETRY_AFTER_SECONDS, Problem
 
@@ -124,7 +124,7 @@ def require_of_this_cluster(index: int) -> None:
     if index <= latest().version:
         return
     try:
-        newest = proposals.read_index(ASK_SECONDS)
+        newest = delivery.read_index(ASK_SECONDS)
     except (ProposalError, PeerError):
         return
     if index > newest:

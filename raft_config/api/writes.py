@@ -28,7 +28,7 @@ from ..live.cache import latest
 from ..schema import MASK, Conditional, declared
 from ..schema.text import is_doubtful_duration
 from ..state_machine import Origin
-from ..writing import gate, proposals
+from ..writing import delivery, gate
 from ..writing.consequences import Effects
 from ..writing.plan import ChangePlan
 from ..writing.schedule_changes import Cancellation
@@ -113,7 +113,7 @@ class WritingView(SettingsView):
         times = {key: self.note.get(key, getattr(plan, key)) for key in ("apply_at", "expires_at")}
         plan = replace(plan, apply_at=times["apply_at"], expires_at=times["expires_at"])
         # On a retry the change is already applied, so its effects would be computed wrongly.
-        is_retry = proposals.earlier_answer(self.note.get("request_id"))
+        is_retry = delivery.earlier_answer(self.note.get("request_id"))
         effects = None if is_retry else plan.effects(self.request.user)
         try:
             return self.written(plan.propose(**self.note).index, effects, warnings)
@@ -151,7 +151,7 @@ class WritingView(SettingsView):
         try:
             return respond()
         except (Problem, Http404, InvalidCommandError) as refusal:
-            answer = proposals.earlier_answer(self.note.get("request_id"))
+            answer = delivery.earlier_answer(self.note.get("request_id"))
             if answer is None or getattr(refusal, "status_code", None) == HTTPStatus.FORBIDDEN:
                 raise
             return self.written(answer.index)

@@ -36,14 +36,14 @@ from ..state_machine import (
     Origin,
     RequestStatus,
 )
-from ..writing import proposals
+from ..writing import consequence_log, delivery
 from ..writing.authors import is_author
 from ..writing.command_builder import expectations, move_needed, note_of, username_of
 from ..writing.consequences import Consequence, Effects, if_muted
 from ..writing.gate import account_of, needing_approval
-from ..writing.schedule_changes import plan_request
 from ..writing.stale_requests import outdated_among
 from ..writing.trial import Present
+from .requested_change import plan_request
 
 _CLOSED = {
     RequestStatus.APPROVED: noop("Request %(number)d was approved by %(user)s already."),
@@ -223,9 +223,9 @@ def close(
     timeout_seconds: float | None = None,
 ) -> int:
     """Close a request with this status. Of two people at once, the first in the log counts."""
-    proposals.catch_up(timeout_seconds)
+    delivery.catch_up(timeout_seconds)
     request = find_request(number)
-    is_retry = request and request.status == status and proposals.earlier_answer(request_id)
+    is_retry = request and request.status == status and delivery.earlier_answer(request_id)
     if is_retry:
         return is_retry.index
     request = _require_open(number, request)
@@ -237,8 +237,8 @@ def close(
         expected = _validate(request, user, timeout_seconds)
         command = replace(command, expected=expected, comment=summary[:MAX_COMMENT_CHARACTERS])
     try:
-        with proposals.logged(if_muted() if origin == Origin.PYTHON else ()):
-            return proposals.send(command, timeout_seconds).index
+        with consequence_log.logged(if_muted() if origin == Origin.PYTHON else ()):
+            return delivery.send(command, timeout_seconds).index
     except ConflictError:
         _require_current(_require_open(number, find_request(number)))
         raise
@@ -282,7 +282,7 @@ def _validate(request: ChangeRequest, user: object, seconds: float | None) -> di
     """Raise unless the change could be made now. Return the indexes for its compare-and-set."""
     names = [name for name in request.names if name in declared()]
     if move := move_needed(names, user, request.switch.keys() & names):
-        proposals.submit(move, seconds)
+        delivery.submit(move, seconds)
     # Read first: a change in between is then found below, or refused by the log.
     expected = expectations({name: latest().index_of(name) for name in names})
     _require_current(request)

@@ -38,7 +38,7 @@ from ..state_machine import ROLLOUTS, Command, Origin
 from ..storage.buckets import Tally
 from ..storage.state_machine import DatabaseMachine
 from ..storage.tallies import COUNTS, GUARD, Hold, Point, Progress, Tallies
-from ..writing import proposals
+from ..writing import delivery
 from ..writing.command_builder import Author, note_of
 
 logger = logging.getLogger("raft_config")
@@ -152,7 +152,7 @@ def _give_notice(seen: RolloutStatus, problem: str, now: float) -> str:
         note=note_of("", comment[:MAX_COMMENT_CHARACTERS], Origin.GUARD),
     )
     try:
-        proposals.send(command)
+        delivery.send(command)
     except RaftConfigError:  # the next round tries again, and raft_doctor reports it too
         return ""
     logger.warning("The roll-out of %s waits. %s", seen.name, comment)
@@ -163,7 +163,7 @@ def _propose(seen: RolloutStatus, action: str, origin: str) -> str:
     """Return what has kept the change from being made, if anything."""
     try:
         command = command_for(seen, action, Author(origin=origin))
-        proposals.send(command)
+        delivery.send(command)
     except ConflictError:
         return ""  # another node, or a person, was faster
     except ValidationError as error:
@@ -227,7 +227,7 @@ def _clear_marker(node: Node, now: float) -> bool:
     # A roll-out that begins meanwhile sets the record again, and this is refused.
     expected, note = {ROLLOUTS: state.index_of(ROLLOUTS)}, note_of("", "", Origin.MAINTENANCE)
     try:
-        proposals.send(Command(uuid.uuid4().hex, reset=(ROLLOUTS,), expected=expected, note=note))
+        delivery.send(Command(uuid.uuid4().hex, reset=(ROLLOUTS,), expected=expected, note=note))
     except RaftConfigError:  # the record does no harm until the next attempt
         return False
     return True

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from typing import Any, Final
 
@@ -26,7 +26,7 @@ from ..schema.conditions.conditional import parse_condition
 from ..schema.strict_json import with_salt
 from ..schema.text import parse_duration
 from ..state_machine import Command, StrEnum, encode_command, has_conditions
-from ..writing import gate, proposals
+from ..writing import delivery, gate
 from ..writing.command_builder import Author, encoded, known_setting
 from ..writing.plan import ChangePlan, Encoded
 from .guard import GuardOutcome
@@ -49,6 +49,21 @@ _ENTRY_OVERHEAD_BYTES: Final = 4 * MAX_COMMENT_CHARACTERS + 2000
 
 MAX_STEPS: Final = 20
 MAX_SECONDS: Final = 365 * 24 * 3600
+
+
+@dataclass(frozen=True, kw_only=True)
+class RolloutChange(ChangePlan):
+    """The plan of an action on a running roll-out."""
+
+    action: str
+
+    @property
+    def stops(self) -> bool:
+        return self.action in (PAUSE, TAKE_BACK)
+
+    @property
+    def _runs_rollout(self) -> bool:
+        return self.action != TAKE_BACK
 
 
 @hides_secrets
@@ -82,8 +97,8 @@ def earlier_index(name: str, **options: Any) -> int | None:
     moved the roll-out on.
     """
     author = Author(**options)
-    proposals.read_latest(name, author.timeout_seconds)
-    answer = proposals.earlier_answer(author.request_id)
+    delivery.read_latest(name, author.timeout_seconds)
+    answer = delivery.earlier_answer(author.request_id)
     return answer.index if answer else None
 
 
@@ -165,13 +180,13 @@ def act(name: str, action: str, *, expected_index: int | None = None, **options:
     With `expected_index`, two people who both ask for the next step take only one.
     """
     author = Author(**options)
-    proposals.read_latest(name, author.timeout_seconds)
-    while not (answer := proposals.earlier_answer(author.request_id)):
+    delivery.read_latest(name, author.timeout_seconds)
+    while not (answer := delivery.earlier_answer(author.request_id)):
         found = _under_way(name, expected_index)
         if action not in (PAUSE, TAKE_BACK):
-            return proposals.make(_plan_for(found, action), author).index
+            return _plan_for(found, action).make(author).index
         try:
-            return proposals.send(command_for(found, action, author), author.timeout_seconds).index
+            return delivery.send(command_for(found, action, author), author.timeout_seconds).index
         except ConflictError:  # A step was taken just now. Stop the roll-out all the same.
             author = author.after_conflict()
     return answer.index
@@ -202,9 +217,9 @@ def _under_way(name: str, expected_index: int | None) -> RolloutStatus:
     return found
 
 
-def _plan_for(found: RolloutStatus, action: str) -> ChangePlan:
+def _plan_for(found: RolloutStatus, action: str) -> RolloutChange:
     name, rollout = found.name, found.rollout
-    plan = ChangePlan({}, expected={name: found.index}, stops_rollout=action in (PAUSE, TAKE_BACK))
+    plan = RolloutChange({}, expected={name: found.index}, action=action)
     if action == TAKE_BACK:
         plan = replace(plan, summary=found.progress.verdict or _("Taken back."))
         if rollout.before is None:
@@ -213,7 +228,6 @@ def _plan_for(found: RolloutStatus, action: str) -> ChangePlan:
     if found.state == OFF:
         problem = noop("The roll-out of %(name)s is held while the setting is switched off.")
         raise InvalidCommandError(problem, name=name)
-    plan = replace(plan, is_rollout_step=True)
     if action != NEXT:
         rollout = replace(rollout, is_paused=action == PAUSE)
         summary = _("Roll-out paused.") if rollout.is_paused else _("Roll-out continued.")

@@ -15,7 +15,7 @@ from typing import Final
 
 from ..node.node import get_node
 from ..state_machine import BOOKMARKS, Bookmark, Record, Value
-from ..writing import proposals
+from ..writing import delivery
 
 TAKE_BACK_SECONDS: Final = 7 * 24 * 3600
 """How long a setting is shown as "taken back", unless it is dismissed or changed again."""
@@ -29,7 +29,7 @@ def is_dismissed(take_back: Record, stored: Mapping[str, Value]) -> bool:
 
 
 def dismiss(take_back: Record) -> None:
-    """Dismiss it for every editor, on every node. Raises like `proposals.send`.
+    """Dismiss it for every editor, on every node. Raises like `delivery.send`.
 
     A ConflictError means that somebody has dismissed another one just now.
     """
@@ -37,7 +37,7 @@ def dismiss(take_back: Record) -> None:
     times = {name: at for name, at in _times(stored).items() if at > oldest}
     times[take_back.name] = take_back.note.changed_at
     expected = stored[DISMISSED].index if stored else 0
-    proposals.send(Bookmark(uuid.uuid4().hex, DISMISSED, json.dumps(times), expected))
+    delivery.send(Bookmark(uuid.uuid4().hex, DISMISSED, json.dumps(times), expected))
 
 
 def _times(stored: Mapping[str, Value]) -> dict[str, float]:

@@ -118,9 +118,9 @@ class DeclaredConfig(Reader):
     @hides_secrets
     def compare_and_set(self, name: str, old_value: Any, new_value: Any, **options: Any) -> bool:
         """Change a setting if its latest value is `old_value`; return whether it was."""
-        found, index = _module(".proposals").read_latest(name, options.get("timeout_seconds"))
+        found, index = _module(".delivery").read_latest(name, options.get("timeout_seconds"))
         if plain_value(found) != plain_value(old_value):  # perhaps by an earlier attempt
-            return _module(".proposals").earlier_answer(options.get("request_id")) is not None
+            return _module(".delivery").earlier_answer(options.get("request_id")) is not None
         try:
             self.set(name, new_value, expected_index=index, **options)
         except ConflictError:
@@ -148,7 +148,7 @@ class DeclaredConfig(Reader):
         if self.is_overlaid(name) or name not in self:  # `self[name]` raises KeyError
             return self[name]
         if consistency == "linearizable":
-            index = max(index or 0, _module(".proposals").read_index(timeout_seconds))
+            index = max(index or 0, _module(".delivery").read_index(timeout_seconds))
         if index is None:
             return self[name]
         wait_until_applied(index, timeout_seconds, begun_at=begun_at)

@@ -1,6 +1,6 @@
 """The approval gate: a change to a setting with `approval=True` becomes a request.
 
-`proposals.submit` calls the gate, so the admin, the API and the commands do not have to. A change
+`delivery.submit` calls the gate, so the admin, the API and the commands do not have to. A change
 that includes other settings too becomes one request as a whole. The only way past the gate is
 `without_approval`, which is recorded in the history.
 """

@@ -15,48 +15,45 @@ import hashlib
 import logging
 import time
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timezone
 from typing import Any, NamedTuple, TypeVar
 
-from django.utils.translation import gettext as _
+from django.utils import translation
 
 from .. import permissions
 from ..conf.translation import localized_message
-from ..exceptions import InvalidCommandError, noop
-from ..history import records
-from ..history.forecast import timeline_of
-from ..history.states import current_states
+from ..exceptions import ConflictError, InvalidCommandError, OutcomeUnknownError, noop
+from ..history.states import current_states, may_be_scheduled
 from ..history.timeline_text import PLAIN, Wording
 from ..live.cache import latest
 from ..live.rollout import Rollout
-from ..live.setting_state import before_and_after, setting_state_of, state_in
 from ..live.tracebacks import hides_secrets
-from ..live.visitors import check_attributes
-from ..node.node import get_node
-from ..schema import Conditional, SchemaError, declared
+from ..schema import Conditional, SchemaError, declared, present_names
 from ..state_machine import ROLLOUTS, Answer, Command
+from . import delivery
 from .command_builder import (
     Author,
     changeable_setting,
     encoded,
     expectations,
     involves_conditions,
+    move_needed,
     period,
     with_conditions,
     with_former_names,
 )
+from .consequence_log import consequences_for, logged
 from .consequences import (
     Consequence,
-    ConsequenceKind,
     Effects,
     effects_of,
     if_approval_needed,
-    of_timeline,
+    if_muted,
 )
 from .differences import Difference, text_to_show
-from .encryption_keys import require_known_keys
-from .trial import Present
+from .files import store_contents
+from .trial import Present, is_node_muted
 
 logger = logging.getLogger("raft_config")
 
@@ -104,14 +101,8 @@ class ChangePlan:
     expires_at: datetime | None = None
     rollouts: Mapping[str, Rollout] = field(default_factory=dict, repr=False)
     """The roll-out to store with each value. One without an id starts with this change."""
-    is_rollout_step: bool = False
-    """Whether it pauses, continues or advances a roll-out, which conflicts with a switch-off."""
-    stops_rollout: bool = False
-    """Whether the plan pauses a roll-out, or takes it back."""
     texts: Mapping[str, str] = field(default_factory=dict, repr=False)
     """Values that are encoded already, and are stored as they are. Used instead of `values`."""
-    is_requested: bool = False
-    """The texts are those of a request, which is validated again when it is approved."""
     summary: str = ""
     """A generated description. It is put before the comment, but is not the author's reason."""
 
@@ -128,7 +119,7 @@ class ChangePlan:
     def stops(self) -> bool:
         """Whether this is an emergency stop, which must go ahead even if `effects` fails."""
         only_switches = not (self.values or self.reset or self.texts)
-        return self.stops_rollout or (only_switches and any(self.switch.values()))
+        return only_switches and any(self.switch.values())
 
     def only(self, names: Collection[str]) -> ChangePlan:
         """The part that changes these settings."""
@@ -195,21 +186,21 @@ class ChangePlan:
     ) -> Effects:
         """Like `effects`, for values that are encoded already."""
         texts, kept = dict(made.texts), made.kept
-        texts |= {name: change.added_to(texts[name]) for name, change in self.rollouts.items()}
+        texts |= {name: rollout.added_to(texts[name]) for name, rollout in self.rollouts.items()}
         texts |= {**self.texts, **{name: value.text for name, value in self.unreadable.items()}}
         # Checking conditions queries the site's database, which may be down in an emergency.
         typed = () if self.stops else self.names if self.texts else self.values.keys() - kept
-        # A request does not say whether its author has typed the conditions, or has kept them.
-        requested = self.texts if self.is_requested else ()
-        perhaps_kept = [name for name in requested if present.has_conditions_of(name, texts[name])]
         return effects_of(
             self._command_for(texts),
             present,
-            kept_conditions={*kept, *perhaps_kept},
+            kept_conditions=self._names_that_keep_conditions(made, present),
             typed_conditions=typed,
             reader=reader,
             wording=wording,
         )
+
+    def _names_that_keep_conditions(self, made: Encoded, _present: Present) -> Collection[str]:
+        return made.kept
 
     def dry_run(self, reader: Any = None) -> Effects:
         """Like `effects`; it also says if the change would become a request."""
@@ -231,26 +222,62 @@ class ChangePlan:
     @hides_secrets
     def propose(self, **options: Any) -> Answer:
         """Make the change. It takes options such as `user`, and raises as `config.set` does."""
-        from .proposals import make  # noqa: PLC0415 - it builds plans itself
-
         times = {key: options.pop(key) for key in options.keys() & {"apply_at", "expires_at"}}
-        return make(replace(self, **times), Author(**options))
+        return replace(self, **times).make(Author(**options))
+
+    @hides_secrets
+    def make(self, author: Author) -> Answer:
+        """Like `propose`, with the options in an `Author`."""
+        period(self.apply_at, self.expires_at, is_retry=author.request_id is not None)
+        seconds = author.timeout_seconds
+        while True:
+            made = self.encoded()
+            consequences = self._consequences_to_log(made, author)
+            try:
+                store_contents(made.texts.values(), lambda part: delivery.submit(part, seconds))
+                names, is_temporary = {*made.texts, *self.reset}, self.expires_at is not None
+                if move := move_needed(names, author.user, self.switch, is_temporary=is_temporary):
+                    delivery.submit(move, seconds)
+            except OutcomeUnknownError as error:
+                # A retry with the id of a part would get that part's answer, and change nothing.
+                raise OutcomeUnknownError(author.id) from error
+            only_kept = expectations(made.kept).keys() - expectations(self.expected)
+            try:
+                with logged(consequences):
+                    return delivery.submit(
+                        self.command(author, made), seconds, summary=self.summary
+                    )
+            except ConflictError as error:
+                if not {*error.names} <= only_kept:
+                    # A value may be stored under a former name, which the caller does not know.
+                    changed = {present_names().get(name, name): None for name in error.names}
+                    raise ConflictError(tuple(changed)) from None
+                # The conditions that we meant to keep have changed. Try again with the new ones.
+                author = author.after_conflict()
+
+    def _consequences_to_log(self, made: Encoded, author: Author) -> list[Consequence]:
+        """A plain change, to settings with nothing scheduled, skips the trial."""
+        names, has_times = self.names, self.apply_at or self.expires_at
+
+        def find() -> list[Consequence]:
+            is_plain = not (has_times or involves_conditions(self.values, names))
+            is_simple = (is_plain and not may_be_scheduled(names)) or delivery.earlier_answer(
+                author.request_id
+            )
+            if is_simple and not is_node_muted():
+                return []
+            with translation.override(None):
+                if is_simple:
+                    return if_muted()
+                return self.effects_with(made, Present(latest().stored)).consequences
+
+        return consequences_for(author, find) if names else []
 
     @hides_secrets
     def validate(self) -> None:
         """Raise what `propose` would raise for its values and times, and change nothing."""
-        period(self.apply_at, self.expires_at, is_retry=self.is_requested)
+        period(self.apply_at, self.expires_at, is_retry=False)
         self.encoded()
-        if not self.is_requested:
-            return
-        # The declarations, the keys or other settings may have changed since it was filed.
-        values = {name: _requested_value(name, text) for name, text in self.texts.items()}
-        check_attributes(values)
-        encoded(values, self.reset, self.switch)
-        for name, text in self.texts.items():
-            if rollout := state_in(name, text).rollout:
-                encoded({name: _requested_value(name, rollout.value)})
-        require_known_keys(get_node(), self.texts.values())
 
     def encoded(self) -> Encoded:
         """Raises InvalidCommandError, or ValidationError with all problems."""
@@ -267,11 +294,8 @@ class ChangePlan:
             texts[name] = replace(rollout, id=id_).added_to(texts[name])
         # What a temporary change hides under a former name comes back at its end.
         replaced = () if self.expires_at is not None else texts
-        # The ROLLOUTS record conflicts with a switch-off. Leave it out when an undo restores a
-        # paused roll-out to a setting that is off.
-        is_marked = self.is_rollout_step or (self.rollouts and not self._goes_back_while_off)
         return replace(
-            self._command_for(texts | ({ROLLOUTS: "true"} if is_marked else {})),
+            self._command_for(texts | ({ROLLOUTS: "true"} if self._runs_rollout else {})),
             request_id=author.id,
             reset=with_former_names(replaced, self.reset),
             expected={**expectations(made.kept), **expectations(self.expected)},
@@ -286,9 +310,15 @@ class ChangePlan:
         )
 
     @property
-    def _goes_back_while_off(self) -> bool:
-        is_paused = all(change.is_paused for change in self.rollouts.values())
-        return is_paused and not latest().off.keys().isdisjoint(self.values)
+    def _runs_rollout(self) -> bool:
+        """Whether the entry sets the ROLLOUTS record, which conflicts with a switch-off.
+
+        It does not when an undo restores a paused roll-out to a setting that is off.
+        """
+        if not self.rollouts:
+            return False
+        is_paused = all(rollout.is_paused for rollout in self.rollouts.values())
+        return not is_paused or latest().off.keys().isdisjoint(self.values)
 
     def _with_kept_conditions(
         self, *, only_plain: bool = False
@@ -326,46 +356,9 @@ class ChangePlan:
             )
 
 
-@dataclass(frozen=True)
-class Restoration(ChangePlan):
-    """A plan that restores the values after an index. It leaves the schedule as it is."""
-
-    index: int = 0
-
-    def effects_with(
-        self, made: Encoded, present: Present, reader: Any = None, wording: Wording = PLAIN
-    ) -> Effects:
-        """It also warns of each change that was scheduled after the index."""
-        differences, consequences = super().effects_with(made, present, reader, wording)
-        visible = declared() if reader is None else permissions.viewable(reader)
-        for name in sorted({name for row in present.schedule for name in row.values} & {*visible}):
-            state = present.setting_state_of(name)
-            if later := [
-                plan.schedule_id for plan in state.planned if plan.schedule_id > self.index
-            ]:
-                text = _(
-                    "A restore does not cancel what was scheduled for %(name)s since (%(ids)s)."
-                )
-                facts = {"name": name, "ids": ", ".join(map(str, later))}
-                consequences.append(
-                    Consequence(ConsequenceKind.STILL_SCHEDULED, name, text % facts)
-                )
-                if name not in self.names:
-                    consequences.append(of_timeline(timeline_of(state, time.time()), wording))
-        return Effects(differences, consequences)
-
-
 def _rollout_id(request_id: str, name: str) -> str:
     """An id that is the same on a retry, and otherwise unique: counts are stored under it."""
     return hashlib.sha256(ascii([request_id, name]).encode()).hexdigest()[:16]
-
-
-def _requested_value(name: str, text: str) -> Any:
-    try:
-        return changeable_setting(name).decode_given(text)
-    except SchemaError as error:
-        problem = noop("%(name)s: the requested value %(problem)s. Request the change again.")
-        raise InvalidCommandError(problem, name=name, problem=localized_message(error)) from error
 
 
 def plan_switch(name: str, *, off: bool) -> ChangePlan:
@@ -381,62 +374,3 @@ def plan_switch(name: str, *, off: bool) -> ChangePlan:
         )
         raise InvalidCommandError(problem, name=name)
     return ChangePlan({}, switch={name: off})
-
-
-def plan_revert(index: int) -> ChangePlan:
-    """Undo what the entry at `index` changed. Raises HistoryUnavailableError."""
-    plan = _going_back(*records.undoing(index))
-    # Undoing a change neither switches off nor resumes, and undoing a switch changes no value.
-    made = records.changes(after_index=index - 1, before_index=index + 1)
-    switched = {
-        old.name: old.value_text == new.value_text
-        for old, new in map(before_and_after, made)
-        if old.is_off != new.is_off
-    }
-    only_switched = {name for name, has_same_value in switched.items() if has_same_value}
-    switch = {name: off for name, off in plan.switch.items() if name in switched}
-    plan = replace(plan.only({*plan.names} - only_switched), switch=switch, expected=plan.expected)
-    plan = plan.only(plan.names)
-    last = records.latest(plan.expected)
-    later = tuple(sorted(name for name, change in last.items() if change.index > index))
-    return replace(plan, changed_since=later)
-
-
-def plan_restore(index: int) -> ChangePlan:
-    """Bring everything back to how it was after the entry at `index`. Raises like `plan_revert`."""
-    plan = _going_back(*records.restoring(index))
-    given = {field.name: getattr(plan, field.name) for field in fields(plan)}
-    return Restoration(**given, index=index)
-
-
-def _going_back(
-    texts: records.Texts, reset: tuple[str, ...], expected: dict[str, int]
-) -> ChangePlan:
-    """A plan that restores old values. A roll-out comes back paused, with its guard."""
-    settings, loaded = declared(), latest()
-    values: dict[str, Any] = {}
-    unreadable: dict[str, Unreadable] = {}
-    switch: dict[str, bool] = {}
-    rollouts: dict[str, Rollout] = {}
-    resets = []
-    for name in filter(settings.__contains__, (*texts, *reset)):
-        then, now = state_in(name, texts.get(name)), setting_state_of(name, loaded.stored)
-        if then.is_off != now.is_off:
-            switch[name] = then.is_off
-        if (then.is_off or now.is_off) and then.value_text == now.value_text:
-            continue
-        if then.is_default:
-            resets.append(name)
-            continue
-        try:
-            values[name] = loaded.exactly(name, settings[name].decode_given(texts[name]))
-        except SchemaError as error:
-            unreadable[name] = Unreadable(texts[name], error)
-            continue
-        if then.rollout and not settings[name].secret:
-            # Paused, or it would bring the value to everybody again. Its counts begin again.
-            rollouts[name] = replace(then.rollout, id="", is_paused=True)
-    unknown = tuple(name for name in (*texts, *reset) if name not in settings)
-    plan = ChangePlan(values, tuple(resets), expected=expected, unreadable=unreadable)
-    plan = replace(plan, unknown=unknown, switch=switch, rollouts=rollouts)
-    return plan.only(plan.names)

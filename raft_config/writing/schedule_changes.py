@@ -5,7 +5,6 @@ Each is one entry of the log. A running temporary value has the number of its en
 
 from __future__ import annotations
 
-import time
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, fields, replace
 from datetime import datetime, timezone
@@ -26,17 +25,17 @@ from ..state_machine import (
     NOT_PENDING,
     Answer,
     CancelSchedule,
-    ChangeRequest,
     Command,
     Origin,
     Scheduled,
     TemporaryEnd,
     read_scheduled,
 )
-from . import proposals
+from . import consequence_log, delivery
 from .command_builder import Author, changeable_setting
 from .consequences import Consequence, Effects, effects_of_cancelling, if_approval_needed
-from .plan import ChangePlan, plan_revert
+from .plan import ChangePlan
+from .reverts import plan_revert
 from .trial import Clash, Present
 
 
@@ -74,8 +73,8 @@ class Cancellation:
         author = Author(**options)
         command = CancelSchedule(author.id, self.schedule_id, author.note())
         try:
-            with proposals.logged(proposals.consequences_for(author, self._in_english)):
-                return proposals.submit(command, author.timeout_seconds)
+            with consequence_log.logged(consequence_log.consequences_for(author, self._in_english)):
+                return delivery.submit(command, author.timeout_seconds)
         except ConflictError as error:
             raise NotPendingError(self.schedule_id) from error
 
@@ -141,7 +140,7 @@ def plan_keep(schedule_id: int) -> Cancellation:
 def plan_end(schedule_id: int) -> ChangePlan:
     """Do now what the end of a temporary value would do. Raises like `plan_keep`."""
     returning = _find_end(schedule_id).values
-    plan = _plan_of_texts(returning)
+    plan = plan_of_texts(returning)
     expected = dict.fromkeys(returning, schedule_id)
     return replace(plan, expected=expected, summary=_("Ended early."))
 
@@ -199,23 +198,6 @@ def plan_undo(index: int) -> ChangePlan | Cancellation:
     return plan
 
 
-def plan_request(request: ChangeRequest) -> ChangePlan | Cancellation:
-    """What an approval of this request does now."""
-    command = request.command
-    if isinstance(command, CancelSchedule):
-        return Cancellation(command.schedule_id, request.texts)
-    # A schedule that is approved after its start begins at once.
-    start = command.apply_at if (command.apply_at or 0) > time.time() else None
-    plan = replace(
-        _plan_of_texts(request.texts),
-        is_requested=True,
-        switch=command.switch,
-        apply_at=_moment(start),
-        expires_at=_moment(command.expires_at),
-    )
-    return Replacement.of(plan, command.replaces) if command.replaces else plan
-
-
 def plan_continuations(plan: ChangePlan, clash: Clash) -> list[ChangePlan]:
     """The changes that bring a value back whenever one that interrupts it has ended.
 
@@ -230,14 +212,15 @@ def plan_continuations(plan: ChangePlan, clash: Clash) -> list[ChangePlan]:
         return []
     gaps = [gap for gap in clash.gaps if gap.is_return]
     return [
-        replace(again, apply_at=_moment(gap.start), expires_at=_moment(gap.end)) for gap in gaps
+        replace(again, apply_at=datetime_of(gap.start), expires_at=datetime_of(gap.end))
+        for gap in gaps
     ]
 
 
 def planned_times(row: Scheduled) -> tuple[datetime | None, datetime | None]:
     """The start and the end of a plan. A running temporary value has no start."""
     start, end = (None, row.apply_at) if is_end(row) else (row.apply_at, row.expires_at)
-    return _moment(start), _moment(end)
+    return datetime_of(start), datetime_of(end)
 
 
 def planned_states(row: Scheduled) -> dict[str, SettingState]:
@@ -274,12 +257,12 @@ def _edited(planned: SettingState | None, value: Any) -> Any:
     return replace(planned.conditional or Conditional(value), value=value)
 
 
-def _plan_of_texts(texts: Mapping[str, str | None]) -> ChangePlan:
+def plan_of_texts(texts: Mapping[str, str | None]) -> ChangePlan:
     values = {name: text for name, text in texts.items() if text is not None}
     return ChangePlan({}, tuple(sorted(texts.keys() - values)), texts=values)
 
 
-def _moment(at: float | None) -> datetime | None:
+def datetime_of(at: float | None) -> datetime | None:
     return datetime.fromtimestamp(at, timezone.utc) if at else None
 
 
@@ -334,5 +317,5 @@ def keep_for_good(schedule_id: int, **options: Any) -> Answer:
 
 def _first_answer(options: Mapping[str, Any]) -> Answer | None:
     """Catch up, and return the answer if this is a retry: its plan is no longer pending."""
-    proposals.catch_up(options.get("timeout_seconds"))
-    return proposals.earlier_answer(options.get("request_id"))
+    delivery.catch_up(options.get("timeout_seconds"))
+    return delivery.earlier_answer(options.get("request_id"))

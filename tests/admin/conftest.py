@@ -14,6 +14,7 @@ from django.utils import timezone
 from raft_config.permissions import create_group_permissions
 from raft_config.schema import Setting
 from raft_config.writing import proposals
+from raft_config.writing.plan import ChangePlan
 
 from ..support.html_forms import read_form
 
@@ -151,7 +152,7 @@ def elsewhere():
 @pytest.fixture
 def failing(monkeypatch):
     """Let the next proposals raise what a cluster in trouble would; None lets them through."""
-    make = proposals.make
+    make = ChangePlan.make
     calls = []
     state = {"error": None}
 
@@ -162,7 +163,7 @@ def failing(monkeypatch):
             raise state["error"]
         return make(plan, author)
 
-    monkeypatch.setattr(proposals, "make", attempt)
+    monkeypatch.setattr(ChangePlan, "make", attempt)
 
     class Failing:
         def __call__(self, error):

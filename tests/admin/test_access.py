@@ -14,7 +14,7 @@ from django.utils.functional import Promise
 from raft_config import config, history
 from raft_config.models import AnsweredRequest, LogEntry, Member, Snapshot
 from raft_config.state_machine import Command, Rewrite, encode_command
-from raft_config.writing import proposals
+from raft_config.writing import delivery, proposals
 
 from .conftest import DIFF, EDIT, HISTORY, LIST, SCHEDULES, changed, markup_of, text_of
 
@@ -225,5 +225,5 @@ def test_answered_requests_count_conflicts_and_do_not_name_them(editor):
 
 def test_log_lists_an_entry_of_maintenance(editor, elsewhere):
     elsewhere(LIMIT=20)
-    proposals.submit(Rewrite("r", renamed={"MAXIMUM": ("LIMIT",)}))
+    delivery.submit(Rewrite("r", renamed={"MAXIMUM": ("LIMIT",)}))
     assert "maintenance" in editor.text("/admin/raft_config/logentry/")

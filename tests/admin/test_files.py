@@ -8,7 +8,7 @@ from django.core.files.uploadedfile import SimpleUploadedFile
 from raft_config import config, history
 from raft_config.exceptions import UnavailableError
 from raft_config.schema import Setting
-from raft_config.writing import proposals
+from raft_config.writing import delivery
 
 from ..writing.test_files import GIF, PNG
 from .conftest import EDIT, HISTORY, LIST, text_of
@@ -129,7 +129,7 @@ def test_large_files_are_asked_for_again_if_the_cluster_cannot_keep_them(
     editor, large_files, monkeypatch
 ):
     with monkeypatch.context() as patch:
-        patch.setattr(proposals, "submit", Mock(side_effect=UnavailableError("No leader.")))
+        patch.setattr(delivery, "submit", Mock(side_effect=UnavailableError("No leader.")))
         page = editor.post(LIST, {**large_files, "_preview": ""}, 503)
     assert "Choose your files again." in text_of(page)
     editor.send_again(page)

@@ -19,7 +19,7 @@ from raft_config.models import Change
 from raft_config.proposals import cancel_schedule
 from raft_config.schema import Setting
 from raft_config.state_machine import FireSchedule
-from raft_config.writing import proposals
+from raft_config.writing import delivery, proposals
 
 from ..support.html_forms import read_form
 from ..support.single_node import shorten_history
@@ -223,7 +223,7 @@ def test_temporary_change_and_its_cancelled_end_are_shown_as_such(editor):
 def test_cancelled_end_of_a_change_that_was_scheduled_is_shown(editor):
     start = timezone.now() + timedelta(hours=1)
     plan = proposals.propose({"LIMIT": 30}, apply_at=start, expires_at=start + timedelta(hours=1))
-    proposals.submit(FireSchedule.of(plan.index, start.timestamp()))
+    delivery.submit(FireSchedule.of(plan.index, start.timestamp()))
     cancel_schedule(records.scheduled()[0].schedule_id)
     assert "Cancelled the end of a temporary change: LIMIT stays 30" in editor.text(HISTORY)
 

@@ -13,7 +13,8 @@ from raft_config import Setting, config, history
 from raft_config.exceptions import UnavailableError
 from raft_config.proposals import cancel_schedule
 from raft_config.writing import proposals
-from raft_config.writing.plan import plan_restore, plan_revert
+from raft_config.writing.plan import ChangePlan
+from raft_config.writing.reverts import plan_restore, plan_revert
 
 from .conftest import HISTORY, LIMIT, LIST, SCHEDULES, text_of
 
@@ -77,14 +78,14 @@ def test_the_longer_sale_can_go_on_afterwards(editor, first, second):
 
 def test_a_continuation_that_fails_is_reported(editor, monkeypatch):
     plan(20, 1, 9)
-    page, make = review(editor, 50, 2, 3), proposals.make
+    page, make = review(editor, 50, 2, 3), ChangePlan.make
 
     def fail_later(change, author):
         if change.texts:
             raise UnavailableError("No quorum.")
         return make(change, author)
 
-    monkeypatch.setattr(proposals, "make", fail_later)
+    monkeypatch.setattr(ChangePlan, "make", fail_later)
     saved = editor.send_again(page, _offer=offers(page)["Save, and let 20 go on afterwards"])
 
     assert "may not go on afterwards: No quorum." in text_of(saved)

@@ -15,7 +15,7 @@ from raft_config.models import ScheduledChange
 from raft_config.node.node import get_node
 from raft_config.proposals import cancel_schedule
 from raft_config.storage.journal_tables import Measured
-from raft_config.writing import proposals
+from raft_config.writing import delivery, proposals
 
 from ..support.html_forms import read_form
 from .conftest import LIMIT, LIST, ORDERS, SCHEDULES, SETTINGS, TIME, moment, text_of
@@ -158,7 +158,7 @@ def test_cancel_without_a_quorum_says_so(editor, plan, monkeypatch):
     def fail(*_, **__):
         raise NotLeaderError(None, 3)
 
-    monkeypatch.setattr(proposals, "submit", fail)
+    monkeypatch.setattr(delivery, "submit", fail)
     page = editor.send(cancel(schedule_id), status=503, comment="kept")
     assert "No leader is known" in text_of(page)
     assert read_form(page.content.decode())["comment"] == "kept"
@@ -173,8 +173,8 @@ def test_cancel_whose_answer_was_lost_is_reported_as_done_when_it_is_sent_again(
         really_cancel(command, *arguments)
         raise OutcomeUnknownError(command.request_id)
 
-    really_cancel = proposals.submit
-    monkeypatch.setattr(proposals, "submit", lose)
+    really_cancel = delivery.submit
+    monkeypatch.setattr(delivery, "submit", lose)
     page = editor.send(cancel(schedule_id), status=503)
     assert "Cancelled the scheduled change." in text_of(editor.send_again(page))
     assert history.scheduled() == []

@@ -30,7 +30,7 @@ from raft_config.exceptions import (
     UnsupportedCommandError,
 )
 from raft_config.live import config
-from raft_config.writing import proposals
+from raft_config.writing.plan import ChangePlan
 
 from .conftest import SECRET, problem
 
@@ -45,7 +45,7 @@ def failing(monkeypatch):
         def propose(*_, **__):
             raise error
 
-        monkeypatch.setattr(proposals, "make", propose)
+        monkeypatch.setattr(ChangePlan, "make", propose)
 
     return fail
 
@@ -116,17 +116,17 @@ def test_node_that_is_cut_off_reads_what_it_has_and_changes_nothing(api, site):
 
 
 def test_unknown_outcome_names_the_request_to_retry_and_the_retry_has_one_effect(api, monkeypatch):
-    make = proposals.make
+    make = ChangePlan.make
 
     def times_out(plan, author):
         make(plan, author)
         raise OutcomeUnknownError(author.request_id)
 
-    monkeypatch.setattr(proposals, "make", times_out)
+    monkeypatch.setattr(ChangePlan, "make", times_out)
     data = problem(api.patch("", {**BODY, "request_id": "r1"}), 504, "outcome_unknown")
     assert data["request_id"] == "r1"
     assert "same request id" in data["detail"]
-    monkeypatch.setattr(proposals, "make", make)
+    monkeypatch.setattr(ChangePlan, "make", make)
     index = config.meta.index
     again = api.patch("", {**BODY, "request_id": data["request_id"]})
     assert again.status_code == 200

@@ -163,7 +163,7 @@ OTHERS = {
 }
 
 BEHIND_THE_GATE = {
-    "writing/proposals.py": "the gate itself, and the parts of a change that has passed it",
+    "writing/delivery.py": "the gate itself, and the parts of a change that has passed it",
     "writing/leader_client.py": "what `send` calls",
     "approvals/requests.py": "the answer to a request",
     "notify/positions.py": "how far the notifications were sent",
@@ -240,7 +240,7 @@ def test_no_other_kind_of_command_reaches_a_guarded_setting(site):
 
 
 def test_only_known_modules_write_behind_the_gate():
-    way = r"proposals\.send\b|proposals import (\([^)]*|.*)\bsend\b"
+    way = r"delivery\.send\b|delivery import (\([^)]*|.*)\bsend\b"
     way += r"|store_at_leader|node\)?(\(\))?\.(store|propose)\("
     package = Path(raft_config.__file__).parent
     found = {

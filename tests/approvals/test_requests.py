@@ -29,8 +29,7 @@ from raft_config.models import Change, LogEntry, ScheduledChange
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
 from raft_config.testing import override_config
-from raft_config.writing import files, gate
-from raft_config.writing import proposals as live_proposals
+from raft_config.writing import delivery, files, gate
 from raft_config.writing.authors import is_author
 
 from ..cli.conftest import run
@@ -147,18 +146,18 @@ def test_request_needs_a_known_author_and_a_reason_and_is_filed_once(deploy):
 
 @pytest.mark.parametrize("first", ["approval", "change"])
 def test_log_decides_what_happens_between_the_check_and_the_approval(bob, monkeypatch, first):
-    number, send = ask(PRICE=12, LIMIT=6), live_proposals.send
+    number, send = ask(PRICE=12, LIMIT=6), delivery.send
     person("cleo", "approve_storedvalue")
 
     def overtaken(command, timeout_seconds=None):
-        monkeypatch.setattr(live_proposals, "send", send)
+        monkeypatch.setattr(delivery, "send", send)
         if first == "approval":
             approvals.approve(number, user="cleo")
         else:
             config.set("LIMIT", 7, user="cleo")
         return send(command, timeout_seconds)
 
-    monkeypatch.setattr(live_proposals, "send", overtaken)
+    monkeypatch.setattr(delivery, "send", overtaken)
     with pytest.raises(StaleRequestError, match="by cleo"):
         approvals.approve(number, user=bob)
     assert len(history.changes(names=["PRICE"])) == (first == "approval")

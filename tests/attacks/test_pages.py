@@ -12,7 +12,7 @@ from raft_config import config, history
 from raft_config.models import Member
 from raft_config.node.journal import Journal
 from raft_config.state_machine import Command, Note
-from raft_config.writing import proposals
+from raft_config.writing import delivery
 
 from .conftest import addresses
 
@@ -25,10 +25,8 @@ ADMIN = "/admin/raft_config/"
 @pytest.fixture
 def marked(site):
     """Markup in every text that may be stored, also by a member that does not ask the schema."""
-    index = proposals.submit(
-        Command("1", {"BANNER": TEXT, "SENDER": TEXT, MARKUP: TEXT}, note=NOTE)
-    )
-    proposals.submit(Command(MARKUP, {"BANNER": TEXT, MARKUP: TEXT}, note=NOTE, apply_at=4e9))
+    index = delivery.submit(Command("1", {"BANNER": TEXT, "SENDER": TEXT, MARKUP: TEXT}, note=NOTE))
+    delivery.submit(Command(MARKUP, {"BANNER": TEXT, MARKUP: TEXT}, note=NOTE, apply_at=4e9))
     Member.objects.update(address=MARKUP)
     Journal("default").note(MARKUP, subject=MARKUP, detail=MARKUP, user=MARKUP)
     return index.index

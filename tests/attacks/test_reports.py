@@ -10,7 +10,7 @@ import pytest
 from django.core import mail
 from django.utils.log import AdminEmailHandler
 
-from raft_config.writing import command_builder, proposals
+from raft_config.writing import command_builder, delivery
 
 from ..support.html_forms import read_form
 from .conftest import WORD
@@ -45,7 +45,7 @@ def broken(request, site, monkeypatch):
         raise RuntimeError("a bug")
 
     places = (
-        (proposals, "submit"),
+        (delivery, "submit"),
         (command_builder, "_sealed"),
         (command_builder, "clean_together"),
     )

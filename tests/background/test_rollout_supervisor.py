@@ -19,7 +19,7 @@ from raft_config.exceptions import UnavailableError, UnsupportedCommandError
 from raft_config.rollouts import progress
 from raft_config.schema import Setting
 from raft_config.storage.buckets import Tally
-from raft_config.writing import proposals
+from raft_config.writing import delivery
 
 from ..support import peers as fakes
 from ..support.peers import elect
@@ -164,7 +164,7 @@ def test_take_back_that_fails_is_a_finding_and_is_tried_until_it_succeeds(sends,
     supervisor = Supervisor()
     sends("b", **broken(*range(9)))
     with monkeypatch.context() as patch:
-        patch.setattr(proposals, "send", refuse)
+        patch.setattr(delivery, "send", refuse)
         supervisor.look()
     assert "There is no majority." in findings()["rollout-not-taken-back"]
     sends("b", **HEALTHY)

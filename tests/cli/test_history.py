@@ -10,7 +10,6 @@ from django.utils import timezone
 
 from raft_config import config, history
 from raft_config.schema import Setting
-from raft_config.writing import proposals
 from raft_config.writing.command_builder import Author
 from raft_config.writing.plan import ChangePlan
 
@@ -303,13 +302,13 @@ def test_stubs_are_python_that_names_every_setting_and_its_type(tmp_path):
 @pytest.fixture
 def overtaken(monkeypatch):
     """Somebody changes MAX_ITEMS after a command has looked, and before it proposes."""
-    real = proposals.make
+    real = ChangePlan.make
 
     def late(*arguments, **options):
         real(ChangePlan({"MAX_ITEMS": 77}), Author())
         return real(*arguments, **options)
 
-    return lambda: monkeypatch.setattr(proposals, "make", late)
+    return lambda: monkeypatch.setattr(ChangePlan, "make", late)
 
 
 @pytest.mark.parametrize("action", ["revert", "restore", "import"])

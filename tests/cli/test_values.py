@@ -21,7 +21,7 @@ from raft_config.exceptions import (
     UnavailableError,
 )
 from raft_config.schema import Setting
-from raft_config.writing import proposals
+from raft_config.writing.plan import ChangePlan
 
 from .conftest import SETTINGS, run
 
@@ -260,7 +260,7 @@ def test_exit_code_tells_what_became_of_a_change_and_the_message_what_to_do(
     def refuse(*_, **__):
         raise error
 
-    monkeypatch.setattr(proposals, "make", refuse)
+    monkeypatch.setattr(ChangePlan, "make", refuse)
     ended = run("set", "MAX_ITEMS=30")
     assert (ended.code, ended.error) == (code, str(error))
 
@@ -269,7 +269,7 @@ def test_interrupted_command_exits_as_a_shell_expects(monkeypatch):
     def interrupt(*_, **__):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(proposals, "make", interrupt)
+    monkeypatch.setattr(ChangePlan, "make", interrupt)
     assert run("set", "MAX_ITEMS=30").code == 130
 
 

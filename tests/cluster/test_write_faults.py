@@ -14,7 +14,7 @@ from raft_config.cluster import describe
 from raft_config.cluster.report.findings import DATABASE_FAULTS
 from raft_config.state_machine import Command
 from raft_config.storage.write_faults import WriteFault, fault_of
-from raft_config.writing.proposals import read_index, submit
+from raft_config.writing.delivery import read_index, submit
 
 from ..cli.conftest import run
 from ..storage.helpers import IS_POSTGRESQL, IS_SQLITE

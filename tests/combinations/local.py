@@ -13,6 +13,7 @@ from django.db import connection
 from django.test import override_settings
 
 from raft_config import approvals, history
+from raft_config.approvals.requested_change import plan_request
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.history.states import current_states
 from raft_config.live.cache import latest
@@ -67,7 +68,7 @@ class LocalNode:
         self.__getattr__("move_rollout")(door, name, action)
 
     def review(self, number):
-        schedule_changes.plan_request(approvals.find_request(number)).effects()
+        plan_request(approvals.find_request(number)).effects()
 
     def close(self):
         self._stack.close()

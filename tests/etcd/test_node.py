@@ -21,7 +21,7 @@ from raft_config.node.etcd.client import EtcdClient
 from raft_config.node.etcd.log import EtcdLog
 from raft_config.node.node import get_node
 from raft_config.tasks import leader_only
-from raft_config.writing import proposals
+from raft_config.writing import delivery
 from tests.support.peers import eventually, put
 
 from .conftest import settings_for
@@ -332,7 +332,7 @@ def test_task_for_the_leader_only_runs_where_the_lease_is_held(etcd_node):
 
 
 def test_change_without_a_driver_works(etcd_node):
-    assert proposals.read_index() == 1
+    assert delivery.read_index() == 1
     assert config.set("LIMIT", 20) == 2
 
 

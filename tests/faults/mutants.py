@@ -23,7 +23,7 @@ from raft_config.storage import node_row, vendors
 from raft_config.storage.database import DatabaseStorage
 from raft_config.storage.local import version_file
 from raft_config.transport.auth import Signer
-from raft_config.writing import proposals
+from raft_config.writing import delivery
 from tests.simulation.planted import Bug, planted
 
 
@@ -132,7 +132,7 @@ MUTANTS: dict[str, Mutant] = {
     "applied again after a restart": Mutant(forget_what_was_applied, "leader killed"),
     # seen by a test
     "answered before it is applied here": Mutant(
-        edit(proposals._answer_when_applied, "if not node.wait_until_applied(", "if False and ("),
+        edit(delivery._answer_when_applied, "if not node.wait_until_applied(", "if False and ("),
         test=(
             "tests/writing/test_proposals.py"
             "::test_change_that_this_node_does_not_apply_in_time_is_of_unknown_outcome"

@@ -29,9 +29,9 @@ from raft_config.schema import Setting, display_text
 from raft_config.signals import config_changed
 from raft_config.storage.local.version_file import version_file_of
 from raft_config.testing import override_config
-from raft_config.writing import proposals
+from raft_config.writing import delivery
 from raft_config.writing.command_builder import encoded
-from raft_config.writing.plan import plan_revert
+from raft_config.writing.reverts import plan_revert
 from tests.cli.conftest import run
 
 from ..support.peers import put
@@ -238,14 +238,14 @@ def test_new_value_for_everybody_leaves_the_conditions():
 @pytest.mark.usefixtures("site")
 def test_new_value_leaves_also_conditions_that_somebody_sets_at_that_moment(monkeypatch):
     config.BANNER = Conditional("Hello", {"country is CH": "Hoi"})
-    submit = proposals.submit
+    submit = delivery.submit
 
     def submit_late(*arguments, **options):
-        monkeypatch.setattr(proposals, "submit", submit)
+        monkeypatch.setattr(delivery, "submit", submit)
         config.BANNER = Conditional("Hello", {"country is DE": "Hallo"})
         return submit(*arguments, **options)
 
-    monkeypatch.setattr(proposals, "submit", submit_late)
+    monkeypatch.setattr(delivery, "submit", submit_late)
     config.BANNER = "Bye"
     assert config.BANNER == "Bye"
     assert config.context(country="DE").BANNER == "Hallo"

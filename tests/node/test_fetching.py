@@ -15,7 +15,7 @@ from raft_config.node.fetching import PATIENCE_SECONDS, Fetcher
 from raft_config.state_machine import decode_command
 from raft_config.transport import wire
 from raft_config.transport.calls import Fetched
-from raft_config.writing import proposals
+from raft_config.writing import delivery
 
 from ..support.peers import (
     GENERATION,
@@ -66,21 +66,21 @@ def node(one_of_three):
 
 def test_follower_fetches_its_entry_acknowledges_it_and_applies_it(node):
     leader = Leader(node)
-    assert proposals.submit(COMMAND, 20).index == leader.commit == node.state.last_applied == 2
+    assert delivery.submit(COMMAND, 20).index == leader.commit == node.state.last_applied == 2
     assert leader.proposals == [{"is_brief": True}]
 
 
 def test_linearizable_read_fetches_what_it_waits_for(node):
     Leader(node).propose([put("NAME", "1")])
     node.transport.answers["read_index"] = lambda: {"index": 2}
-    proposals.catch_up(20)
+    delivery.catch_up(20)
     assert node.state.last_applied == 2
 
 
 def test_leader_of_an_earlier_release_is_asked_nothing_new(node):
     leader = Leader(node, version=FETCH_VERSION - 1)
     with pytest.raises(OutcomeUnknownError):
-        proposals.submit(COMMAND, 0.3)
+        delivery.submit(COMMAND, 0.3)
     assert leader.proposals[0] == {}
     assert "fetch" not in [name for _, _, name, _ in node.transport.calls]
 
@@ -91,7 +91,7 @@ def test_database_that_may_be_a_clone_acknowledges_nothing(node):
     node.copies.confirm_move()
     other_process = adopt(make_node(node.transport))
     with pytest.raises(OutcomeUnknownError):
-        proposals.submit(COMMAND, 0.3)
+        delivery.submit(COMMAND, 0.3)
     other_process.close()
     assert (len(leader.log), leader.commit, node.state.last_log_index) == (2, 1, 1)
 
@@ -157,7 +157,7 @@ def test_entry_that_another_leader_has_replaced_is_proposed_again(node):
         return {"index": 3, "term": 2, "generation": GENERATION}
 
     node.transport.answers |= {"propose": replaced, "fetch": lambda **_: {"message": ""}}
-    assert proposals.submit(COMMAND, 20).index == 3
+    assert delivery.submit(COMMAND, 20).index == 3
     assert node.storage.values().keys() == {"NAME", "OTHER"}
 
 
@@ -206,6 +206,6 @@ def test_follower_that_has_missed_the_heartbeats_finds_the_leader(node):
     node.tick()
     assert node.state.leader_id is None
     try:
-        assert proposals.submit(COMMAND, 20).index == leader.commit == 2
+        assert delivery.submit(COMMAND, 20).index == leader.commit == 2
     finally:
         node.transport.answering.set()

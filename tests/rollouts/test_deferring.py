@@ -12,7 +12,7 @@ from raft_config.live.rollout import Rollout, Step
 from raft_config.rollouts.shares import steps_that_need_evidence
 from raft_config.schema import Setting
 from raft_config.state_machine import Command
-from raft_config.writing import proposals
+from raft_config.writing import delivery
 from tests.cli.conftest import run
 
 from ..support.rollouts import Supervisor, visit
@@ -78,7 +78,7 @@ def test_rollout_that_release_0_1_0_has_stored_keeps_its_rule(supervisor):
     stored = json.loads(latest().stored_value("CART").text)
     fields = ("id", "value", "before", "steps", "step", "is_paused", "has_guard", "min_requests")
     stored["rollout"] = {name: stored["rollout"][name] for name in fields}
-    proposals.send(Command("earlier", {"CART": json.dumps(stored, separators=(",", ":"))}))
+    delivery.send(Command("earlier", {"CART": json.dumps(stored, separators=(",", ":"))}))
     rollouts.pause("CART")
     rollouts.unpause("CART")
     visit("CART", range(20))

@@ -27,7 +27,7 @@ from raft_config.rollouts import changes
 from raft_config.schema import Setting
 from raft_config.state_machine import ROLLOUTS, FireSchedule
 from raft_config.storage.queries import poll_node
-from raft_config.writing import proposals
+from raft_config.writing import delivery
 from tests.cli.conftest import run
 
 from ..support.rollouts import Supervisor, visit
@@ -203,7 +203,7 @@ def test_change_by_a_person_ends_it_also_if_a_step_is_on_its_way(supervisor, cap
     config.LIMIT = 15
     assert "This change ends the roll-out of LIMIT, and its guard." in caplog.text
     with pytest.raises(ConflictError):
-        proposals.send(step)
+        delivery.send(step)
     assert not supervisor.look(HOUR)
     assert (config.LIMIT, conditions("LIMIT")) == (15, [("staff", 50)])
     assert rollouts.status("LIMIT").state == "ended"
@@ -223,14 +223,14 @@ def test_two_who_ask_for_the_next_step_and_a_retry_take_one():
 
 def test_take_back_succeeds_although_a_step_overtakes_it(monkeypatch):
     rollouts.start("CHECKOUT", True, STEPS)
-    send = proposals.send
+    send = delivery.send
 
     def overtaken(command, *more):
-        monkeypatch.setattr(proposals, "send", send)
+        monkeypatch.setattr(delivery, "send", send)
         rollouts.next_step("CHECKOUT")
         return send(command, *more)
 
-    monkeypatch.setattr(proposals, "send", overtaken)
+    monkeypatch.setattr(delivery, "send", overtaken)
     rollouts.take_back("CHECKOUT")
     assert [text for _origin, text in comments()[1:]] == ["Step 2 of 3: 10 %.", "Taken back."]
 
@@ -241,7 +241,7 @@ def test_switching_off_holds_it_even_against_a_last_step_that_is_on_its_way(supe
     step = changes.command_for(rollouts.status("LIMIT"), changes.NEXT, changes.Author())
     config.switch_off("LIMIT")
     with pytest.raises(ConflictError):
-        proposals.send(step)
+        delivery.send(step)
     with pytest.raises(InvalidCommandError, match="held while the setting is switched off"):
         rollouts.next_step("LIMIT")
     assert supervisor.look(HOUR)
@@ -310,7 +310,7 @@ def test_it_comes_back_after_a_temporary_change(supervisor):
     config.set("LIMIT", Conditional(1), expires_at=timezone.now() + timedelta(minutes=5))
     assert supervisor.look()
     assert rollouts.under_way() == []
-    proposals.send(FireSchedule.of(records.scheduled()[0].schedule_id, time.time()))
+    delivery.send(FireSchedule.of(records.scheduled()[0].schedule_id, time.time()))
     assert str(rollouts.status("LIMIT")) == "Running. Step 1 of 1: 50 %."
 
 

@@ -23,7 +23,7 @@ from raft_config.state_machine import (
 )
 from raft_config.storage import check_command
 from raft_config.storage.machines.callbacks import wait_for_callbacks
-from raft_config.writing.proposals import submit
+from raft_config.writing.delivery import submit
 
 from ..cli.conftest import run
 

@@ -32,7 +32,7 @@ from raft_config.node.node import get_node
 from raft_config.proposals import cancel_schedule
 from raft_config.schema import Setting
 from raft_config.testing import override_config
-from raft_config.writing import proposals
+from raft_config.writing import delivery
 
 from ..support.peers import eventually
 
@@ -370,7 +370,7 @@ def test_linearizable_read_loads_values_at_once_after_a_failure(monkeypatch):
     "read",
     [
         lambda: config.read("LIMIT", consistency="linearizable"),
-        lambda: proposals.read_latest("LIMIT"),
+        lambda: delivery.read_latest("LIMIT"),
         lambda: wait_until_fresh({"consistency": "linearizable"}),
     ],
     ids=["python", "compare", "api"],

@@ -21,7 +21,8 @@ from raft_config.rollouts.changes import plan_action, plan_rollout
 from raft_config.schema import Setting
 from raft_config.state_machine import Command, Note, Origin
 from raft_config.writing.large_changes import NEVER
-from raft_config.writing.plan import ChangePlan, plan_restore, plan_revert, plan_switch
+from raft_config.writing.plan import ChangePlan, plan_switch
+from raft_config.writing.reverts import plan_restore, plan_revert
 from raft_config.writing.schedule_changes import plan_cancel
 from tests.cli.conftest import run
 

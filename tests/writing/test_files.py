@@ -26,7 +26,7 @@ from raft_config.schema import Setting
 from raft_config.schema.files import StoredFile, _given
 from raft_config.schema.pictures import is_whole_picture
 from raft_config.storage.machines.file_contents import FileContents
-from raft_config.writing import proposals
+from raft_config.writing import delivery
 
 PNG = b64decode(
     "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg=="
@@ -340,12 +340,12 @@ def test_json_of_a_file_can_be_sent_back():
 
 
 def test_retry_with_the_id_of_an_unanswered_upload_sets_the_file(monkeypatch):
-    def lose_answer(node, command, deadline, store=proposals.store_at_leader):
+    def lose_answer(node, command, deadline, store=delivery.store_at_leader):
         store(node, command, deadline)
         raise OutcomeUnknownError(command.request_id)
 
     with monkeypatch.context() as patch:
-        patch.setattr(proposals, "store_at_leader", lose_answer)
+        patch.setattr(delivery, "store_at_leader", lose_answer)
         with pytest.raises(OutcomeUnknownError) as raised:
             config.set("LOGO", ContentFile(PNG, name="logo.png"))
     config.set("LOGO", ContentFile(PNG, name="logo.png"), request_id=raised.value.request_id)

@@ -17,7 +17,7 @@ from raft_config.node.node import get_node
 from raft_config.schema import Setting
 from raft_config.state_machine import CombineParts, Command, decode_command, encode_command
 from raft_config.state_machine.packing import PACKED_VERSION
-from raft_config.writing import large_changes, proposals
+from raft_config.writing import delivery, large_changes
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -62,7 +62,7 @@ def test_retry_of_a_large_change_has_one_effect():
 
 
 def test_without_an_answer_to_a_part_it_is_certain_that_nothing_was_changed(monkeypatch):
-    submit = proposals.send
+    submit = delivery.send
 
     def lose(command, timeout_seconds=None):
         answer = submit(command, timeout_seconds)
@@ -70,24 +70,24 @@ def test_without_an_answer_to_a_part_it_is_certain_that_nothing_was_changed(monk
             raise OutcomeUnknownError(command.request_id)
         return answer
 
-    monkeypatch.setattr(proposals, "send", lose)
-    with pytest.raises(proposals.UnavailableError, match="Nothing was changed"):
+    monkeypatch.setattr(delivery, "send", lose)
+    with pytest.raises(delivery.UnavailableError, match="Nothing was changed"):
         config.update(TEXTS)
     assert [config[name] for name in TEXTS] == ["", "", ""]
 
 
 def test_without_an_answer_to_the_last_entry_the_same_request_finishes_it(monkeypatch):
-    submit = proposals.send
+    submit = delivery.send
 
     def lose(command, timeout_seconds=None):
         if isinstance(command, CombineParts):
             raise OutcomeUnknownError(command.request_id)
         return submit(command, timeout_seconds)
 
-    monkeypatch.setattr(proposals, "send", lose)
+    monkeypatch.setattr(delivery, "send", lose)
     with pytest.raises(OutcomeUnknownError, match="once"):
         config.update(TEXTS, request_id="once")
-    monkeypatch.setattr(proposals, "send", submit)
+    monkeypatch.setattr(delivery, "send", submit)
     monkeypatch.setattr(large_changes, "PART_SECONDS", -1)  # those of the first are old by now
     config.update(TEXTS, request_id="once")
     assert {name: config[name] for name in TEXTS} == TEXTS

@@ -31,7 +31,7 @@ from raft_config.exceptions import (
 )
 from raft_config.schema import Setting, declared
 from raft_config.state_machine import decode_command
-from raft_config.writing import leader_client, proposals
+from raft_config.writing import delivery, leader_client, proposals
 
 from ..storage.helpers import open_result
 from ..support.peers import (
@@ -167,12 +167,12 @@ def test_committed_change_succeeds_where_the_leaders_answer_is_not_taken_in(
 def test_follower_asks_the_leader_for_a_linearizable_read(node):
     follow(node)
     node.transport.answers["read_index"] = lambda: {"index": 7}
-    assert proposals.read_index() == 7
+    assert delivery.read_index() == 7
 
 
 def test_leader_proves_its_own_linearizable_read(node):
     elect(node)
-    assert proposals.read_index() == node.state.last_log_index
+    assert delivery.read_index() == node.state.last_log_index
 
 
 def test_read_of_the_latest_value_waits_until_it_is_applied_here(node):
@@ -180,15 +180,15 @@ def test_read_of_the_latest_value_waits_until_it_is_applied_here(node):
     Leader(node)
     node.transport.answers["read_index"] = lambda: {"index": LAST + 1}
     proposals.propose({"LIMIT": 20})
-    assert proposals.read_latest("LIMIT") == (20, LAST + 1)
-    assert proposals.read_latest("NAME") == ("", 0)
+    assert delivery.read_latest("LIMIT") == (20, LAST + 1)
+    assert delivery.read_latest("NAME") == ("", 0)
 
 
 def test_read_on_a_node_that_lags_is_unavailable(node):
     follow(node)
     node.transport.answers["read_index"] = lambda: {"index": 99}
     with pytest.raises(UnavailableError, match="lags behind"):
-        proposals.read_latest("LIMIT", timeout_seconds=0.05)
+        delivery.read_latest("LIMIT", timeout_seconds=0.05)
 
 
 # -- how often
@@ -304,14 +304,14 @@ def test_read_whose_outcome_is_unknown_stored_nothing_and_says_what_failed(node)
     follow(node)
     node.transport.answers["read_index"] = refuse(PeerUnavailableError("broke off"))
     with pytest.raises(PeerUnavailableError, match="broke off"):
-        proposals.read_index(timeout_seconds=0.05)
+        delivery.read_index(timeout_seconds=0.05)
 
 
 @pytest.mark.parametrize(
     "ask",
     [
         lambda: proposals.propose({"LIMIT": 20}, timeout_seconds=0),
-        lambda: proposals.read_latest("LIMIT", timeout_seconds=0),
+        lambda: delivery.read_latest("LIMIT", timeout_seconds=0),
     ],
     ids=["write", "read"],
 )
@@ -388,13 +388,13 @@ def test_change_during_which_the_database_fails_may_be_stored(node, monkeypatch)
         raise InterfaceError("the connection is closed")
 
     monkeypatch.setattr(node, "wait_until_applied", fail)
-    monkeypatch.setattr(proposals, "store_at_leader", lambda *_: LAST)
+    monkeypatch.setattr(delivery, "store_at_leader", lambda *_: LAST)
     with pytest.raises(OutcomeUnknownError) as raised:
         proposals.propose({"LIMIT": 20}, request_id="again")
     assert raised.value.request_id == "again"
 
 
-@pytest.mark.parametrize("ask", [proposals.read_index, partial(proposals.propose, {"LIMIT": 20})])
+@pytest.mark.parametrize("ask", [delivery.read_index, partial(proposals.propose, {"LIMIT": 20})])
 def test_removed_node_says_so_until_it_has_followed_a_leader_again(node, ask):
     node.journal.note_effect(Removed(by="b"), "a", 1)
     with pytest.raises(NotLeaderError, match="This node was removed"):

@@ -24,7 +24,8 @@ from ...permissions import visible_names
 from ...schema.strict_json import MAX_INTEGER
 from ...storage import stored_version
 from ...writing import gate
-from ...writing.plan import ChangePlan, plan_restore, plan_revert
+from ...writing.plan import ChangePlan
+from ...writing.reverts import plan_restore, plan_revert
 from ...writing.schedule_changes import plan_cancel
 from ..base import PageAdmin
 from ..changes import ChangeRow, author_of, made_rows, named, planning_rows, request_rows, step_of

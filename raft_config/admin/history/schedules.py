@@ -19,7 +19,7 @@ from ...history.states import current_states
 from ...history.timeline_text import gaps_in_words
 from ...node.node import get_node
 from ...state_machine import Scheduled
-from ...writing import proposals
+from ...writing import delivery
 from ...writing.consequences import ConsequenceKind
 from ...writing.schedule_changes import Cancellation, find_scheduled, is_end, plan_end
 from ..base import PageAdmin
@@ -69,7 +69,7 @@ class ScheduledPages(PageAdmin):
     def cancel(self, request: HttpRequest, schedule_id: int) -> HttpResponseBase:
         """Cancel a change after a confirmation; or its end, which keeps the value for good."""
         form = CommentForm(request.POST or None)
-        if form.is_valid() and proposals.earlier_answer(form.request_id("cancel", schedule_id)):
+        if form.is_valid() and delivery.earlier_answer(form.request_id("cancel", schedule_id)):
             # A retry that had worked.
             messages.success(request, _("Cancelled the scheduled change."))
             return HttpResponseRedirect(self.url("changelist"))

@@ -27,7 +27,7 @@ from ...live.cache import latest
 from ...live.setting_state import before_and_after, state_in
 from ...schema import Conditional, Setting
 from ...schema.files import StoredFile
-from ...writing import proposals
+from ...writing import delivery
 from ...writing.differences import text_to_show
 from ...writing.files import store_contents
 from ...writing.plan import ChangePlan
@@ -133,7 +133,7 @@ class Editor(SavingView):
             self.editable[str(form[key].label)].encode(upload) for key, upload in files.items()
         ]
         try:
-            store_contents(texts, proposals.submit)
+            store_contents(texts, delivery.submit)
         except RaftConfigError as error:
             files = {key: form[key].initial for key in files}
             problem = lost_files(problem_of(error))
@@ -161,7 +161,7 @@ class Editor(SavingView):
         overtaken = form.overtaken(preview.plan.names)
         # If this very change was applied, but its answer was lost, saving again only repeats it.
         offers, chosen = offers_for(preview), self.request.POST.get(CHOSEN_OFFER)
-        is_retry = (overtaken or offers) and proposals.earlier_answer(form.plan_id())
+        is_retry = (overtaken or offers) and delivery.earlier_answer(form.plan_id())
         is_reviewed = self._is_reviewed(preview, has_offers=bool(offers))
         if not chosen and (is_retry or is_reviewed):
             return self.save_plan(preview, form.plan_id(), self._effect(preview))

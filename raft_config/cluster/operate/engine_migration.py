@@ -31,7 +31,7 @@ from ...process.refresher import refresher_of
 from ...state_machine import SEAL, Command, Note, digest_of, dump_snapshot, load_snapshot
 from ...storage import stored_settings
 from ...storage.rebuild import begin_from_backup
-from ...writing.proposals import catch_up, submit
+from ...writing.delivery import catch_up, submit
 
 MoveStep = Literal["move", "follow", "bring back", "done"]
 
@@ -126,7 +126,7 @@ def _why_not_follow(node: Node, page: LogPage) -> str:
 def move_to_etcd(node: Node, plan: MovePlan, *, user: str = "") -> MigrationResult:
     """Do what the plan says. It can be repeated until it succeeds.
 
-    Raises the errors of `proposals.submit` and of `etcd.client.EtcdClient.request`.
+    Raises the errors of `delivery.submit` and of `etcd.client.EtcdClient.request`.
     """
     if plan.step == "done":
         return local_result(node)

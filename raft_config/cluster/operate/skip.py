@@ -18,7 +18,7 @@ from ...node.reachability import SKIP_SECONDS
 from ...state_machine import SKIPPED, MachineCommand, SkipCommand, decode_command
 from ...storage.machines.commands import shortened
 from ...writing.command_builder import note_of
-from ...writing.proposals import submit
+from ...writing.delivery import submit
 from ..report.facts import Facts
 from ..report.survey import ask_all
 

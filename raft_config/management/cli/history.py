@@ -14,7 +14,8 @@ from ...cluster.report.status import is_single_site
 from ...exceptions import noop
 from ...history.records import Change
 from ...writing.differences import Difference
-from ...writing.plan import ChangePlan, plan_restore
+from ...writing.plan import ChangePlan
+from ...writing.reverts import plan_restore
 from ...writing.schedule_changes import Cancellation, plan_undo
 from .command import Subcommand, require_setting
 from .diffs import difference_lines, pair_data

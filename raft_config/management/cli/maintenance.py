@@ -15,9 +15,9 @@ from ...exceptions import noop
 from ...schema import declared, stubs
 from ...state_machine import Origin, Rewrite
 from ...writing.command_builder import note_of
+from ...writing.delivery import submit
 from ...writing.large_changes import rewrites_of
 from ...writing.maintenance import Stale, find_reencryption, find_stale, history_with_older_keys
-from ...writing.proposals import submit
 from .command import Subcommand
 from .diffs import text_line
 from .files import write_text

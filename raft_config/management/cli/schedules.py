@@ -16,7 +16,7 @@ from ...history.states import current_states
 from ...history.timeline_text import timeline_data, timeline_in_words
 from ...node.node import get_node
 from ...state_machine import Scheduled, TemporaryEnd, read_scheduled
-from ...writing.proposals import earlier_answer
+from ...writing.delivery import earlier_answer
 from ...writing.schedule_changes import Cancellation, plan_cancel, plan_edit, plan_end, plan_keep
 from .command import Subcommand, require_setting
 from .diffs import text_data, text_line

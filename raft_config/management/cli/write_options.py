@@ -17,8 +17,8 @@ from django.utils.translation import gettext as _
 
 from ...state_machine import Origin
 from ...writing.consequences import ConsequenceKind
+from ...writing.delivery import earlier_answer
 from ...writing.plan import ChangePlan
-from ...writing.proposals import earlier_answer
 from ...writing.schedule_changes import Cancellation
 from .diffs import difference_data, difference_lines, skipped_lines
 from .terminal import Exit, Terminal, json_option, one_line

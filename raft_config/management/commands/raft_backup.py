@@ -13,7 +13,7 @@ from ...cluster.operate.backup import encode_backup, take_backup
 from ...conf.translation import localized_message
 from ...exceptions import NotLeaderError, PeerError, UnavailableError, noop
 from ...node.node import get_node
-from ...writing.proposals import catch_up
+from ...writing.delivery import catch_up
 from ..cli.command import TerminalCommand
 from ..cli.files import write_new
 from ..cli.terminal import Exit, Terminal

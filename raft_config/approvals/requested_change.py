@@ -1,0 +1,72 @@
+"""The plan that an approval of a request would carry out."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection
+from dataclasses import dataclass, replace
+from typing import Any
+
+from ..conf.translation import localized_message
+from ..exceptions import InvalidCommandError, noop
+from ..live.setting_state import state_in
+from ..live.tracebacks import hides_secrets
+from ..live.visitors import check_attributes
+from ..node.node import get_node
+from ..schema import SchemaError
+from ..state_machine import CancelSchedule, ChangeRequest
+from ..writing.command_builder import (
+    changeable_setting,
+    encoded,
+    period,
+)
+from ..writing.encryption_keys import require_known_keys
+from ..writing.plan import ChangePlan, Encoded
+from ..writing.schedule_changes import Cancellation, Replacement, datetime_of, plan_of_texts
+from ..writing.trial import Present
+
+
+@dataclass(frozen=True)
+class RequestedChange(Replacement):
+    """The change in a request. Its values are encoded already; `replaces` may be empty."""
+
+    @hides_secrets
+    def validate(self) -> None:
+        """The declarations, the keys or other settings may have changed since it was filed."""
+        period(self.apply_at, self.expires_at, is_retry=True)
+        self.encoded()
+        values = {name: _requested_value(name, text) for name, text in self.texts.items()}
+        check_attributes(values)
+        encoded(values, self.reset, self.switch)
+        for name, text in self.texts.items():
+            if rollout := state_in(name, text).rollout:
+                encoded({name: _requested_value(name, rollout.value)})
+        require_known_keys(get_node(), self.texts.values())
+
+    def _names_that_keep_conditions(self, _made: Encoded, present: Present) -> Collection[str]:
+        # A request does not say whether its author has typed the conditions, or has kept them.
+        return [name for name, text in self.texts.items() if present.has_conditions_of(name, text)]
+
+
+def plan_request(request: ChangeRequest) -> ChangePlan | Cancellation:
+    """What an approval of this request does now."""
+    command = request.command
+    if isinstance(command, CancelSchedule):
+        return Cancellation(command.schedule_id, request.texts)
+    # A schedule that is approved after its start begins at once.
+    start = command.apply_at if (command.apply_at or 0) > time.time() else None
+    plan = replace(
+        plan_of_texts(request.texts),
+        switch=command.switch,
+        apply_at=datetime_of(start),
+        expires_at=datetime_of(command.expires_at),
+    )
+    return RequestedChange.of(plan, command.replaces)
+
+
+def _requested_value(name: str, text: str) -> Any:
+    try:
+        return changeable_setting(name).decode_given(text)
+    except SchemaError as error:
+        problem = noop("%(name)s: the requested value %(problem)s. Request the change again.")
+        raise InvalidCommandError(problem, name=name, problem=localized_message(error)) from error

@@ -1,0 +1,243 @@
+"""Delivers a command to the leader, and waits until this node has applied it.
+
+    submit      pass the `gate`, where a change that needs an approval becomes a request
+    send        have the leader store it, here or by one signed POST (`leader_client`);
+                wait until this node has applied it; return the answer, or raise an error
+
+Linearizable reads are here too, because they wait for the leader in the same way.
+"""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+from django.core.exceptions import SynchronousOnlyOperation
+from django.db import Error as DatabaseFailure
+from django.db import connections
+from django.db.backends.base.base import BaseDatabaseWrapper
+
+from .._hooks import hook
+from ..exceptions import (
+    AwaitingApprovalError,
+    ConflictError,
+    InvalidCommandError,
+    OutcomeUnknownError,
+    UnavailableError,
+    noop,
+)
+from ..history.watcher import watcher
+from ..live.cache import latest, shows
+from ..live.pins import move_pin, written
+from ..node.node import Node, get_node
+from ..process.queries import query_in_thread
+from ..state_machine import (
+    SEAL,
+    Answer,
+    AnyCommand,
+    Bookmark,
+    Command,
+    FileRequest,
+    MachineCommand,
+    Rewrite,
+)
+from ..storage.vendors import WriteFault
+from ..storage.write_faults import advising_migrate, fault_of
+from ..transport import tracing
+from .command_builder import (
+    known_setting,
+)
+from .encryption_keys import require_known_keys
+from .gate import admitted
+from .large_changes import parts_of, submit_in_parts
+from .leader_client import MIN_ATTEMPT_SECONDS, read_index_at_leader, store_at_leader
+from .repeated_requests import equal_request
+
+logger = logging.getLogger("raft_config")
+
+_begin_notifications: Callable[[Node, float | None], None] = hook("begin_notifications")
+
+LONGEST_SECONDS = 24 * 3600.0
+"""The longest timeout, because locks and sockets accept no infinite one."""
+
+
+def submit(
+    command: AnyCommand, timeout_seconds: float | None = None, *, summary: str = ""
+) -> Answer:
+    """Send a command to the leader, and wait until it is applied here. Raises as `propose`.
+
+    `summary` is put before the comment. It does not count as the reason that a request needs.
+    """
+    sent = admitted(command, summary)
+    if not isinstance(sent, FileRequest):
+        return send(sent, timeout_seconds)
+    if equal_request(sent):
+        catch_up(timeout_seconds)  # it may have been answered on another node
+        if number := equal_request(sent):
+            raise AwaitingApprovalError(number, is_repeated=True)
+    try:
+        number = send(sent, timeout_seconds).index
+    except OutcomeUnknownError as error:
+        raise OutcomeUnknownError(command.request_id) from error
+    raise AwaitingApprovalError(number)
+
+
+def send(command: AnyCommand, timeout_seconds: float | None = None) -> Answer:
+    """Like `submit`, but skips the approval gate: for what is approved, or must never wait."""
+    node = get_node()
+    refuse_within_atomic(node)
+    if isinstance(command, Command):
+        require_known_keys(node, command.values.values())
+    elif isinstance(command, Rewrite | FileRequest):
+        require_known_keys(node, filter(None, command.texts.values()))
+    if isinstance(command, Command) and (
+        parts := parts_of(command, node.config.timing.max_command_bytes)
+    ):
+        return submit_in_parts(command, parts, partial(send, timeout_seconds=timeout_seconds))
+    watcher.listen()  # before the first change, so that its listeners are called too
+    with (
+        advising_migrate(node.config.database),
+        node.journal.timed_write(),
+        tracing.writing(node.node_id),
+        node.waiting(),
+    ):
+        node.leader_or_self()  # if the database fails here, certainly nothing is stored
+        if node.config.notify and not isinstance(command, Bookmark | MachineCommand):
+            _begin_notifications(node, timeout_seconds)
+        deadline = _deadline(node, timeout_seconds)
+        try:
+            index = store_at_leader(node, command, deadline)
+            answer = _answer_when_applied(node, command.request_id, index, deadline)
+        except DatabaseFailure as error:
+            is_readable = fault_of(error) not in (WriteFault.AWAY, WriteFault.DAMAGED)
+            if is_readable and _is_not_stored(node, command.request_id):
+                raise UnavailableError(
+                    noop(
+                        "Nothing was changed: the node's database cannot be written (%(problem)s)."
+                    ),
+                    problem=error,
+                ) from error
+            # It may be stored all the same: a database can fail after the commit.
+            logger.warning("The database failed during a change: %s", error)
+            raise OutcomeUnknownError(command.request_id) from error
+        if answer.conflicts == (SEAL,):
+            raise UnavailableError(
+                noop(
+                    "The settings are moving to another engine: nothing was changed. Try again "
+                    "once this node runs on it (manage.py raft_config move)."
+                )
+            )
+        if answer.conflicts:
+            raise ConflictError(answer.conflicts)
+        written.set(answer.index)
+        move_pin()
+        watcher.announce()
+        return answer
+
+
+def _answer_when_applied(node: Node, request_id: str, index: int, deadline: float) -> Answer:
+    """Wait until the entry at `index` is applied here, and return its answer."""
+    if not node.wait_until_applied(index, max(MIN_ATTEMPT_SECONDS, deadline - time.monotonic())):
+        raise OutcomeUnknownError(request_id)
+
+    def find() -> Answer | None:
+        return node.storage.answer(request_id, index)
+
+    # If the caller iterates over a query, SQLite shows this thread older rows.
+    return find() or query_in_thread(node.config.database, find) or Answer(index)
+
+
+def _is_not_stored(node: Node, request_id: str) -> bool:
+    """True only if this node is the sole voter, has applied its log, and lacks the request."""
+    state = node.state
+    has_applied_all = state.last_applied == state.last_log_index
+    return state.is_only_voter and has_applied_all and node.storage.answer(request_id) is None
+
+
+def earlier_answer(request_id: object) -> Answer | None:
+    """The answer to an earlier request with this id, if it took effect; None without an id.
+
+    A caller that compares values before it writes needs this in a retry: its own first attempt may
+    have changed them.
+    """
+    answer = get_node().storage.answer(str(request_id)) if request_id else None
+    return None if answer is None or answer.conflicts else answer
+
+
+def read_index(timeout_seconds: float | None = None) -> int:
+    """The index that a node has to have applied for a linearizable read that begins now.
+
+    Raises NotLeaderError, UnavailableError, PeerUnavailableError, InvalidCommandError within
+    `atomic`; every attempt is a fresh round.
+    """
+    node = get_node()
+    if connections[node.config.database].in_atomic_block:
+        raise InvalidCommandError(
+            noop(
+                "A linearizable read cannot be made within transaction.atomic(), which may keep "
+                "this node from applying what is to be read. Read before the block."
+            )
+        )
+    with advising_migrate(node.config.database):
+        return read_index_at_leader(node, _deadline(node, timeout_seconds))
+
+
+def catch_up(timeout_seconds: float | None = None) -> None:
+    """Wait until this node has applied every acknowledged change. Raises as `read_index`."""
+    node = get_node()
+    deadline = _deadline(node, timeout_seconds)
+    with node.waiting():
+        index = read_index(timeout_seconds)
+        is_applied = node.wait_until_applied(index, max(0.0, deadline - time.monotonic()))
+    if not (is_applied and shows(index)):
+        raise UnavailableError(noop("This node lags behind the leader; try again later."))
+
+
+def read_latest(name: str, timeout_seconds: float | None = None) -> tuple[Any, int]:
+    """A setting's value as of now in the whole cluster, and the index that set it (0: not set)."""
+    known_setting(name)
+    refuse_within_atomic(get_node())
+    catch_up(timeout_seconds)
+    loaded = latest()
+    return loaded.values[name], loaded.index_of(name)
+
+
+# -- what is refused before it becomes a command
+
+
+def refuse_within_atomic(node: Node) -> None:
+    connection = connections[node.config.database]
+    if connection.in_atomic_block:
+        raise InvalidCommandError(
+            noop(
+                "A setting cannot be changed within transaction.atomic(): the cluster cannot take "
+                "part in a rollback. Change it before or after the block, or in "
+                "transaction.on_commit(). With ATOMIC_REQUESTS each view is such a block, but for "
+                "@transaction.non_atomic_requests; so is each test, but for TransactionTestCase "
+                "and django_db(transaction=True)."
+            )
+        )
+    if not _has_autocommit(connection):
+        raise InvalidCommandError(
+            noop(
+                "A setting cannot be changed while autocommit is off: the cluster cannot take part "
+                "in a rollback. Switch it on first: transaction.set_autocommit(True)."
+            )
+        )
+
+
+def _has_autocommit(connection: BaseDatabaseWrapper) -> bool:
+    try:
+        return connection.get_autocommit()
+    except SynchronousOnlyOperation as error:
+        advice = "In a coroutine, await config.aset(), aupdate(), areset() or aread()."
+        raise SynchronousOnlyOperation(advice) from error
+
+
+def _deadline(node: Node, timeout_seconds: float | None) -> float:
+    """When to give up, by the monotonic clock; a timeout of 0 allows one attempt."""
+    seconds = node.config.write_timeout_seconds if timeout_seconds is None else timeout_seconds
+    return time.monotonic() + min(seconds, LONGEST_SECONDS)
