@@ -3,6 +3,7 @@
 import itertools
 import re
 import time
+from dataclasses import replace
 
 import pytest
 
@@ -213,6 +214,23 @@ def test_machines_that_have_run_alone_wait_for_the_old_server_too(sites):
         sites.run(3600, 600)
     assert all(node.state.is_alone for node in sites.running.values())
     sites.start("a")
+    await_one_cluster(sites)
+
+
+def test_old_server_whose_only_change_is_scheduled_is_the_one_to_join(sites):
+    """No server has a value yet, and the other one comes first by name."""
+    sites.replace("a")
+    for node_id in "ac":
+        sites.start(node_id, {})
+    sites.run(2.4)
+    with sites.on("c") as node:
+        node.store(replace(decode_command(put("LIMIT", REAL)), apply_at=node.clock() + 3600), 5)
+    for node_id in "abc":
+        sites.start(node_id)
+    sites.run(2.4)
+    assert len({node.state.configuration.generation for node in sites.running.values()}) == 1
+    sites.skip(3600)
+    sites.run(4)
     await_one_cluster(sites)
 
 

@@ -111,7 +111,7 @@ class Facts:
     @property
     def is_in_use(self) -> bool:
         """Whether there is something to lose in the cluster of this node."""
-        return len(self.members) > 1 or self.values_hash != 0
+        return len(self.members) > 1 or self.values_hash != 0 or not self.is_blank
 
     @property
     def hashes(self) -> dict[int, int]:
