@@ -193,10 +193,19 @@ def leader_only(function: Callable[Arguments, Returned]) -> Callable[Arguments, 
 
 
 def _common_queue(node_id: str) -> str:
-    """The queue of the running task, unless it is named after this node, such as "reports.a"."""
+    """The queue of the running task; "" for a broadcast, or this node's own such as "reports.a"."""
     request = getattr(current_task, "request", None)  # outside a worker there is no task
-    queue = (getattr(request, "delivery_info", None) or {}).get("routing_key") or ""
+    delivery = getattr(request, "delivery_info", None) or {}
+    if (exchange := delivery.get("exchange")) and _is_broadcast(current_task.app, exchange):
+        return ""
+    queue = delivery.get("routing_key") or ""
     return "" if re.search(rf"(?<![^\W_]){re.escape(node_id)}(?![^\W_])", queue) else queue
+
+
+def _is_broadcast(app: Celery, name: str) -> bool:
+    """Whether each worker gets a copy of what is sent to the exchange of this name."""
+    exchanges = (queue.exchange for queue in app.amqp.queues.values() if queue.exchange)
+    return any(exchange.name == name and exchange.type == "fanout" for exchange in exchanges)
 
 
 def _has_one_beat(app: Celery) -> bool:

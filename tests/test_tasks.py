@@ -14,6 +14,7 @@ from celery.beat import Scheduler
 from django.apps import apps
 from django.db import OperationalError, connections
 from django.test import override_settings
+from kombu.common import Broadcast
 
 from raft_config import tasks
 from raft_config.core.events import TakeSnapshot
@@ -371,13 +372,17 @@ def deliver(node, monkeypatch):
     def deliver(schedule, queue, sender):
         app = Celery("test", broker="memory://localhost", set_as_current=False)
         app.conf.beat_schedule = schedule
+        app.conf.task_queues = [Broadcast("everybody")]
+        declared = app.amqp.queues[queue]
+        with app.connection_for_read() as connection:
+            declared(connection.channel()).declare()
         task = app.task(name="nightly", shared=False)(done()[0])
         with monkeypatch.context() as patched:
             patched.setattr(tasks, "current_app", app)
             patched.setattr(tasks, "get_config", lambda: replace(node.config, node_id=sender))
             task.apply_async(("a",), {"more": 1}, queue=queue)
         with app.connection_for_read() as connection:
-            message = connection.channel().basic_get(queue, no_ack=True)
+            message = connection.channel().basic_get(declared.name, no_ack=True)
         trace = build_tracer(task.name, task, app=app, eager=True, propagate=True)
         request = {**message.headers, "delivery_info": message.delivery_info}
         return trace(request["id"], ("a",), {"more": 1}, request).retval
@@ -392,7 +397,7 @@ def test_task_that_one_beat_sends_for_all_nodes_is_done_by_a_follower_too(delive
     assert deliver(tasks.beat_schedule("a", "b", "c"), "shared", sender) == "done"
 
 
-@pytest.mark.parametrize("queue", ["raft.a", "reports_a"])
+@pytest.mark.parametrize("queue", ["raft.a", "reports_a", "everybody"])
 def test_copy_that_one_beat_sends_to_each_node_is_left_out_by_a_follower(deliver, queue):
     assert deliver(tasks.beat_schedule("a", "b", "c"), queue, "b") is None
 
