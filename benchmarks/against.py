@@ -28,7 +28,7 @@ with running(settings_module="benchmarks.beside.site_settings") as nodes:
     for _line in sys.stdin:
         leader = nodes.wait_for_leader()
         follower = min(nodes.agents.keys() - {leader})
-        print(*(nodes.cluster.node(each).site_url for each in (leader, follower)), flush=True)
+        print(*(nodes.cluster.node(node_id).site_url for node_id in (leader, follower)), flush=True)
 """
 """Runs with the code of either checkout. It answers each line with a leader and a follower."""
 

@@ -129,8 +129,8 @@ def _nobody_watches_on():
     config_changed.sender_receivers_cache.clear()
     if module := sys.modules.get("raft_config.history.watcher"):
         module.watcher.stop()
-    for each in refresher.refreshers.values():
-        each.worker.stop()
+    for running in refresher.refreshers.values():
+        running.worker.stop()
     refresher.refreshers.clear()
 
 

@@ -21,7 +21,7 @@ pytestmark = [pytest.mark.long, pytest.mark.django_db(transaction=True)]
 def changed(**values):
     """What the node exports, with other values for some gauges."""
     samples = scrape()
-    assert {f"raft_config_{each}" for each in values} <= {name for name, *_ in samples}
+    assert {f"raft_config_{name}" for name in values} <= {name for name, *_ in samples}
     return [(n, labels, values.get(n.removeprefix("raft_config_"), v)) for n, labels, v in samples]
 
 
@@ -39,7 +39,7 @@ def test_rules_are_valid_and_each_is_in_the_manual():
     (group,) = yaml.safe_load(RULES.read_text())["groups"]
     page = (RULES.parents[1] / "docs/monitoring.md").read_text()
     listed = re.findall(r"^\| `(RaftConfig\w+)`", page, re.MULTILINE)
-    assert listed == [each["alert"] for each in group["rules"]]
+    assert listed == [rule["alert"] for rule in group["rules"]]
 
 
 @pytest.mark.usefixtures("site")

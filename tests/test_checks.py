@@ -481,7 +481,7 @@ def test_sqlite_with_the_wal_reset_fault_is_named_for_a_deployment(
     settings.RAFT_CONFIG = ALONE
     monkeypatch.setattr("sqlite3.sqlite_version_info", version)
     messages = run_checks(tags=["raft_config"], databases=[], include_deployment_checks=True)
-    assert [each.id.removeprefix("raft_config.") for each in messages] == found
+    assert [message.id.removeprefix("raft_config.") for message in messages] == found
 
 
 # -- what the database itself says
@@ -520,11 +520,11 @@ def test_postgresql_is_asked_what_it_does(ids, database, monkeypatch, answers, f
     monkeypatch.setattr(live, "_fetch_value", lambda _, question: answers.get(question[5:], "on"))
     monkeypatch.setattr(node.introspection, "table_names", list)
     assert ids(live=True) == found
-    assert ids(ALONE, live=True) == [each.replace("E", "W") for each in found]
+    assert ids(ALONE, live=True) == [check_id.replace("E", "W") for check_id in found]
 
 
 MYSQL_VARIABLES = {
-    **{f"character_set_{each}": "utf8mb4" for each in ("client", "connection", "results")},
+    **{f"character_set_{scope}": "utf8mb4" for scope in ("client", "connection", "results")},
     "innodb_flush_log_at_trx_commit": "1",
     "log_bin": "OFF",
     "sql_log_bin": "ON",
@@ -550,13 +550,13 @@ def test_mysql_is_asked_what_it_does(ids, monkeypatch, answers, found):
     monkeypatch.setattr(connections["node"], "vendor", "mysql")
     monkeypatch.setattr(live, "select", lambda *_: (MYSQL_VARIABLES | answers).items())
     assert ids(live=True) == found
-    assert ids(ALONE, live=True) == [each.replace("E", "W") for each in found]
+    assert ids(ALONE, live=True) == [check_id.replace("E", "W") for check_id in found]
 
 
 def grave_ids():
     """What is found; a mere hint (I030, connections that do not persist) is none of it."""
     found = run_checks(tags=["raft_config"], databases=["default"])
-    return [each.id for each in found if each.level >= WARNING]
+    return [message.id for message in found if message.level >= WARNING]
 
 
 @pytest.mark.skipif(connection.vendor != "postgresql", reason="asks a real PostgreSQL")
@@ -611,7 +611,7 @@ def test_tables_of_another_engine_are_refused(settings, voters, engine, found):
     Node.objects.create(**encode_state(new_node("a", members)))
     settings.RAFT_CONFIG = {"NODE_ID": "a", "ENGINE": engine, "ETCD": ETCD}
     findings = live.check_tables_are_of_the_engine(get_config())
-    assert [each.id.removeprefix("raft_config.") for each in findings] == found
+    assert [message.id.removeprefix("raft_config.") for message in findings] == found
 
 
 def test_a_database_that_does_not_answer_is_a_warning(ids, database, tmp_path):

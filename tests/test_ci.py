@@ -16,7 +16,7 @@ pytestmark = pytest.mark.long
 
 ROOT = Path(__file__).resolve().parent.parent
 PYTEST = '"${pytest[@]}"'
-ASKED_FOR = {f"RAFT_CONFIG_TEST_{each}": "1" for each in ("BROWSER", "ETCD", "NPM", "REDIS")}
+ASKED_FOR = {f"RAFT_CONFIG_TEST_{program}": "1" for program in ("BROWSER", "ETCD", "NPM", "REDIS")}
 SERVERS = {
     "tests/postgres.sh": {"RAFT_CONFIG_TEST_DB": "postgres", "PGHOST": "raft_config_"},
     "tests/mysql.sh": {"RAFT_CONFIG_TEST_DB": "mysql", "MYSQL_UNIX_PORT": "raft_config_"},
@@ -28,7 +28,7 @@ def calls_of_pytest():
     """The arguments of each call, by its environment."""
     quick = re.search("^QUICK := (.*)", (ROOT / "Makefile").read_text(), re.MULTILINE)[1]
     calls = defaultdict(list, {(): [shlex.split(quick)]})
-    scripts = "".join((ROOT / ".ci" / each).read_text() for each in ("run", "more"))
+    scripts = "".join((ROOT / ".ci" / script).read_text() for script in ("run", "more"))
     for line in scripts.replace("\\\n", "").splitlines():
         before, found, arguments = line.partition(PYTEST)
         # With a plugin, tests run a second time, on another engine.
@@ -60,7 +60,9 @@ def test_each_test_runs_somewhere():
     calls = calls_of_pytest()
     with ThreadPoolExecutor(2) as pool:
         found = list(pool.map(collected, calls, calls.values()))
-    seen, run = ({test for each in found for test in each[key]} for key in ("seen", "run"))
+    seen, run = (
+        {test for selection in found for test in selection[key]} for key in ("seen", "run")
+    )
     assert any(test.startswith("tests/remedies/") for test in seen)
     assert not seen - run, "Add these to .ci/more:\n" + "\n".join(sorted(seen - run))
 

@@ -71,13 +71,13 @@ def test_uvicorn_is_known_to_stop():
 def foreign_names(path):
     """Private attributes that the module uses, but does not define."""
     nodes = list(ast.walk(ast.parse(path.read_text())))
-    own = {each.name for each in nodes if isinstance(each, ast.FunctionDef)} | DOCUMENTED
-    for each in nodes:
-        if isinstance(each, ast.Attribute) and each.attr not in own:
-            is_private = each.attr.startswith("_") and not each.attr.startswith("__")
-            is_ours = getattr(each.value, "id", "") in ("self", "cls")
-            if not is_ours and (is_private or each.attr in WITHOUT_UNDERSCORE):
-                yield f"{path.name}: {each.attr}"
+    own = {node.name for node in nodes if isinstance(node, ast.FunctionDef)} | DOCUMENTED
+    for node in nodes:
+        if isinstance(node, ast.Attribute) and node.attr not in own:
+            is_private = node.attr.startswith("_") and not node.attr.startswith("__")
+            is_ours = getattr(node.value, "id", "") in ("self", "cls")
+            if not is_ours and (is_private or node.attr in WITHOUT_UNDERSCORE):
+                yield f"{path.name}: {node.attr}"
 
 
 @pytest.mark.long

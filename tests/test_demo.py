@@ -128,7 +128,7 @@ def test_demo_takes_no_nonsense(tmp_path, monkeypatch, settings, name, nonsense)
     monkeypatch.setenv("DATA_DIR", str(tmp_path))
     monkeypatch.delitem(sys.modules, "demo_site.settings", raising=False)  # another test's
     shop = runpy.run_module("demo_site.settings")["RAFT_CONFIG"]
-    settings.RAFT_CONFIG = {each: shop[each] for each in ("SETTINGS", "ENCRYPTION_KEYS")}
+    settings.RAFT_CONFIG = {option: shop[option] for option in ("SETTINGS", "ENCRYPTION_KEYS")}
     with pytest.raises(ValidationError) as refused:
         encoded({name: nonsense})
     assert list(refused.value.error_dict) == [name]
@@ -207,7 +207,8 @@ def test_edit_kill_the_leader_edit_again_and_the_killed_node_catches_up(demo):
     assert run_demo(demo.data_dir, "start", leader).returncode == 0
     demo.wait_for("Dairy on the killed node", lambda: demo.shows(leader, "Dairy"))
     demo.wait_for(
-        "equal indexes", lambda: len({demo.status(each).get("last_applied") for each in "abc"}) == 1
+        "equal indexes",
+        lambda: len({demo.status(node_id).get("last_applied") for node_id in "abc"}) == 1,
     )
 
     assert demo.stop() == 0

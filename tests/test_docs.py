@@ -85,8 +85,8 @@ def run(where: str, code: str, names: dict[str, Any]) -> None:
 
 @pytest.mark.parametrize(
     ("where", "code"),
-    [each for page in PAGES for each in snippets(page)],
-    ids=lambda each: each[:40],
+    [snippet for page in PAGES for snippet in snippets(page)],
+    ids=lambda snippet: snippet[:40],
 )
 def test_snippet_runs_as_it_stands(where: str, code: str) -> None:
     run(where, code, {})
@@ -116,7 +116,9 @@ def test_page_about_the_project_runs_from_top_to_bottom(page: str, tmp_path: Pat
         with override_settings(RAFT_CONFIG=given):
             run(where, code, names)
             assert [
-                each for each in run_checks(tags=["raft_config"], databases=[]) if each.is_serious()
+                message
+                for message in run_checks(tags=["raft_config"], databases=[])
+                if message.is_serious()
             ] == []
 
 
@@ -210,7 +212,7 @@ def test_no_snippet_is_only_indented(page: str) -> None:
 def test_nothing_is_left_out_that_is_not_there() -> None:
     pages = [(ROOT / page).read_text() for page in ("README.md", *PAGES_OF_DOCS)]
     texts = [text for page in pages for *_, text in FENCED.findall(page)]
-    assert [each for each in NOT_RUN if not any(text.startswith(each) for text in texts)] == []
+    assert [start for start in NOT_RUN if not any(text.startswith(start) for text in texts)] == []
 
 
 LINK = re.compile(r"\]\(([^)#:\s]*)(?:#([^)\s]*))?\)")
@@ -219,7 +221,7 @@ LINK = re.compile(r"\]\(([^)#:\s]*)(?:#([^)\s]*))?\)")
 def headings(page: Path) -> set[str]:
     """The anchors of a page."""
     text = FENCED.sub("", page.read_text())
-    return {slugify(each, "-") for each in re.findall(r"^#+ (.+)$", text, re.MULTILINE)}
+    return {slugify(heading, "-") for heading in re.findall(r"^#+ (.+)$", text, re.MULTILINE)}
 
 
 @pytest.mark.parametrize(
@@ -240,7 +242,7 @@ def test_files_that_a_page_names_exist(page: str) -> None:
     """From the root, or from the package's folder."""
     named = SOURCE.findall(FENCED.sub("", (ROOT / page).read_text()))
     places = (ROOT, ROOT / "raft_config")
-    assert [each for each in named if not any((place / each).exists() for place in places)] == []
+    assert [path for path in named if not any((place / path).exists() for place in places)] == []
 
 
 def test_readme_leads_to_every_page() -> None:

@@ -89,7 +89,7 @@ def test_mistake_is_refused_by_the_name_of_its_variable(changed, expected, monke
 
 def test_web_driver_needs_the_thread_that_drives():
     with override_settings(RAFT_CONFIG={"DRIVER": "web", "STANDBY_DRIVER": False}):
-        assert [each.setting for each in problems()] == ['RAFT_CONFIG["DRIVER"]']
+        assert [problem.setting for problem in problems()] == ['RAFT_CONFIG["DRIVER"]']
 
 
 def test_import_needs_no_settings_and_loads_no_large_library():
@@ -120,4 +120,4 @@ def test_only_nodes_and_probes_are_answered_for_any_host(get):
             return await AsyncClient().get(path)
 
     paths = ("health/live", "rpc/ping/", "metrics/", "health/other")
-    assert [get(f"/raft/{each}").status_code for each in paths] == [200, 405, 400, 400]
+    assert [get(f"/raft/{route}").status_code for route in paths] == [200, 405, 400, 400]

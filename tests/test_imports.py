@@ -57,17 +57,19 @@ HEAVY = (
 def modules_of(program: str, folder: Path) -> set[str]:
     """The modules that a process has loaded at its end."""
     command = [sys.executable, "-c", f"{program}\nprint(*sys.modules)", str(folder / "version")]
-    environment = {each: os.environ[each] for each in os.environ if "DJANGO" not in each}
+    environment = {
+        variable: os.environ[variable] for variable in os.environ if "DJANGO" not in variable
+    }
     found = subprocess.run(command, env=environment, check=True, capture_output=True, text=True)  # noqa: S603
     return set(found.stdout.split())
 
 
 def test_start_of_django_loads_the_tables_and_hardly_more(tmp_path):
     """Many commands of a project read no setting."""
-    loaded = {each for each in modules_of(START, tmp_path) if each.startswith("raft_config")}
+    loaded = {module for module in modules_of(START, tmp_path) if module.startswith("raft_config")}
     assert loaded == {"raft_config"} | {
-        f"raft_config.{each}"
-        for each in (
+        f"raft_config.{module}"
+        for module in (
             "_hooks",
             *("admin", "admin.index", "admin.model_admins", "apps", "checks", "compat"),
             *("exceptions", "models", "permissions", "schema"),
@@ -81,7 +83,7 @@ def test_declaring_settings_loads_none_of_their_types(tmp_path):
     lines = "from raft_config import Setting; import raft_config.storage; Setting(1, 'Help')"
     loaded = modules_of(f"{lines}\n{START}", tmp_path)
     heavy = ("conf", "schema.kinds", "schema.fields", "schema.conditions", "schema.text")
-    assert not loaded & {f"raft_config.{each}" for each in (*heavy, "core", "state_machine")}
+    assert not loaded & {f"raft_config.{module}" for module in (*heavy, "core", "state_machine")}
 
 
 def test_class_of_settings_reads_the_value_in_force_although_nobody_imports_config(tmp_path):
@@ -184,7 +186,7 @@ def imported(folder: str) -> Iterator[str]:
             if isinstance(node, ast.ImportFrom) and node.level == 0:
                 yield str(node.module).partition(".")[0]
             elif isinstance(node, ast.Import):
-                yield from (each.name.partition(".")[0] for each in node.names)
+                yield from (alias.name.partition(".")[0] for alias in node.names)
 
 
 @pytest.mark.skipif(sys.version_info < (3, 11), reason="it cannot tell whose modules these are")
@@ -196,9 +198,9 @@ def test_what_is_imported_is_pinned_for_those_who_install_no_tools(folder):
     others = {*imported(folder)} - sys.stdlib_module_names - OPTIONAL - {"raft_config", "demo_site"}
     names = packages_distributions()
     missing = {
-        each
-        for each in others
-        if pinned.isdisjoint(name.lower().replace("_", "-") for name in names.get(each, ()))
+        module
+        for module in others
+        if pinned.isdisjoint(name.lower().replace("_", "-") for name in names.get(module, ()))
     }
     assert "django" in others
     assert missing == set()

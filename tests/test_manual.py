@@ -20,7 +20,7 @@ PUBLIC = {
 
 def is_public(name):
     """Also a module that has public names, such as `raft_config.rollouts`."""
-    return any(f"{each}.".startswith(f"{name}.") for each in PUBLIC)
+    return any(f"{public}.".startswith(f"{name}.") for public in PUBLIC)
 
 
 def test_names_of_the_package_itself_are_public():
@@ -63,4 +63,4 @@ def test_limit_stands_on_one_page(limit, page):
     # The first has the defaults of keys, the second the limits of other programs.
     pages = {"README.md", *PAGES_OF_DOCS} - {"docs/reference.md", "docs/comparison.md"}
     stated = re.compile(rf"(?<![\d,]){limit}")
-    assert {each for each in pages if stated.search((ROOT / each).read_text())} == {page}
+    assert {path for path in pages if stated.search((ROOT / path).read_text())} == {page}

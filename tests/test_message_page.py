@@ -23,8 +23,12 @@ def test_every_quoted_message_exists() -> None:
 
 
 def test_every_finding_that_is_no_good_news_has_an_entry() -> None:
-    types = [each for each in vars(findings).values() if isinstance(each, FindingType)]
-    codes = {each.code for each in types if each.level is not Level.OK}
+    types = [
+        finding_type
+        for finding_type in vars(findings).values()
+        if isinstance(finding_type, FindingType)
+    ]
+    codes = {finding_type.code for finding_type in types if finding_type.level is not Level.OK}
     assert set(re.findall(r"\*\* \(`([\w-]+)`\) [^ *]", TEXT)) == codes
 
 
@@ -46,13 +50,15 @@ def test_every_remedy_is_followed_by_a_test() -> None:
         if isinstance(node, ast.Call) and ast.unparse(node.func) == "pytest.mark.follows"
         for name in node.args
     }
-    entries = [" ".join(each.split()) for each in ENTRIES]
+    entries = [" ".join(entry.split()) for entry in ENTRIES]
     named = {
-        name: [each for each in entries if each.startswith(f"- {name}") or f"** (`{name}`)" in each]
+        name: [
+            entry for entry in entries if entry.startswith(f"- {name}") or f"** (`{name}`)" in entry
+        ]
         for name in names
     }
     assert [name for name in names if len(named[name]) != 1] == []
-    assert [each[:100] for each in entries if [each] not in named.values()] == []
+    assert [entry[:100] for entry in entries if [entry] not in named.values()] == []
 
 
 def test_every_command_on_the_page_exists() -> None:

@@ -36,9 +36,9 @@ def scraped():
     assert response.headers["Content-Type"].startswith("text/plain")
     found = {}
     for family in text_string_to_metric_families(response.content.decode()):
-        for each in family.samples:
-            labels = ",".join(f"{name}={value}" for name, value in sorted(each.labels.items()))
-            found.setdefault(each.name, {})[labels] = each.value
+        for sample in family.samples:
+            labels = ",".join(f"{name}={value}" for name, value in sorted(sample.labels.items()))
+            found.setdefault(sample.name, {})[labels] = sample.value
     return found
 
 
@@ -199,23 +199,23 @@ def queries():
 
 
 def test_dashboard_asks_for_metrics_that_exist():
-    asked = {name for each in queries() for name in re.findall(r"raft_config_\w+", each)}
+    asked = {name for query in queries() for name in re.findall(r"raft_config_\w+", query)}
     assert asked
     assert asked - names() == set()
 
 
 def test_every_panel_of_the_dashboard_has_a_title_a_place_and_a_query():
     panels = json.loads(DASHBOARD.read_text(encoding="utf-8"))["panels"]
-    assert len({each["id"] for each in panels}) == len(panels)
-    for each in panels:
-        assert each["title"]
-        assert each["targets"]
-        assert each["gridPos"].keys() == {"h", "w", "x", "y"}
+    assert len({panel["id"] for panel in panels}) == len(panels)
+    for panel in panels:
+        assert panel["title"]
+        assert panel["targets"]
+        assert panel["gridPos"].keys() == {"h", "w", "x", "y"}
 
 
 def test_documented_metrics_are_those_that_exist():
     page = (ROOT / "docs" / "monitoring.md").read_text(encoding="utf-8")
     exported = set(re.findall(r"\braft_config_\w+", page))
-    known = names() | {re.sub(r"_(bucket|count|sum)$", "", each) for each in names()}
+    known = names() | {re.sub(r"_(bucket|count|sum)$", "", name) for name in names()}
     assert exported - known == set()
-    assert {each for each in metrics.GAUGES if each not in exported} == set()
+    assert {name for name in metrics.GAUGES if name not in exported} == set()

@@ -102,7 +102,7 @@ def test_permission_for_a_group_with_a_translated_name_holds_in_every_language(s
 def test_codename_of_any_group_is_short_and_its_own(group):
     codename = group_codename("change", group)
     assert len(codename) <= 100
-    simple = {group_codename("change", each) for each in ("RD", "", "Groe", "x" * 80, "a b", "x")}
+    simple = {group_codename("change", name) for name in ("RD", "", "Groe", "x" * 80, "a b", "x")}
     assert codename not in simple
 
 

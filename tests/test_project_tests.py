@@ -18,7 +18,7 @@ from .support.project import HEADER, ROOT, Project
 CLUSTER = """
 RAFT_CONFIG |= {
     "NODE_ID": "a",
-    "PEERS": {each: f"%(url)s/{each}" for each in "abc"},
+    "PEERS": {node_id: f"%(url)s/{node_id}" for node_id in "abc"},
     "ENGINE": "%(engine)s",
     "DRIVER": "web" if "%(engine)s" == "raft" else "process",
     "ETCD": {"ENDPOINTS": ["%(url)s"]},
@@ -108,7 +108,7 @@ class Writing(TransactionTestCase):
         assert (config.MAX_ITEMS, len(history.changes()), heard.call_count) == (5, 1, 1)
         assert self.client.get("/").text == "5"
         WSGIHandler()(RequestFactory().get("/").environ, lambda *_: None)  # as a live server does
-        assert {each.name for each in threading.enumerate()}.isdisjoint(
+        assert {thread.name for thread in threading.enumerate()}.isdisjoint(
             {"raft-watch", "raft-standby"}
         )
 
@@ -129,8 +129,8 @@ def test_without_database(turn, monkeypatch):
     assert (config.MAX_ITEMS, config.SITE_NAME) == (5, "Deli")
 
 @pytest.mark.parametrize("commits", [
-    pytest.param(each, marks=pytest.mark.django_db(transaction=each))
-    for each in (False, False, True, True)
+    pytest.param(commits, marks=pytest.mark.django_db(transaction=commits))
+    for commits in (False, False, True, True)
 ])
 def test_with_database(commits):
     assert config.MAX_ITEMS == 20
@@ -170,7 +170,7 @@ def cluster(project, request):
 
 def require_quiet(said, count):
     usual = r"Found \d+ test|System check identified no|(Creating|Destroying|Cloning) test|-+$"
-    lines = [each for each in said.splitlines() if each and not re.match(usual, each)]
+    lines = [line for line in said.splitlines() if line and not re.match(usual, line)]
     assert re.fullmatch(rf"\.{{{count}}} Ran {count} tests in \S+ OK", " ".join(lines)), said
 
 

@@ -30,7 +30,7 @@ ROOT_URLCONF = "recipes_in_project" if "test" in __import__("sys").argv else "te
 KEY = 'RAFT_CONFIG["ENCRYPTION_KEYS"] = ["for the tests only, and long enough for that"]\n'
 WAGTAIL = """
 INSTALLED_APPS += ["django.contrib.staticfiles", "taggit", "wagtail"]
-INSTALLED_APPS += [f"wagtail.{each}" for each in ("admin", "documents", "users", "search")]
+INSTALLED_APPS += [f"wagtail.{app}" for app in ("admin", "documents", "users", "search")]
 WAGTAIL_SITE_NAME, WAGTAILADMIN_BASE_URL = "Shop", "http://testserver"
 WAGTAIL_ENABLE_UPDATE_CHECK = False
 """

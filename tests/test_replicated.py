@@ -83,13 +83,15 @@ def test_restore_and_loaddata_may_write_too(item):
 def test_router_keeps_it_in_the_nodes_database(monkeypatch):
     monkeypatch.setitem(connections.settings, "raft_config", connections.settings["default"])
     router = RaftRouter()
-    found = [router.db_for_write(each) for each in (Item, Item.similar.through, Shelf)]
+    found = [router.db_for_write(model) for model in (Item, Item.similar.through, Shelf)]
     assert found == ["raft_config", "raft_config", None]
 
     def homes(model_name):
         aliases = ("default", "raft_config")
-        allowed = (router.allow_migrate(each, "shop", model_name=model_name) for each in aliases)
-        return [alias for alias, each in zip(aliases, allowed, strict=True) if each is not False]
+        allowed = (router.allow_migrate(alias, "shop", model_name=model_name) for alias in aliases)
+        return [
+            alias for alias, verdict in zip(aliases, allowed, strict=True) if verdict is not False
+        ]
 
     monkeypatch.setitem(apps.all_models, "shop", {"item": Item, "shelf": Shelf})
     assert [*homes("item"), *homes("shelf"), *homes(None)] == ["raft_config", "default", "default"]

@@ -235,8 +235,8 @@ def test_beat_goes_to_the_queue_of_this_node_and_expires():
 def test_one_beat_can_tick_for_several_nodes():
     """Of a site with one broker, there is often only one beat."""
     entries = tasks.beat_schedule("a", "b").values()
-    assert [each["options"]["queue"] for each in entries] == ["raft.a", "raft.b"]
-    assert len({each["task"] for each in entries}) == 1
+    assert [entry["options"]["queue"] for entry in entries] == ["raft.a", "raft.b"]
+    assert len({entry["task"] for entry in entries}) == 1
 
 
 def test_with_django_celery_beat_the_interval_has_whole_seconds(monkeypatch):

@@ -183,7 +183,7 @@ def test_asynchronous_generator_has_the_value_until_it_is_finished():
         yield config.MAX_ITEMS
 
     async def main():
-        return [each async for each in steps()], config.MAX_ITEMS
+        return [value async for value in steps()], config.MAX_ITEMS
 
     assert asyncio.run(main()) == ([3], 20)
 

@@ -185,8 +185,8 @@ def test_pyright_knows_the_type_of_each_value(project, tmp_path):
     options = ("--outputjson", f"--pythonpath={sys.executable}")
     done = run("basedpyright", *options, f"--project={tmp_path}", cwd=tmp_path)
     diagnostics = json.loads(done.stdout)["generalDiagnostics"]
-    errors = [each for each in diagnostics if each["severity"] == "error"]
-    found = {(Path(each["file"]).name, each["range"]["start"]["line"] + 1) for each in errors}
+    errors = [diagnostic for diagnostic in diagnostics if diagnostic["severity"] == "error"]
+    found = {(Path(error["file"]).name, error["range"]["start"]["line"] + 1) for error in errors}
     assert found == WRONG_LINES, errors
 
 

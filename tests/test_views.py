@@ -44,7 +44,7 @@ SECRET = "for the tests only, thirty-two letters"
 CONFIG = {
     "NODE_ID": "b",
     "CLUSTER_ID": "demo",
-    "PEERS": {each: f"http://127.0.0.1:1/{each}" for each in "abc"},
+    "PEERS": {node_id: f"http://127.0.0.1:1/{node_id}" for node_id in "abc"},
     "SECRETS": [SECRET],
 }
 REQUEST = messages.RequestVote(3, 7, 2)
@@ -270,7 +270,7 @@ def test_new_node_that_asks_for_the_id_is_not_noted_as_refused(node):
     assert node.refused == [("a", "MisdirectedError")]
 
 
-@pytest.mark.parametrize("name", [each.name for each in rpc_patterns])
+@pytest.mark.parametrize("name", [route.name for route in rpc_patterns])
 @pytest.mark.parametrize("body", [b"", b"[" * 100_000, b"x" * 5_000_000], ids=len)
 def test_unsigned_request_is_401_and_its_body_is_not_read(node, name, body, monkeypatch):
     monkeypatch.setattr(views, "_read", lambda _: pytest.fail("read"))
@@ -486,7 +486,7 @@ def test_djangos_limit_for_forms_does_not_refuse_a_batch(node):
         (PeerUnavailableError("down"), 502, {}),
         (UnknownCommandError("snapshot format 2"), 501, {}),
     ],
-    ids=lambda each: type(each).__name__,
+    ids=lambda value: type(value).__name__,
 )
 def test_an_answer_of_the_cluster_names_itself_and_its_facts(node, error, status, facts):
     node.error = error
@@ -509,7 +509,7 @@ def test_an_answer_of_the_cluster_names_itself_and_its_facts(node, error, status
         ZeroDivisionError("of ours"),
         RecursionError(),
     ],
-    ids=lambda each: type(each).__name__,
+    ids=lambda value: type(value).__name__,
 )
 def test_own_fault_is_a_signed_500_without_details_and_a_logged_error(node, error, debug, caplog):
     node.error = error
@@ -517,8 +517,8 @@ def test_own_fault_is_a_signed_500_without_details_and_a_logged_error(node, erro
         response = post("raft", vote())
     assert (response.status_code, response.is_signed) == (500, True)
     assert response.json() == {"error": "InternalError", "detail": "See the log of this node."}
-    logged = [each for each in caplog.records if each.name == "raft_config"]
-    assert [each.exc_info[1] for each in logged] == [error]
+    logged = [record for record in caplog.records if record.name == "raft_config"]
+    assert [record.exc_info[1] for record in logged] == [error]
 
 
 @pytest.mark.parametrize("error", [OperationalError, InterfaceError])
@@ -529,7 +529,7 @@ def test_database_that_fails_is_a_signed_503_and_a_line_without_a_traceback(node
     assert (response.status_code, response.is_signed) == (503, True)
     assert response.json()["error"] == "DatabaseError"
     assert b"/srv" not in response.content
-    (logged,) = [each for each in caplog.records if each.name == "raft_config"]
+    (logged,) = [record for record in caplog.records if record.name == "raft_config"]
     assert (logged.levelname, logged.exc_info) == ("WARNING", None)
     assert "terminating connection" in logged.getMessage()
 
@@ -557,7 +557,7 @@ def test_lasting_problem_is_logged_when_it_begins_and_when_it_ends(node, monkeyp
         node.error = error
         caplog.clear()
         post("raft", vote())
-        return [(each.name, each.levelname, each.getMessage()) for each in caplog.records]
+        return [(record.name, record.levelname, record.getMessage()) for record in caplog.records]
 
     caplog.set_level(logging.INFO)
     away = OperationalError("the connection was closed")
@@ -575,7 +575,7 @@ def test_lasting_problem_is_logged_when_it_begins_and_when_it_ends(node, monkeyp
 @pytest.mark.parametrize(
     "error",
     [NotLeaderError("c", 7), UnavailableError("busy"), UnknownCommandError("a new kind")],
-    ids=lambda each: type(each).__name__,
+    ids=lambda value: type(value).__name__,
 )
 def test_expected_refusal_is_no_server_error_to_django(node, error, caplog):
     """Django mails what it logs as an error to ADMINS."""
@@ -589,7 +589,7 @@ def test_expected_refusal_is_no_server_error_to_django(node, error, caplog):
 def test_bug_here_is_one_server_error_to_django_however_often_it_is_met(node, caplog):
     node.error = ZeroDivisionError("of ours")
     assert [post("raft", vote()).status_code for _ in range(5)] == [500] * 5
-    assert [each.name for each in caplog.records if each.levelno >= logging.ERROR] == [
+    assert [record.name for record in caplog.records if record.levelno >= logging.ERROR] == [
         "raft_config",
         "django.request",
     ]
@@ -610,7 +610,7 @@ def test_a_wrong_configuration_is_a_500_without_a_traceback(node):
 def test_unsigned_requests_write_no_line_to_the_log(node, caplog):
     with caplog.at_level(logging.INFO, "raft_config"):
         Client().post(reverse("raft_config:raft"), b"x", content_type="application/json")
-    assert [each for each in caplog.records if each.name == "raft_config"] == []
+    assert [record for record in caplog.records if record.name == "raft_config"] == []
 
 
 # --------------------------------------------------------------------- a hostile project
@@ -670,7 +670,7 @@ def test_neither_csrf_nor_a_login_is_asked_for(node):
     assert resolve(reverse("raft_config:ping")).func.login_required is False
 
 
-@pytest.mark.parametrize("name", [each.name for each in rpc_patterns])
+@pytest.mark.parametrize("name", [route.name for route in rpc_patterns])
 def test_no_database_has_a_transaction_around_these_views(name):
     view = resolve(reverse(f"raft_config:{name}")).func
     assert view._non_atomic_requests == set(connections)

@@ -190,7 +190,7 @@ class TimelineSerializer(IndexedSerializer):
 
 
 class ConsequenceSerializer(Serializer):
-    kind = s.CharField(help_text=", ".join(f"`{each}`" for each in ConsequenceKind))
+    kind = s.CharField(help_text=", ".join(f"`{kind}`" for kind in ConsequenceKind))
     name = s.CharField(allow_null=True, help_text="null if it is about the whole change.")
     text = s.CharField()
     is_warning = s.BooleanField(help_text="Whether it may not be what was meant.")
@@ -338,7 +338,7 @@ class RolloutSerializer(Serializer):
     waiting_for = s.CharField(allow_blank=True, help_text="Why it stands although it is due.")
     guard = s.BooleanField()
     verdict = s.CharField(
-        help_text="Of the guard: " + ", ".join(f"`{each}`" for each in GuardOutcome)
+        help_text="Of the guard: " + ", ".join(f"`{outcome}`" for outcome in GuardOutcome)
     )
     reason = s.CharField(allow_blank=True, help_text="For the verdict, with its numbers.")
     new = CountsSerializer(help_text="The requests of this step with the new value.")

@@ -169,7 +169,7 @@ def test_scheduled_change_is_cancelled_only_by_who_may_change_all_of_it(staff):
     changer.get(f"{SCHEDULES}{hidden}/cancel/", status=404)
     changer.post(f"{SCHEDULES}{mixed}/cancel/", {}, status=403)
     changer.send(f"{SCHEDULES}{own}/cancel/")
-    assert {each.schedule_id for each in history.scheduled()} == {hidden, mixed}
+    assert {schedule.schedule_id for schedule in history.scheduled()} == {hidden, mixed}
 
 
 # -- the engine's tables
@@ -187,10 +187,10 @@ def test_columns_of_the_engine_are_translated(rf, admin_user, model):
     request = rf.get("/")
     request.user = admin_user
     columns = [
-        getattr(table, each, each) if isinstance(each, str) else each
-        for each in table.get_list_display(request)
+        getattr(table, column, column) if isinstance(column, str) else column
+        for column in table.get_list_display(request)
     ]
-    assert [each for each in columns if not isinstance(each.short_description, Promise)] == []
+    assert [column for column in columns if not isinstance(column.short_description, Promise)] == []
 
 
 def test_log_tells_what_an_entry_does_by_names_alone(editor):

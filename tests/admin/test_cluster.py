@@ -107,10 +107,10 @@ def test_only_node_is_neither_called_undriven_nor_offered_to_be_replaced(editor,
     actions = ("Transfer leadership", "Drain node", "Remove node")
     text = editor.text(CLUSTER)
     assert "needs no driver" in text
-    assert [each for each in ("not driven", *actions) if each in text] == []
+    assert [phrase for phrase in ("not driven", *actions) if phrase in text] == []
     monkeypatch.setattr(ClusterOverview, "is_alone", False)
     text = editor.text(CLUSTER)
-    assert [each for each in ("not driven", *actions) if each not in text] == []
+    assert [phrase for phrase in ("not driven", *actions) if phrase not in text] == []
 
 
 def test_only_an_operator_may_act(staff, plans):
@@ -198,8 +198,8 @@ def sample(slot, **values):
 
 
 def test_graph_breaks_where_nothing_is_known():
-    samples = [sample(each, term=1, commit_index=each) for each in (1, 2, 3, 20, 21)]
-    by_name = {each.name: each for each in charts.graphs(samples, 220.0)}
+    samples = [sample(number, term=1, commit_index=number) for number in (1, 2, 3, 20, 21)]
+    by_name = {graph.name: graph for graph in charts.graphs(samples, 220.0)}
     assert len(by_name["lag"].lines) == 2
     assert len(by_name["commits"].lines) == 2
 
@@ -210,7 +210,7 @@ def test_graphs_tell_the_newest_and_the_highest():
         sample(2, term=1, commit_index=60, lag_entries=9),
         sample(3, term=4, commit_index=70, writes=1, write_seconds=0.05, slowest_seconds=0.05),
     ]
-    found = {each.name: each.caption for each in charts.graphs(samples, 40.0)}
+    found = {graph.name: graph.caption for graph in charts.graphs(samples, 40.0)}
     assert found == {
         "latency": "now 50 ms, at most 300 ms",
         "commits": "now 1, at most 5",
@@ -222,13 +222,13 @@ def test_graphs_tell_the_newest_and_the_highest():
 def test_graphs_tell_large_numbers_without_a_power_of_ten():
     slow = {"writes": 1, "write_seconds": 4.98, "slowest_seconds": 12.34}
     samples = [sample(1, commit_index=1), sample(2, commit_index=12_341, **slow)]
-    found = {each.name: each.caption for each in charts.graphs(samples, 40.0)}
+    found = {graph.name: graph.caption for graph in charts.graphs(samples, 40.0)}
     assert found["latency"] == "now 4980 ms, at most 12340 ms"
     assert found["commits"] == "now 1234, at most 1234"
 
 
 def test_graph_without_samples_is_empty():
-    found = {each.name: (each.lines, each.caption) for each in charts.graphs([], 40.0)}
+    found = {graph.name: (graph.lines, graph.caption) for graph in charts.graphs([], 40.0)}
     assert found["lag"] == found["latency"] == ((), "none yet")
     assert found["elections"] == ((), "0 in the last hour")
 

@@ -107,7 +107,7 @@ def test_defaults_are_read_as_they_were_declared_and_an_untouched_form_saves_non
     declare(CONSTANCE)
     assert config.all() == {name: default for name, (default, *_) in CONSTANCE.items()}
     editor.send(ALL, **{"value-ANSWER": "n"})
-    assert [each.name for each in history.changes()] == ["ANSWER"]
+    assert [change.name for change in history.changes()] == ["ANSWER"]
 
 
 def test_lists_and_dicts_come_back_whole_from_every_door(declare, editor, tmp_path):

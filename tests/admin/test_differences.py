@@ -57,7 +57,7 @@ def test_short_or_quite_different_values_are_shown_whole():
 
 
 def test_value_of_a_megabyte_is_compared_in_a_moment():
-    old, new = (" ".join(str(each * step) for each in range(100_000)) for step in (1, 2))
+    old, new = (" ".join(str(number * step) for number in range(100_000)) for step in (1, 2))
     assert len(difference(old, new)) == 2
 
 

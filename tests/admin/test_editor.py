@@ -96,7 +96,7 @@ def test_whose_username_is_a_number_changes_puts_back_and_cancels(
     (planned,) = history.scheduled()
     editor.send(f"{SCHEDULES}{planned.schedule_id}/cancel/")
     assert history.scheduled() == []
-    assert {each.note.user for each in [*history.changes(), planned]} == {"4711"}
+    assert {change.note.user for change in [*history.changes(), planned]} == {"4711"}
 
 
 def test_save_without_a_change_proposes_nothing(editor, elsewhere):
@@ -129,7 +129,7 @@ def test_comment_or_time_without_a_change_is_not_ignored(editor, typed, expected
 
 
 def test_group_of_a_thousand_settings_can_be_saved(editor, settings):
-    declared = {f"S{each:04}": Setting(each, group="Big") for each in range(1000)}
+    declared = {f"S{number:04}": Setting(number, group="Big") for number in range(1000)}
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
     proposals.propose(dict.fromkeys(declared, 2000))
     editor.send(f"{EDIT}?group=Big&page=10", **{"value-S0999": "3000"})
@@ -150,7 +150,7 @@ def test_text_that_nobody_touched_is_not_saved(editor, settings, kind, stored):
     data = editor.form(ORDERS)
     data["value-LINES"] = data["value-LINES"].replace("\r\n", "\n").replace("\n", "\r\n")
     editor.post(ORDERS, {**data, "value-LIMIT": "30"})
-    assert [each.name for each in history.changes()] == ["LIMIT", "LINES"]
+    assert [change.name for change in history.changes()] == ["LIMIT", "LINES"]
     after = config.LINES
     assert after == before
 

@@ -135,7 +135,7 @@ def test_without_its_peers_the_page_says_so_at_once_and_keeps_everything(editor,
     settings.RAFT_CONFIG = {
         **settings.RAFT_CONFIG,
         "NODE_ID": "a",
-        "PEERS": {each: f"http://127.0.0.1:9/{each}" for each in "abc"},
+        "PEERS": {node_id: f"http://127.0.0.1:9/{node_id}" for node_id in "abc"},
         "SECRETS": ["for the tests only, and long enough for that"],
         "WRITE_TIMEOUT_SECONDS": 0.3,
     }

@@ -74,7 +74,7 @@ def test_entry_tells_who_when_from_where_why_and_what(editor):
 
 def test_newest_comes_first_and_older_ones_page_by_index(editor, elsewhere, monkeypatch):
     monkeypatch.setattr(pages, "PAGE_SIZE", 2)
-    indexes = [elsewhere(LIMIT=each) for each in range(20, 25)]
+    indexes = [elsewhere(LIMIT=number) for number in range(20, 25)]
     assert entries(editor) == indexes[:-3:-1]
     page = markup_of(editor.get(HISTORY))
     assert f'href="?before={indexes[-2]}"' in page
@@ -411,8 +411,8 @@ def test_restore_of_a_point_to_come_is_a_clear_404(editor, elsewhere):
 def test_point_before_the_history_is_a_clear_410(editor, elsewhere, monkeypatch, made):
     index = elsewhere(LIMIT=20)
     shorten_history(monkeypatch, 3)
-    for each in range(5):
-        elsewhere(LIMIT=30 + each)
+    for number in range(5):
+        elsewhere(LIMIT=30 + number)
     page = editor.text(made(index), status=410)
     assert "This is older than the history." in page
 

@@ -39,7 +39,7 @@ def test_admin_index_offers_every_page(editor):
 
 
 def test_tables_of_raft_are_a_click_further(editor, staff):
-    tables = [f"/admin/raft_config/{each}/" for each in ("logentry", "member", "snapshot")]
+    tables = [f"/admin/raft_config/{model}/" for model in ("logentry", "member", "snapshot")]
     index, cluster = (markup_of(editor.get(url)) for url in ("/admin/", "/admin/raft_config/node/"))
     for table in tables:
         assert (f'href="{table}"' in index, f'href="{table}"' in cluster) == (False, True)
@@ -218,7 +218,7 @@ def test_search_without_a_find_in_the_group_offers_the_others(editor):
 @pytest.mark.long
 def test_every_page_takes_as_many_queries_for_100_settings_as_for_5(editor, settings, elsewhere):
     def queries(count):
-        declared = {f"S{each}": Setting(each, group="Big") for each in range(count)}
+        declared = {f"S{number}": Setting(number, group="Big") for number in range(count)}
         settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
         index = elsewhere(**dict.fromkeys(declared, 1000 + count))
         revert = f"{HISTORY}{index}/revert/"
@@ -236,10 +236,10 @@ def test_every_page_takes_as_many_queries_for_100_settings_as_for_5(editor, sett
 
 @pytest.mark.long
 def test_long_list_comes_in_pages_that_keep_the_filters(editor, settings):
-    declared = {f"S{each:04}": Setting(each, "A number", group="Big") for each in range(5000)}
+    declared = {f"S{number:04}": Setting(number, "A number", group="Big") for number in range(5000)}
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
     page = editor.get(f"{LIST}?q=number&page=50")
-    assert list(rows(page)) == [f"S{each}" for each in range(4900, 5000)]
+    assert list(rows(page)) == [f"S{number}" for number in range(4900, 5000)]
     assert len(page.content) < 180_000
     assert "5000 of 5000" in text_of(page)
     assert 'href="?q=number&amp;page=49"' in markup_of(page)
@@ -297,7 +297,7 @@ def test_default_keeps_its_lines(editor, elsewhere):
 
 def test_each_page_leads_to_the_next(editor, settings, monkeypatch):
     monkeypatch.setattr("raft_config.admin.settings.page.PAGE_SIZE", 1)
-    declared = {f"S{each}": Setting(each) for each in range(20)}
+    declared = {f"S{number}": Setting(number) for number in range(20)}
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
     for url in (f"{LIST}?page=9", f"{LIST}edit/?group=&page=9"):
         assert 'page=10"' in editor.get(url).content.decode()

@@ -78,10 +78,10 @@ def problem_on(response):
 @pytest.mark.parametrize(
     ("action", "error"),
     [
-        *(("remove", each) for each in FAILURES[1:]),
-        *((each, FAILURES[0]) for each in ACTIONS),
+        *(("remove", failure) for failure in FAILURES[1:]),
+        *((action, FAILURES[0]) for action in ACTIONS),
     ],
-    ids=lambda each: each if isinstance(each, str) else type(each).__name__,
+    ids=lambda value: value if isinstance(value, str) else type(value).__name__,
 )
 def test_what_the_leader_answers_is_reported(node, editor, action, error):
     node.receive(from_peer(node, append(1)))

@@ -48,7 +48,7 @@ def test_review_has_the_dates_and_nothing_starts_before_it(editor):
     assert 'value="1,5"' in markup_of(editor.send_again(review, 200, _edit="Back"))
     for _ in range(2):  # a double click
         editor.send_again(review)
-    assert [each.seconds for each in rollouts.status("LIMIT").rollout.steps][:2] == [5400, 2592000]
+    assert [step.seconds for step in rollouts.status("LIMIT").rollout.steps][:2] == [5400, 2592000]
 
 
 def test_flag_is_offered_with_its_other_value(editor):

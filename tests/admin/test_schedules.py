@@ -145,7 +145,7 @@ def test_cancel_asks_first_and_then_cancels(editor, plan):
 
 def test_change_of_what_nobody_declares_any_more_can_be_cancelled(editor, staff, settings, plan):
     schedule_id = plan(NOTE="x")
-    kept = {name: each for name, each in SETTINGS.items() if name != "NOTE"}
+    kept = {name: setting for name, setting in SETTINGS.items() if name != "NOTE"}
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": kept}
     staff("view_storedvalue").get(cancel(schedule_id), status=403)
     editor.send(cancel(schedule_id))

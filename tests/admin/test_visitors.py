@@ -43,7 +43,9 @@ def test_conditions_are_set_and_shown_in_plain_words(editor, admin_user):
 
 
 def test_list_counts_the_conditions_that_it_omits_and_searches_them(editor):
-    config.NOTE = Conditional("", {f"group is team{each}": f"hello{each}" for each in range(5)})
+    config.NOTE = Conditional(
+        "", {f"group is team{number}": f"hello{number}" for number in range(5)}
+    )
     assert "and other values for team0, team1, team2 and 2 more" in editor.text(
         f"{LIST}?q=team4+hello4"
     )
@@ -149,7 +151,7 @@ def test_viewer_may_ask_why_but_learns_of_users_only_what_the_admin_shows(staff)
     reader.get(PAGE + "SITE_NAME", status=404)
     reader.post(PAGE + "LIMIT", {"_edit": "try", "user": "bob"}, status=403)
     assert "50 : condition “staff”" in reader.text(f"{PAGE}LIMIT&user=eve")
-    known, unknown = (reader.text(f"{PAGE}LIMIT&user={each}") for each in ("bob", "zed"))
+    known, unknown = (reader.text(f"{PAGE}LIMIT&user={username}") for username in ("bob", "zed"))
     assert known == unknown.replace("zed", "bob")
     assert "raft-vocabulary" not in reader.get(PAGE + "LIMIT").content.decode()
     User.objects.get(username="eve").user_permissions.add(

@@ -94,8 +94,8 @@ def logged_in(django_user_model):
 
     def log_in(*granted, name="eve"):
         user = django_user_model.objects.create_user(name)
-        for each in granted:
-            action, _, group = each.partition(" ")
+        for grant in granted:
+            action, _, group = grant.partition(" ")
             codename = (
                 permissions.group_codename(action, group) if group else f"{action}_storedvalue"
             )

@@ -86,7 +86,7 @@ def test_stream_continues_after_the_last_event(stream, how):
         found = stream(2, "index=0", headers={"Last-Event-ID": str(seen)})
     else:
         found = stream(2, f"index={seen}")
-    assert [int(each["id"]) for each in found] == missed
+    assert [int(event["id"]) for event in found] == missed
 
 
 def test_long_history_is_streamed_without_a_pause(stream, monkeypatch):
@@ -94,7 +94,7 @@ def test_long_history_is_streamed_without_a_pause(stream, monkeypatch):
     monkeypatch.setattr(event_stream, "KEEP_ALIVE_SECONDS", 0.2)
     seen = change({"MAX_ITEMS": 0})
     missed = [change({"MAX_ITEMS": n}) for n in range(1, 5)]
-    assert [int(each["id"]) for each in stream(4, f"index={seen}")] == missed
+    assert [int(event["id"]) for event in stream(4, f"index={seen}")] == missed
 
 
 def test_stream_resets_when_the_history_does_not_reach_back_so_far(stream, monkeypatch):
@@ -128,7 +128,7 @@ def test_stream_ends_so_that_permissions_are_checked_again(api, monkeypatch):
         client = AsyncClient()
         client.cookies = api.client.cookies
         response = await client.get(f"{PREFIX}events/")
-        return [each async for each in response.streaming_content]
+        return [chunk async for chunk in response.streaming_content]
 
     assert async_to_sync(run)()[0] == b": connected\n\n"
     assert WAITERS.count == 0
@@ -255,7 +255,7 @@ def test_server_continues_a_stream_after_a_broken_connection(listen):
         assert next(lines) == ": connected"
         indexes = [change({"MAX_ITEMS": n}) for n in range(1, 4)]
         ids = (line for line in lines if line.startswith("id: "))
-        assert [next(ids) for _ in indexes] == [f"id: {each}" for each in indexes]
+        assert [next(ids) for _ in indexes] == [f"id: {index}" for index in indexes]
     later = change({"MAX_ITEMS": 9})
     with listen(headers={"Last-Event-ID": str(indexes[-1])}) as response:
         lines = response.iter_lines(decode_unicode=True)
@@ -290,8 +290,8 @@ def test_more_clients_than_are_allowed_are_refused_by_the_server(listen, site):
     eventually(lambda: WAITERS.count == 3)  # a stream takes its place after it sent the headers
     refused = listen()
     assert (refused.status_code, refused.json()["code"]) == (503, "too_many_waiters")
-    for each in (refused, *streams):
-        each.close()
+    for response in (refused, *streams):
+        response.close()
     eventually(lambda: WAITERS.count == 0)
 
 

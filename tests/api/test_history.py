@@ -73,7 +73,7 @@ def test_history_has_pages_and_never_splits_an_entry(api):
         following = response.data["next"]
         query = following and f"limit=3&before={following}"
     assert [len(page) for page in pages] == [4, 4, 2]
-    assert [each for page in pages for each in page] == names(api.get("history/"))
+    assert [row for page in pages for row in page] == names(api.get("history/"))
 
 
 def test_wrong_parameter_of_the_history_is_400(api):
@@ -83,7 +83,7 @@ def test_wrong_parameter_of_the_history_is_400(api):
 
 def test_undeclared_name_is_shown_to_users_who_may_see_everything(api, logged_in, site):
     change({"BANNER": "old words"})
-    settings = {n: each for n, each in site.RAFT_CONFIG["SETTINGS"].items() if n != "BANNER"}
+    settings = {n: setting for n, setting in site.RAFT_CONFIG["SETTINGS"].items() if n != "BANNER"}
     site.RAFT_CONFIG = {**site.RAFT_CONFIG, "SETTINGS": settings}
     (row,) = api.get("history/").data["changes"]
     assert "old words" in row["new"]["value"]
@@ -245,7 +245,7 @@ def test_restore_leaves_out_settings_of_the_environment(api, site, monkeypatch):
 
 
 def test_revert_restores_a_value_under_the_former_name(api, site):
-    renamed = {name: each for name, each in SETTINGS.items() if name != "MAX_ITEMS"}
+    renamed = {name: setting for name, setting in SETTINGS.items() if name != "MAX_ITEMS"}
     renamed["PAGE_SIZE"] = Setting(10, renamed_from="MAX_ITEMS")
     first = change({"MAX_ITEMS": 30})
     second = change({"MAX_ITEMS": 40})

@@ -97,7 +97,7 @@ def test_browser_gets_what_the_pages_show_its_user_without_a_csrf_token():
     browser = Client(enforce_csrf_checks=True)
     browser.force_login(ada := User.objects.create_superuser("ada"))
     config.CHECKOUT = on("staff")
-    assert [each["value"] for each in ask(client=browser).json()["flags"]] == [True, 1.0]
+    assert [flag["value"] for flag in ask(client=browser).json()["flags"]] == [True, 1.0]
     config.CHECKOUT = on("50 %")
     found = {value("CHECKOUT", {"targetingKey": key}, browser) for key in "abcdefgh"}
     assert found == {config.context(user=ada).CHECKOUT}
@@ -124,7 +124,7 @@ def test_service_names_any_visitor_for_the_settings_that_it_may_view(service):
     config.BANNER = Conditional("Hello", {"staff": "Hoi", "group is testers": "Test"})
     config.CHECKOUT = on("user is ada")
     found = ask("", {"user": "ada", "staff": True}, headers=SERVICE).json()["flags"]
-    assert {each["key"]: each.get("value", "none") for each in found} == {
+    assert {flag["key"]: flag.get("value", "none") for flag in found} == {
         "CHECKOUT": False,
         "RATE": 1.0,
         "BANNER": "Hoi",

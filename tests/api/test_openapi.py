@@ -56,8 +56,8 @@ def test_every_resource_is_documented_and_every_component_is_ours_by_name(docume
     for methods in document["paths"].values():
         for operation in methods.values():
             assert operation["description"]
-            for each in operation.get("parameters", ()):
-                assert each["in"] == "path" or each["description"]
+            for parameter in operation.get("parameters", ()):
+                assert parameter["in"] == "path" or parameter["description"]
 
 
 def test_examples_are_of_the_shape_that_they_illustrate(document):
@@ -65,7 +65,7 @@ def test_examples_are_of_the_shape_that_they_illustrate(document):
     for methods in document["paths"].values():
         for operation in methods.values():
             bodies = [operation.get("requestBody", {}), *operation["responses"].values()]
-            for content in (each for body in bodies for each in body.get("content", {}).values()):
+            for content in (media for body in bodies for media in body.get("content", {}).values()):
                 for example in content.get("examples", {}).values():
                     check(document, content["schema"], example["value"])
                     count += 1
@@ -87,8 +87,8 @@ def test_every_answer_is_of_the_shape_that_is_documented(api, document, nobody):
             media_type = response.headers["Content-Type"]
             check(document, documented["content"][media_type]["schema"], response.data)
         asked = {name for name in path.partition("?")[2].split("&") if name}
-        known = {each["name"] for each in operation.get("parameters", ())}
-        assert {each.partition("=")[0] for each in asked} <= known
+        known = {parameter["name"] for parameter in operation.get("parameters", ())}
+        assert {pair.partition("=")[0] for pair in asked} <= known
         return response.status_code
 
     one, schedule = "{name}/", "schedules/{schedule_id}/"

@@ -31,8 +31,8 @@ def blocks():
 
 def sessions(text):
     """(command, what it prints) for each line with a prompt."""
-    for each in re.split(r"^\$ ", text, flags=re.MULTILINE)[1:]:
-        command, _, printed = each.partition("\n")
+    for example in re.split(r"^\$ ", text, flags=re.MULTILINE)[1:]:
+        command, _, printed = example.partition("\n")
         yield command, printed
 
 
@@ -73,7 +73,7 @@ def check(command, printed, site, directory):
 
 def test_page_names_every_path_code_and_limit():
     page = PAGE.read_text()
-    words = [str(each.pattern).replace("<int:schedule_id>", "<id>") for each in urls.urlpatterns]
+    words = [str(route.pattern).replace("<int:schedule_id>", "<id>") for route in urls.urlpatterns]
     assert all(f"`{word.replace('<str:name>', '<NAME>')}`" in page for word in words)
     codes = {code for _, code, _ in problems._CLUSTER_ERRORS.values()}
     assert all(f"`{code}`" in page for code in codes)

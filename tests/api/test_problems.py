@@ -70,7 +70,7 @@ def failing(monkeypatch):
         (InvalidCommandError("too large"), (400, "invalid", False)),
         (HistoryUnavailableError(3, 5, 9), (410, "history_forgotten", False)),
     ],
-    ids=lambda each: type(each).__name__,
+    ids=lambda error: type(error).__name__,
 )
 def test_answer_of_the_cluster_has_a_status_and_says_whether_to_retry(api, failing, error, answer):
     status, code, retry = answer
@@ -88,7 +88,7 @@ def test_clients_that_try_again_cause_no_mails_to_admins(api, failing, caplog, e
     failing(error)
     for _ in range(3):
         assert api.patch("", BODY).status_code == 503
-    assert [each.levelname for each in caplog.records if each.levelno > logging.INFO] in (
+    assert [record.levelname for record in caplog.records if record.levelno > logging.INFO] in (
         [],
         ["WARNING"],
     )

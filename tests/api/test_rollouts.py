@@ -53,7 +53,7 @@ def test_other_change_says_that_it_ends_the_rollout(api, way):
         ],
     }[way]()
     warnings = {"MAX_ITEMS": ["This change ends the roll-out of MAX_ITEMS, and its guard."]}
-    assert [each.data["warnings"] for each in answers] == [warnings] * len(answers)
+    assert [answer.data["warnings"] for answer in answers] == [warnings] * len(answers)
     assert api.get(PATH).data["state"] != "running"
 
 

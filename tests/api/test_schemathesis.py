@@ -29,7 +29,7 @@ def operations():
     document = SchemaGenerator().get_schema(request=None, public=True)
     document = json.loads(json.dumps(document, default=str))
     schema = schemathesis.openapi.from_dict(document)
-    return [each.ok() for each in schema.get_all_operations()]
+    return [result.ok() for result in schema.get_all_operations()]
 
 
 def sent(client, case):
@@ -51,7 +51,7 @@ def sent(client, case):
     )
 
 
-@pytest.mark.parametrize("operation", operations(), ids=lambda each: each.label)
+@pytest.mark.parametrize("operation", operations(), ids=lambda operation: operation.label)
 @pytest.mark.parametrize("mode", ["positive", "negative"])
 def test_no_request_makes_a_server_error(operation, mode, admin_client):
     mode = schemathesis.GenerationMode(mode)

@@ -234,7 +234,9 @@ def test_quiet_wait_asks_once_holds_no_connection_and_ends_at_the_same_index(
 
 
 def _open_connections():
-    return [each.alias for each in connections.all(initialized_only=True) if each.connection]
+    return [
+        database.alias for database in connections.all(initialized_only=True) if database.connection
+    ]
 
 
 def test_wrong_parameter_of_watch_is_400(api):

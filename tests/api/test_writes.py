@@ -193,7 +193,7 @@ def test_scheduled_change_shows_only_what_the_reader_may_see(api, logged_in):
 def test_viewer_cannot_cancel_a_change_of_an_undeclared_setting(api, logged_in, site):
     soon = dt.datetime.now(dt.timezone.utc) + dt.timedelta(days=1)
     schedule_id = change({"BANNER": "x"}, apply_at=soon)
-    settings = {name: each for name, each in SETTINGS.items() if name != "BANNER"}
+    settings = {name: setting for name, setting in SETTINGS.items() if name != "BANNER"}
     site.RAFT_CONFIG = {**site.RAFT_CONFIG, "SETTINGS": settings}
     problem(logged_in("view").delete(f"schedules/{schedule_id}/"), 403, "permission_denied")
     assert api.delete(f"schedules/{schedule_id}/").status_code == 200
@@ -384,7 +384,9 @@ def test_doubtful_duration_gets_a_warning_with_what_was_stored(api, site, sent, 
     conditional = {"values": {"TTL": "2h"}, "when": {"TTL": [{"if": "staff", "value": sent}]}}
     for response in (api.patch("", conditional), api.put("TTL/", {"value": sent})):
         warnings = response.data.get("warnings", {}).get("TTL", [])
-        assert sum(f"{sent} was stored as {text} " in each for each in warnings) == is_doubtful
+        assert (
+            sum(f"{sent} was stored as {text} " in warning for warning in warnings) == is_doubtful
+        )
     read = api.get("TTL/").data
     assert read["text"] == api.get("history/").data["changes"][0]["new"]["text"] == text
     assert "warnings" not in api.put("TTL/", {"value": read["value"], "when": []}).data

@@ -28,7 +28,7 @@ def deploy(settings, tmp_path, transactional_db):
     """A function that deploys other keys of RAFT_CONFIG, or other settings; None removes one."""
 
     def deploy(declared=(), **keys):
-        found = {name: each for name, each in (SETTINGS | dict(declared)).items() if each}
+        found = {name: setting for name, setting in (SETTINGS | dict(declared)).items() if setting}
         usual = {"VERSION_FILE": str(tmp_path / "version"), "ENCRYPTION_KEYS": [KEY]}
         settings.RAFT_CONFIG = {"SETTINGS": found, **usual, **keys}
 

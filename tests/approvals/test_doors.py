@@ -47,7 +47,7 @@ def test_admin_shows_the_review_and_asks_for_a_reason(ada):
     assert "Give the reason for this change." in text_of(again)
     assert config.BANNER == ""
     assert "Saved:" in text_of(browser.send_again(again, comment="Summer"))
-    (index,) = {each.index for each in history.changes(text="Summer")}
+    (index,) = {change.index for change in history.changes(text="Summer")}
     assert "Give the reason" in text_of(browser.send(f"{HISTORY}{index}/revert/", 200))
     assert (config.BANNER, config.LIMIT) == ("Sale", 6)
     assert "Saved:" in text_of(browser.send(LIST, LIMIT="7"))
@@ -89,7 +89,7 @@ def test_one_editor_requests_and_another_approves(ada, bob):
     assert 'value="approved"' not in markup_of(author.get(page))
     assert "is your own" in text_of(author.send(page, 200, _answer="approved"))
     assert "PRICE 10 (default) 12" in approver.text(page)
-    for markup in (markup_of(approver.get(each)) for each in (page, REQUESTS, HISTORY)):
+    for markup in (markup_of(approver.get(url)) for url in (page, REQUESTS, HISTORY)):
         assert "&lt;b&gt;Costs" in markup
         assert "hunter2" not in markup
 
@@ -114,7 +114,7 @@ def test_pages_show_files_and_why_a_request_is_out_of_date_but_nothing_hidden(bo
 
     half = Browser(person("half", "approve_group_payment"))
     assert "settings that you may not see" in half.text(page)
-    assert [each for each in (page, REQUESTS, HISTORY, LIST) if "LIMIT" in half.text(each)] == []
+    assert [url for url in (page, REQUESTS, HISTORY, LIST) if "LIMIT" in half.text(url)] == []
     assert b"LIMIT" not in Api(half.client).get("change-requests/").content
     ask(PRICE=12)
     outsider = Browser(person("eve", "view_group_look"))
@@ -136,7 +136,7 @@ def test_emergency_takes_a_permission_of_its_own_in_the_admin_and_the_api():
     browser.send_again(review, **button)
     assert api.put("PRICE/", body).status_code == 200
     assert run("set", "PRICE=14", "--without-approval", "Incident 9").code == 0
-    comments = [each.note.comment for each in history.changes()]
+    comments = [change.note.comment for change in history.changes()]
     assert comments == [f"Without approval: Incident {number}" for number in (9, 8, 7)]
     assert api.put("PRICE/", {"value": 15, "comment": "The emergency is over"}).status_code == 202
 

@@ -52,7 +52,7 @@ def test_change_with_a_guarded_setting_waits_whole_and_names_both_people(bob):
     assert approvals.approve(number, user="bob", request_id="once") == index
     assert (config.PRICE, config.LIMIT, approvals.open_requests()) == (12, 6, [])
     summary = f"Approved by bob (request {number}): Costs rose"
-    notes = {(each.index, each.note.user, each.note.comment) for each in history.changes()}
+    notes = {(change.index, change.note.user, change.note.comment) for change in history.changes()}
     assert notes == {(index, "ada", summary)}
     found = approvals.find_request(number)
     assert (found.status, found.answer.user, found.answer.comment) == ("approved", "bob", "Fine")
@@ -100,7 +100,7 @@ def test_author_stays_the_author_under_another_user_name(ada, bob, deploy):
     approvals.withdraw(first, user="ada.baker")
     request = approvals.find_request(second)
     approvals.approve(second, user=bob)
-    assert [(each.note.user, config.PRICE) for each in history.changes()] == [("ada", 13)]
+    assert [(change.note.user, config.PRICE) for change in history.changes()] == [("ada", 13)]
     deploy(NODE_ID="b")  # There, the same primary key is somebody else.
     assert not is_author(ada, request)
 
@@ -119,7 +119,7 @@ def test_equal_request_of_one_author_is_filed_once_while_it_can_be_approved(bob)
     end = later(hours=1)
     first = numbers()
     assert numbers(comment="Another deployment") == first
-    assert [each.number for each in approvals.open_requests()] == first
+    assert [request.number for request in approvals.open_requests()] == first
     with pytest.raises(AwaitingApprovalError, match="requested this already"):
         config.set("PRICE", 12, user="ada", comment="Again")
     with pytest.raises(ConflictError):
@@ -198,7 +198,7 @@ def test_request_expires_without_a_driver_and_the_driver_records_it(bob):
     lasting = ask(PRICE=12)
     temporary = filed(config.set, "CARDS", False, expires_at=later(hours=1))
     with time_machine.travel(later(hours=2)):
-        assert [each.number for each in approvals.open_requests()] == [lasting]
+        assert [request.number for request in approvals.open_requests()] == [lasting]
         with pytest.raises(StaleRequestError, match="has expired"):
             approvals.approve(temporary, user=bob)
     with time_machine.travel(later(seconds=gate.REQUEST_SECONDS + 1)):
@@ -212,8 +212,10 @@ def test_end_of_an_approved_temporary_value_is_cancelled_only_with_approval(bob)
     end = later(hours=1)
     index = approvals.approve(filed(config.set, "PRICE", 8, expires_at=end), user=bob)
     person("cleo", "change_storedvalue")
-    first, second = (filed(proposals.cancel_schedule, index, user=each) for each in ("ada", "cleo"))
-    assert [each.apply_at for each in history.scheduled()] == [end.timestamp()]
+    first, second = (
+        filed(proposals.cancel_schedule, index, user=username) for username in ("ada", "cleo")
+    )
+    assert [schedule.apply_at for schedule in history.scheduled()] == [end.timestamp()]
     approvals.approve(first, user=bob)
     assert (config.PRICE, history.scheduled()) == (8, [])
     with pytest.raises(StaleRequestError, match="made or cancelled since"):
@@ -265,7 +267,7 @@ def test_emergency_needs_a_reason_and_marks_only_what_was_guarded():
     with approvals.without_approval("Incident 7"):
         config.set("LIMIT", 6, comment="Free")
         config.set("PRICE", 12, comment="Too low")
-    comments = [each.note.comment for each in history.changes()]
+    comments = [change.note.comment for change in history.changes()]
     assert comments == ["Without approval: Incident 7; Too low", "Free"]
     ask(PRICE=13)
 

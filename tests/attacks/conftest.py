@@ -53,10 +53,10 @@ def person(site, django_user_model):
 def tables():
     """Every row of every table; but sessions, and what a process has measured of itself."""
     left_out = {"sessions.Session", "raft_config.Sample"}
-    models = [each for each in apps.get_models() if each._meta.label not in left_out]
+    models = [model for model in apps.get_models() if model._meta.label not in left_out]
     return {
-        each._meta.label: serializers.serialize("json", each._base_manager.order_by("pk"))
-        for each in models
+        model._meta.label: serializers.serialize("json", model._base_manager.order_by("pk"))
+        for model in models
     }
 
 
@@ -66,9 +66,9 @@ def addresses(prefix):
 
 
 def _addresses(patterns, before, prefix):
-    for each in patterns:
-        here = before + str(each.pattern)
-        if isinstance(each, URLResolver):
-            yield from _addresses(each.url_patterns, here, prefix)
-        elif isinstance(each, URLPattern) and here.startswith(prefix):
+    for route in patterns:
+        here = before + str(route.pattern)
+        if isinstance(route, URLResolver):
+            yield from _addresses(route.url_patterns, here, prefix)
+        elif isinstance(route, URLPattern) and here.startswith(prefix):
             yield here

@@ -121,8 +121,8 @@ class Server:
         """What the workers hold in memory, at most since they were started."""
         pid = self.process.pid
         workers = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
-        peaks = [Path(f"/proc/{each}/status").read_text() for each in workers]
-        return sum(int(re.search(r"VmHWM:\s+(\d+)", each)[1]) for each in peaks) / 1024
+        peaks = [Path(f"/proc/{pid}/status").read_text() for pid in workers]
+        return sum(int(re.search(r"VmHWM:\s+(\d+)", status)[1]) for status in peaks) / 1024
 
 
 @contextmanager

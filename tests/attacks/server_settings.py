@@ -16,7 +16,7 @@ WSGI_APPLICATION = None
 RAFT_CONFIG = {
     "NODE_ID": "b",
     "CLUSTER_ID": "attacked",
-    "PEERS": {each: f"http://127.0.0.1:1/raft/{each}" for each in "abc"},
+    "PEERS": {node_id: f"http://127.0.0.1:1/raft/{node_id}" for node_id in "abc"},
     "URL": "",
     "SECRETS": json.loads(os.environ["SECRETS"]),
     "VERSION_FILE": str(DATA_DIR / "version"),

@@ -143,7 +143,7 @@ def _attempts(facts, method):
     if method == "GET":
         return [
             (None, ""),
-            *((None, f"?{each}") for each in (f"from={index}", f"index={index}&timeout=0")),
+            *((None, f"?{query}") for query in (f"from={index}", f"index={index}&timeout=0")),
             (None, "?name=SENDER"),
             (None, "?name=SENDER&name=PASSWORD&group=Mail"),
             (None, f"?from={index}&to={index + 1}"),

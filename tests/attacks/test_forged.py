@@ -110,7 +110,7 @@ def another_status_under_the_signature(handler, body):
 
 
 def in_the_name_of_the_other_peer(handler, body):
-    own, other = ((b'"sender":"%s"' % each.encode()) for each in _names(handler))
+    own, other = ((b'"sender":"%s"' % name.encode()) for name in _names(handler))
     body = body.replace(own, other)
     return 200, body, handler.signed(200, body)
 
@@ -159,7 +159,7 @@ def peers():
 def node(transactional_db, settings, tmp_path, peers):
     settings.RAFT_CONFIG = {
         "NODE_ID": "a",
-        "PEERS": {"a": "http://127.0.0.1:1/raft", **{each.node_id: each.url for each in peers}},
+        "PEERS": {"a": "http://127.0.0.1:1/raft", **{peer.node_id: peer.url for peer in peers}},
         "SECRETS": SECRETS,
         "VERSION_FILE": str(tmp_path / "version"),
         "RPC_TIMEOUT_SECONDS": 5.0,
@@ -173,18 +173,18 @@ def node(transactional_db, settings, tmp_path, peers):
 
 
 def let(peers, forge):
-    for each in peers:
-        each.forge = forge
+    for peer in peers:
+        peer.forge = forge
 
 
 def be_asked(node, peers, times=3):
     """Until each peer has answered so many times more."""
-    before = [each.asked for each in peers]
+    before = [peer.asked for peer in peers]
 
     def are_asked():
         node.clock.skipped += SKIPPED_SECONDS
         node.tick()
-        return all(each.asked >= asked + times for each, asked in zip(peers, before, strict=True))
+        return all(peer.asked >= asked + times for peer, asked in zip(peers, before, strict=True))
 
     eventually(are_asked)
 
@@ -204,11 +204,11 @@ def rows_that_count():
     return {name: rows for name, rows in tables().items() if name not in left_out}
 
 
-@pytest.mark.parametrize("forge", FORGERIES, ids=lambda each: each.__name__)
+@pytest.mark.parametrize("forge", FORGERIES, ids=lambda forge: forge.__name__)
 def test_forged_votes_elect_nobody_and_raise_no_term(node, peers, forge):
-    for each in peers:  # so that there is something to be sent again
-        asked = Envelope("a", node.state.incarnation, each.node_id, "", 1, RequestPreVote(1, 0, 0))
-        node.transport.send(asked, each.url)
+    for peer in peers:  # so that there is something to be sent again
+        asked = Envelope("a", node.state.incarnation, peer.node_id, "", 1, RequestPreVote(1, 0, 0))
+        node.transport.send(asked, peer.url)
     let(peers, forge)
     before = rows_that_count()
     be_asked(node, peers)
@@ -219,7 +219,7 @@ def test_forged_votes_elect_nobody_and_raise_no_term(node, peers, forge):
     lead(node)
 
 
-@pytest.mark.parametrize("forge", FORGERIES, ids=lambda each: each.__name__)
+@pytest.mark.parametrize("forge", FORGERIES, ids=lambda forge: forge.__name__)
 def test_forged_acknowledgements_commit_nothing(node, peers, forge):
     lead(node)
     let(peers, forge)

@@ -76,6 +76,6 @@ def test_a_path_with_a_line_break_makes_no_line_in_the_log(site, admin_client, m
     monkeypatch.setattr("raft_config.api.settings.SettingDetailView.require_known", fail)
     with caplog.at_level(logging.ERROR):
         assert admin_client.get(FORGED).status_code == 503
-    (message,) = [each.getMessage() for each in caplog.records if each.name == "raft_config"]
+    (message,) = [record.getMessage() for record in caplog.records if record.name == "raft_config"]
     assert "all is lost" in message
     assert message.isprintable()

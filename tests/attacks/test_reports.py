@@ -30,11 +30,11 @@ def mails(settings):
     handler = AdminEmailHandler(include_html=True)
     handler.setLevel(logging.ERROR)
     loggers = [logging.getLogger(name) for name in ("django.request", "raft_config")]
-    for each in loggers:
-        each.addHandler(handler)
+    for logger in loggers:
+        logger.addHandler(handler)
     yield mail.outbox
-    for each in loggers:
-        each.removeHandler(handler)
+    for logger in loggers:
+        logger.removeHandler(handler)
 
 
 @pytest.fixture(params=[0, 1, 2], ids=["submitting", "encoding", "deciding"])
@@ -68,12 +68,12 @@ def sent(client):
 @pytest.mark.filterwarnings(MAILERS)
 def test_no_report_of_an_error_holds_a_secret_that_was_sent(broken, admin_client, mails, caplog):
     answers = list(sent(admin_client))
-    assert [each.status_code for each in answers] == [500, 500, 500]
-    texts = [each.body + "".join(str(part[0]) for part in each.alternatives) for each in mails]
-    assert sum("a bug" in each for each in texts) >= 3
+    assert [answer.status_code for answer in answers] == [500, 500, 500]
+    texts = [email.body + "".join(str(part[0]) for part in email.alternatives) for email in mails]
+    assert sum("a bug" in text for text in texts) >= 3
     assert WORD not in "".join(texts)
     assert WORD not in caplog.text
-    assert WORD not in "".join(each.content.decode() for each in answers)
+    assert WORD not in "".join(answer.content.decode() for answer in answers)
 
 
 def test_the_page_of_debug_shows_no_key_of_the_node(broken, settings, admin_client):
@@ -84,4 +84,4 @@ def test_the_page_of_debug_shows_no_key_of_the_node(broken, settings, admin_clie
     assert b"RAFT_CONFIG" in page.content
     assert f"{WORD} and".encode() not in page.content
     assert b"long enough for that" not in page.content
-    assert WORD not in "".join(each.content.decode() for each in others)
+    assert WORD not in "".join(response.content.decode() for response in others)

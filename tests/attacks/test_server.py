@@ -45,7 +45,7 @@ from .server import (
 )
 
 OTHER_SECRET = "another secret, as long as the first one"
-NAMES = sorted(str(each.pattern).split("/")[1] for each in rpc_patterns)
+NAMES = sorted(str(route.pattern).split("/")[1] for route in rpc_patterns)
 VOTE = envelope(RequestVote(term=1000, last_log_index=99, last_log_term=999))
 """It would be granted, and stored."""
 LIMIT = encode_command(Command("of the test", {"LIMIT": '{"type":"int","value":30}'}))
@@ -94,7 +94,7 @@ def test_a_server_that_never_answers_is_not_left_behind(tmp_path, monkeypatch):
     monkeypatch.setattr(Server, "_answers", never)
     with pytest.raises(pytest.fail.Exception), serving(tmp_path):
         pass
-    assert [each.returncode for each in begun] == [-signal.SIGKILL]
+    assert [process.returncode for process in begun] == [-signal.SIGKILL]
 
 
 # -- who is not believed
@@ -190,7 +190,7 @@ def test_nobody_counts_as_a_voter_who_is_none_or_was_not_asked(server, peer):
             assert answer.status == 400, (sender, answer.body)
     assert tables_of(server) == before
     # What follows begins with the members that the other tests know.
-    members = tuple(Member(each, f"http://127.0.0.1:1/raft/{each}") for each in "abc")
+    members = tuple(Member(node_id, f"http://127.0.0.1:1/raft/{node_id}") for node_id in "abc")
     configuration = Configuration(members, last + 2, generation=GENERATION)
     entries = (Entry(last + 2, term + 2, configuration=configuration),)
     assert peer.say(AppendEntries(term + 2, last + 1, term, entries, last + 2)).success
@@ -206,7 +206,7 @@ def test_anyone_with_the_shared_secret_can_speak_as_any_member(server, peer):
     assert impostor.say(AppendEntries(term, last, last_term, entries, last + 1)).success
     after = server.tables()
     assert json.loads(after["raft_config_node"][0]["role_data"])["leader_id"] == "c"
-    (value,) = (each for each in after["raft_config_storedvalue"] if each["name"] == "LIMIT")
+    (value,) = (row for row in after["raft_config_storedvalue"] if row["name"] == "LIMIT")
     assert json.loads(value["text"])["value"] == 666
     # What follows is led by a, in a term of its own.
     assert peer.say(heartbeat(term + 1, last + 1, term)).success
@@ -250,14 +250,14 @@ def test_a_captured_request_is_taken_once_by_each_process_and_has_one_effect(ser
     said += [append(term, at, LIMIT, term, commit=at - 1) for at in range(last + 2, last + 9)]
     last += 8
     said += [heartbeat(term, last, term, last), RequestVote(term + 1, last, term, transfer=True)]
-    bodies = [envelope(each) for each in said]
+    bodies = [envelope(message) for message in said]
     captured = [(body, peer.signed("raft", body)) for body in bodies]
-    assert {server.send("raft", *each).status for each in captured} == {200}
+    assert {server.send("raft", *request).status for request in captured} == {200}
     before = tables_of(server, but=TIMERS)
     again = dice.sample(captured * 10, k=10 * len(captured))
-    assert {server.send("raft", *each).status for each in again} == {401}
+    assert {server.send("raft", *request).status for request in again} == {401}
     server.restart()
-    statuses = [server.send("raft", *each).status for each in again]
+    statuses = [server.send("raft", *request).status for request in again]
     assert sorted(statuses) == [200] * len(captured) + [401] * 9 * len(captured)
     assert tables_of(server, but=TIMERS) == before
 
@@ -437,7 +437,7 @@ def test_a_member_that_floods_takes_no_memory_and_silences_no_other(server, peer
         while time.monotonic() < end:
             assert peer.say(heartbeat(term)).success
             heard += 1
-        sent = sum(each.result() for each in floods)
+        sent = sum(flood.result() for flood in floods)
     assert heard > 5
     assert sent > heard
     assert server.megabytes() - before < 50

@@ -100,7 +100,7 @@ def test_a_token_that_is_set_stays_what_it_is(client, token, name, is_text):
         client.get(f"{API}history/"),
         client.get(f"{API}export/"),
     ]
-    assert WORD not in "".join(each.content.decode() for each in responses)
+    assert WORD not in "".join(response.content.decode() for response in responses)
     assert config[name] in (given, SETTINGS[name].default)
 
 

@@ -137,7 +137,7 @@ def test_node_drained_by_its_driver_campaigns_when_nobody_else_leads(
 @pytest.mark.parametrize(
     "error",
     [OperationalError("gone"), DatabaseError("malformed")],
-    ids=lambda each: type(each).__name__,
+    ids=lambda error: type(error).__name__,
 )
 def test_driver_logs_a_failure_when_it_begins_and_when_it_ends(node, monkeypatch, caplog, error):
     monkeypatch.setattr(node, "run_for", Mock(side_effect=[error] * 3 + [None] * 3))

@@ -57,7 +57,11 @@ def broken(*visitors):
 
 
 def findings():
-    return {each.code: each.text for each in overview.read().findings if "rollout" in each.code}
+    return {
+        finding.code: finding.text
+        for finding in overview.read().findings
+        if "rollout" in finding.code
+    }
 
 
 def test_step_needs_the_counts_of_every_node_but_not_traffic_on_each(sends, monkeypatch):
@@ -122,7 +126,7 @@ def test_doctor_offers_no_next_step_for_a_value_that_seems_harmful(sends):
         old=group(range(6), chance=0.1, is_new=False, requests=99),
     )
     Supervisor().look()
-    (finding,) = (each for each in overview.read().findings if "rollout" in each.code)
+    (finding,) = (finding for finding in overview.read().findings if "rollout" in finding.code)
     assert (finding.code, "--take-back" in finding.remedy) == ("rollout-seems-harmful", True)
 
 
@@ -147,7 +151,7 @@ def test_chart_has_the_failures_for_which_another_node_has_taken_it_back(sends):
     rollouts.take_back("FLAG")
     supervisor.look()
     found = rollouts.status("FLAG")
-    assert ([each.new for each in found.progress.points], len(found.changes)) == ([None, 1.0], 2)
+    assert ([point.new for point in found.progress.points], len(found.changes)) == ([None, 1.0], 2)
 
 
 def test_node_tells_the_others_what_it_has_counted(sends, leader):

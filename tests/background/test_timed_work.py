@@ -32,7 +32,7 @@ def web_processes():
     found = [TimedWork() for _ in range(3)]
     yield found
     refresher_of(get_config()).worker.stop()
-    eventually(lambda: not any(each.name == "raft-watch" for each in threading.enumerate()))
+    eventually(lambda: not any(thread.name == "raft-watch" for thread in threading.enumerate()))
 
 
 def after(seconds):
@@ -41,8 +41,8 @@ def after(seconds):
 
 def test_scheduled_change_is_made_once_without_a_driver(web_processes):
     config.set("LIMIT", 50, apply_at=after(0.5))
-    for each in web_processes:
-        each.start(has_request=True)
+    for process in web_processes:
+        process.start(has_request=True)
     eventually(lambda: config.LIMIT == 50)
     assert len(history.changes()) == 1
 

@@ -149,9 +149,9 @@ def person(chromium, demo):
         return people[-1]
 
     yield make
-    for each in people:
-        each.close()
-    assert [problem for each in people for problem in each.problems] == []
+    for visitor in people:
+        visitor.close()
+    assert [problem for visitor in people for problem in visitor.problems] == []
 
 
 @pytest.fixture(scope="session")
@@ -168,7 +168,9 @@ def axe():
             reported  # axe tries styles of its own, which the page's policy refuses
         )
         return [
-            f"{each['id']}: {node['html'][:200]}" for each in violations for node in each["nodes"]
+            f"{violation['id']}: {node['html'][:200]}"
+            for violation in violations
+            for node in violation["nodes"]
         ]
 
     return look

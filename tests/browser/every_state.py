@@ -53,8 +53,8 @@ GROUPS = {
 }
 SETTINGS = {
     name: setting.in_group(group)
-    for group, each in GROUPS.items()
-    for name, setting in each.items()
+    for group, settings in GROUPS.items()
+    for name, setting in settings.items()
 }
 
 

@@ -8,4 +8,6 @@ from demo_site.settings import INSTALLED_APPS, MIDDLEWARE
 if THEME := os.environ.get("THEME"):
     INSTALLED_APPS = [THEME, *INSTALLED_APPS]
     # Themes need inline scripts and styles.
-    MIDDLEWARE = [each for each in MIDDLEWARE if "content_security_policy" not in each]
+    MIDDLEWARE = [
+        middleware for middleware in MIDDLEWARE if "content_security_policy" not in middleware
+    ]

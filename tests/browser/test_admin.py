@@ -364,8 +364,8 @@ def pages(ada):
 
 HEADINGS_THAT_OVERFLOW = """() => {
   const headings = [...document.querySelectorAll("#content thead th")];
-  headings.forEach((each) => { each.textContent = "Dernière modification"; });
-  return headings.filter((each) => each.scrollWidth > each.clientWidth).length;
+  headings.forEach((heading) => { heading.textContent = "Dernière modification"; });
+  return headings.filter((heading) => heading.scrollWidth > heading.clientWidth).length;
 }"""
 
 
@@ -373,8 +373,8 @@ def test_name_that_is_an_address_stays_within_the_list(person):
     ada = person()
     ada.goto(LIST)
     cell = ada.page.locator(".raft-list td:last-child").first
-    cell.evaluate("(each) => { each.textContent = 'somebody@shop.example.com'; }")
-    assert cell.evaluate("(each) => each.scrollWidth <= each.clientWidth")
+    cell.evaluate("(cell) => { cell.textContent = 'somebody@shop.example.com'; }")
+    assert cell.evaluate("(cell) => cell.scrollWidth <= cell.clientWidth")
 
 
 def test_pages_are_laid_out_as_the_admin_of_this_django(person):

@@ -19,16 +19,16 @@ from .conftest import Person
 CLUSTER = "raft_config/node/"
 NOBODY = "http://127.0.0.1:9/raft"
 CLIPPED = """Array.from(document.querySelectorAll(".raft-scroll"))
-    .filter(each => each.scrollWidth > each.clientWidth).map(each => each.id)"""
+    .filter(element => element.scrollWidth > element.clientWidth).map(element => element.id)"""
 BROKEN_WORDS = """Array.from(document.querySelectorAll(".raft-nodes tbody th .raft-at"))
-    .flatMap(each => Array.from(each.childNodes))
-    .filter(each => {
+    .flatMap(element => Array.from(element.childNodes))
+    .filter(child => {
         const range = document.createRange();
-        range.selectNode(each);
-        return each.nodeType === Node.TEXT_NODE && range.getClientRects().length > 1;
-    }).map(each => each.data)"""
+        range.selectNode(child);
+        return child.nodeType === Node.TEXT_NODE && range.getClientRects().length > 1;
+    }).map(child => child.data)"""
 """Parts of a URL that go on in the next line."""
-OPEN_DETAILS = "document.querySelectorAll('details').forEach(each => { each.open = true; })"
+OPEN_DETAILS = "document.querySelectorAll('details').forEach(details => { details.open = true; })"
 WITHOUT_JAVASCRIPT = pytest.mark.parametrize("javascript", [True, False], ids=["js", "no-js"])
 
 
@@ -50,10 +50,10 @@ def whole(nodes):
     """All three are up, each with its web server, and somebody leads."""
     for node_id, children in nodes.children.items():
         for kind in (processes.WEB, processes.RAFT):
-            if not any(each.running for each in children if each.kind == kind):
+            if not any(child.running for child in children if child.kind == kind):
                 nodes.start_one(node_id, kind)
     # In this order: a leader that was just killed is still named by all three databases.
-    wait_for(lambda: all(is_ready(each) for each in nodes.cluster.nodes))
+    wait_for(lambda: all(is_ready(node) for node in nodes.cluster.nodes))
     wait_for(lambda: nodes.leader() is not None and nodes.are_level())
     return nodes
 
@@ -75,15 +75,15 @@ def operator(chromium, nodes):
         return people[-1]
 
     yield make
-    for each in people:
-        each.close()
+    for visitor in people:
+        visitor.close()
     # A server that is killed is told of by the browser, which is no fault of the page's.
-    reported = [each for person in people for each in person.problems]
-    assert [each for each in reported if "ERR_CONNECTION" not in each] == []
+    reported = [problem for person in people for problem in person.problems]
+    assert [problem for problem in reported if "ERR_CONNECTION" not in problem] == []
 
 
 def other_than(*node_ids):
-    return next(each for each in "abc" if each not in node_ids)
+    return next(node_id for node_id in "abc" if node_id not in node_ids)
 
 
 def shown_anew(ada):
@@ -170,9 +170,9 @@ def test_axe_finds_nothing_and_nothing_is_wider(whole, operator, axe, scheme, wi
         found[path] = axe(ada)
         if ada.page.evaluate("document.documentElement.scrollWidth") > width:
             found[path].append("wider than the window")
-        found[path] += [f"clipped: {each}" for each in ada.page.evaluate(CLIPPED)]
-        found[path] += [f"broken: {each}" for each in ada.page.evaluate(BROKEN_WORDS)]
-    assert {path: each for path, each in found.items() if each} == {}
+        found[path] += [f"clipped: {text}" for text in ada.page.evaluate(CLIPPED)]
+        found[path] += [f"broken: {text}" for text in ada.page.evaluate(BROKEN_WORDS)]
+    assert {path: problems for path, problems in found.items() if problems} == {}
 
 
 # -- acting

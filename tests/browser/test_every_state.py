@@ -16,12 +16,12 @@ NAMES = ("NEW_CHECKOUT", "NEW_SEARCH", "RECOMMENDATIONS", "LOYALTY_POINTS", "VAT
 PAGES = (LIST, HISTORY, "raft_config/request/", *(f"{LIST}edit/?name={name}" for name in NAMES))
 
 CUT_OFF = """() => [...document.querySelectorAll(".raft-action, .raft-config [type=submit]")]
-    .filter(each => each.checkVisibility())
-    .filter(each => {
-        const [own, around] = [each, each.parentElement].map(it => it.getBoundingClientRect());
-        return each.scrollWidth > each.clientWidth || own.right > around.right + 1;
+    .filter(part => part.checkVisibility())
+    .filter(part => {
+        const [own, around] = [part, part.parentElement].map(it => it.getBoundingClientRect());
+        return part.scrollWidth > part.clientWidth || own.right > around.right + 1;
     })
-    .map(each => each.outerHTML)"""
+    .map(part => part.outerHTML)"""
 NUMBER_BEFORE_SIGN = """step => {
     const left = at => {
         const range = new Range();
@@ -51,7 +51,7 @@ def test_pages_pass_axe_and_fit_in_each_language(visit, settings, axe):
         if language == "en":
             keep_pictures(ada)
         ada.page.goto("about:blank")
-    assert {page: each for page, each in found.items() if each} == {}
+    assert {page: problems for page, problems in found.items() if problems} == {}
 
 
 def keep_pictures(ada):

@@ -117,9 +117,9 @@ def visit(chromium, site, declare, django_user_model):
         return people[-1]
 
     yield visit
-    for each in people:
-        each.close()
-    assert [problem for each in people for problem in each.problems] == []
+    for visitor in people:
+        visitor.close()
+    assert [problem for visitor in people for problem in visitor.problems] == []
 
 
 def stored(value):
@@ -231,7 +231,7 @@ def test_half_a_date_is_not_sent_as_none(visit, javascript, name):
     else:
         ada.page.keyboard.press("Backspace")
     ada.page.get_by_role("button", name="Save", exact=True).click()
-    assert half.evaluate("each => each === document.activeElement && each.validity.badInput")
+    assert half.evaluate("input => input === document.activeElement && input.validity.badInput")
     assert config.LIMIT == 10
 
 
@@ -253,7 +253,8 @@ def test_history_has_old_before_new_in_any_script_and_undo_in_view(visit):
     ada = visit()
     ada.goto(HISTORY)
     old, new, undo = (
-        ada.page.locator(each).first.bounding_box() for each in ("del", "ins", ".raft-actions a")
+        ada.page.locator(selector).first.bounding_box()
+        for selector in ("del", "ins", ".raft-actions a")
     )
     assert old["x"] < new["x"]
     assert undo["x"] + undo["width"] <= ada.page.viewport_size["width"]
@@ -264,6 +265,7 @@ def test_mark_of_an_overdue_flag_does_not_cover_its_switch(visit, declare):
     ada = visit(viewport={"width": 800, "height": 600})
     ada.goto(LIST)
     mark, cell = (
-        ada.page.locator(f"#row-OLD {each}").bounding_box() for each in (".raft-badge", "th")
+        ada.page.locator(f"#row-OLD {selector}").bounding_box()
+        for selector in (".raft-badge", "th")
     )
     assert mark["x"] + mark["width"] <= cell["x"] + cell["width"]

@@ -92,4 +92,4 @@ def test_axe_finds_nothing_and_nothing_is_wider_than_the_window(site, chromium, 
         if ada.page.locator("h1:visible").count() == 0:
             found[name].append("no heading")
     ada.close()
-    assert {name: each for name, each in found.items() if each} == {}
+    assert {name: problems for name, problems in found.items() if problems} == {}

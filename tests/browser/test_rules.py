@@ -80,7 +80,7 @@ def test_feature_goes_to_staff_to_a_tenth_is_stopped_resumed_and_given_to_all(vi
     users = [User(username="ada", is_staff=True), *(User(username=f"u{n}") for n in range(200))]
 
     def having():
-        return {each.username for each in users if config.context(user=each).CHECKOUT}
+        return {user.username for user in users if config.context(user=user).CHECKOUT}
 
     def follow(link):
         with ada.page.expect_event("load"):

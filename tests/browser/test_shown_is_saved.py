@@ -20,8 +20,8 @@ from .test_inputs import declare, site, visit  # noqa: F401 - fixtures
 
 TYPED = "input[type=text]:visible:not([name=comment], [name=user], [name=known])"
 SHOWN = """form => [...form.querySelectorAll("input:not([type=hidden], [type=submit]), select")]
-    .filter(each => each.checkVisibility())
-    .map(each => each.type === "checkbox" ? each.checked : each.value)"""
+    .filter(input => input.checkVisibility())
+    .map(input => input.type === "checkbox" ? input.checked : input.value)"""
 
 
 def rules_of_fee(ada):
@@ -59,7 +59,7 @@ def the_group(ada):
 
 def started():
     found = rollouts.status("RATE")
-    steps = [(each.condition, each.seconds) for each in found.rollout.steps]
+    steps = [(step.condition, step.seconds) for step in found.rollout.steps]
     return found.value, steps, found.rollout.min_requests
 
 

@@ -62,8 +62,8 @@ def person(chromium, shop):
         return people[-1]
 
     yield make
-    for each in people:
-        each.close()
+    for visitor in people:
+        visitor.close()
 
 
 def test_editor_sees_what_changes_before_it_is_saved(person):

@@ -73,7 +73,7 @@ class Screen(io.StringIO):
 
     @property
     def percents(self):
-        return [int(each) for each in re.findall(r"(\d+) %", self.getvalue())]
+        return [int(percent) for percent in re.findall(r"(\d+) %", self.getvalue())]
 
 
 def run(*words, command="raft_config"):
@@ -124,6 +124,6 @@ def project(tmp_path):
             check=False,
         )
         assert ended.returncode == 0, ended.stderr
-        return [SimpleNamespace(**each) for each in json.loads(ended.stdout)]
+        return [SimpleNamespace(**row) for row in json.loads(ended.stdout)]
 
     return run

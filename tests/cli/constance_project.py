@@ -59,7 +59,7 @@ def configure(folder, *, is_declared, backend):
             "raft_config",
         ],
         MIDDLEWARE=["django.middleware.locale.LocaleMiddleware"],
-        LANGUAGES=[(each, each) for each in ("en", "de", "de-ch", "fr")],
+        LANGUAGES=[(language, language) for language in ("en", "de", "de-ch", "fr")],
         DATABASES={"default": sqlite_database(folder / "db.sqlite3")},
         CONSTANCE_BACKEND=backend,
         CONSTANCE_CONFIG=CONFIG,

@@ -22,5 +22,5 @@ from raft_config.management.cli.operator_command import report
 )
 def test_last_line_counts_the_worst_findings(levels, summary):
     terminal = Mock()
-    report(terminal, [Mock(level=Level[each]) for each in levels.split()])
+    report(terminal, [Mock(level=Level[level]) for level in levels.split()])
     assert terminal.answer.call_args.args[1][-1] == summary

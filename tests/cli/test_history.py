@@ -36,7 +36,7 @@ def test_history_shows_who_when_from_where_what_and_why_newest_first():
     assert newest.endswith("  bob (cli)  MAX_ITEMS: 30 -> 20 (default)")
     assert oldest.endswith("  eve (cli)  MAX_ITEMS: 20 (default) -> 30  # Sale")
     found = run("history", "--json").json
-    assert [each["index"] for each in found] == [second, first]
+    assert [change["index"] for change in found] == [second, first]
     assert {key: found[1][key] for key in ("name", "new", "user", "origin", "node", "comment")} == {
         "name": "MAX_ITEMS",
         "new": 30,
@@ -70,7 +70,7 @@ def test_history_may_be_limited():
         (["--since", "2999-01-01"], []),
         (["--until", "2999-01-01", "NOTE", "TAX"], ["TAX", "NOTE"]),
     ]:
-        assert [each["name"] for each in run("history", *words, "--json").json] == names, words
+        assert [change["name"] for change in run("history", *words, "--json").json] == names, words
 
 
 def test_changes_until_a_day_include_those_of_that_day():
@@ -96,9 +96,9 @@ def test_nobody_can_forge_a_line_of_the_history_or_reach_the_terminal():
 def test_history_is_read_page_by_page():
     indexes = [put(f"MAX_ITEMS={number}") for number in range(4)]
     page = run("history", "--limit", "2", "--json").json
-    assert [each["index"] for each in page] == indexes[:1:-1]
+    assert [change["index"] for change in page] == indexes[:1:-1]
     page = run("history", "--limit", "2", "--before", page[-1]["index"], "--json").json
-    assert [each["index"] for each in page] == indexes[1::-1]
+    assert [change["index"] for change in page] == indexes[1::-1]
     assert len(run("history", "--after", indexes[2]).lines) == 1
 
 
@@ -257,7 +257,7 @@ def test_prune_removes_it_as_one_entry_and_keeps_values_under_their_present_name
     index = found[0].index
     assert ended.code == 0
     assert ended.lines[-1] == f"Removed NOTE, MAX_ITEMS (index {index})"
-    assert {(each.name, each.index, each.note.user) for each in found} == {
+    assert {(change.name, change.index, change.note.user) for change in found} == {
         (name, index, "eve") for name in ("NOTE", "MAX_ITEMS", "PAGE_SIZE")
     }
     assert config.PAGE_SIZE == 30
@@ -279,11 +279,11 @@ def test_prune_does_not_bring_back_the_value_of_a_former_name(settings):
 def test_stubs_are_python_that_names_every_setting_and_its_type(tmp_path):
     text = run("stubs").out
     tree = ast.parse(text)
-    (declared,) = [each for each in tree.body if isinstance(each, ast.ClassDef)]
+    (declared,) = [statement for statement in tree.body if isinstance(statement, ast.ClassDef)]
     types = {
-        each.target.id: ast.unparse(each.annotation)
-        for each in declared.body
-        if hasattr(each, "target")
+        statement.target.id: ast.unparse(statement.annotation)
+        for statement in declared.body
+        if hasattr(statement, "target")
     }
     assert types.keys() == SETTINGS.keys()
     assert (types["MAX_ITEMS"], types["TAX"], types["PLANS"]) == (

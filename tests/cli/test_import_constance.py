@@ -58,8 +58,8 @@ def test_values_that_differ_from_their_default_are_moved_as_one_entry(project):
     assert moved.out.splitlines()[-1].startswith("Copied 8 (index ")
     assert (again.code, again.out.splitlines()) == (0, ["Nothing to copy"])
     found = json.loads(history.out)
-    assert len({each["index"] for each in found}) == 1
-    assert {each["origin"] for each in found} == {"import"}
+    assert len({change["index"] for change in found}) == 1
+    assert {change["origin"] for change in found} == {"import"}
 
 
 @pytest.mark.long

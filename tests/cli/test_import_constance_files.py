@@ -71,7 +71,7 @@ def test_pictures_are_copied_and_what_is_too_large_may_stay_a_path(tmp_path):
     refused = site.run("django", "import_constance", code=1)
     assert "VIDEO: cannot be copied: The file has 2,000,000 bytes" in refused
 
-    site.configure(settings + "\n".join(each for each in paste.split("\n") if "VIDEO" not in each))
+    site.configure(settings + "\n".join(line for line in paste.split("\n") if "VIDEO" not in line))
     copied = site.run("django", "import_constance")
     assert "BANNER: static.png cannot be read from the storage" in copied
     assert "VIDEO stays a path" in copied

@@ -131,7 +131,10 @@ def test_import_shows_what_it_changes_and_is_one_entry(file):
         f"Imported (index {index})",
     ]
     found = history.changes(limit=2)
-    assert {(each.name, each.index) for each in found} == {("MAX_ITEMS", index), ("NOTE", index)}
+    assert {(change.name, change.index) for change in found} == {
+        ("MAX_ITEMS", index),
+        ("NOTE", index),
+    }
     note = found[0].note
     assert (note.user, note.origin, note.comment) == ("eve", "import", "From staging")
     assert config.source("TAX") == "cluster"

@@ -68,7 +68,7 @@ def test_temporary_value_ends_after_a_rename(deploy, is_pruned):
     if is_pruned:
         do("stale", "--prune")
     assert history.latest()["NEW"].note.user == "ann"
-    assert [each["values"] for each in do("schedule", "--json").json] == [{"NEW": 7}]
+    assert [schedule["values"] for schedule in do("schedule", "--json").json] == [{"NEW": 7}]
     make_next_change()
     assert config.NEW == 7
 
@@ -126,7 +126,7 @@ def test_restore_and_undo_take_maintenance_for_no_change(deploy):
 
 
 def in_share(name):
-    return {each for each in range(100) if config.context(user=f"user{each}")[name]}
+    return {number for number in range(100) if config.context(user=f"user{number}")[name]}
 
 
 def test_share_keeps_its_visitors_through_its_whole_life(deploy, tmp_path):
@@ -185,10 +185,10 @@ def test_reencrypt_covers_what_is_scheduled_and_names_what_it_cannot(deploy):
 
 
 def test_rewrite_that_fits_no_entry_is_split():
-    whole = Rewrite("r", {str(each): "x" * 400 for each in range(5)}, removed={"X": 1})
+    whole = Rewrite("r", {str(number): "x" * 400 for number in range(5)}, removed={"X": 1})
     parts = rewrites_of(whole, 1100)
-    assert max(len(encode_command(each)) for each in parts) <= 1100
-    assert {key: text for each in parts for key, text in each.texts.items()} == whole.texts
+    assert max(len(encode_command(part)) for part in parts) <= 1100
+    assert {key: text for part in parts for key, text in part.texts.items()} == whole.texts
     assert parts[-1] == replace(whole, texts={})
 
 
@@ -217,7 +217,7 @@ def test_node_whose_list_of_machines_was_pruned_repairs_itself(deploy):
     get_node().tick()
     assert json.loads(get_node().storage.values()[MACHINES].text) == [FILES]
     assert Snapshot.objects.get().last_included_index == get_node().storage.version()
-    assert [each.name for each in history.changes()] == ["TERMS"]
+    assert [change.name for change in history.changes()] == ["TERMS"]
 
 
 def test_migration_keeps_the_plans_that_only_the_log_had():
@@ -228,7 +228,7 @@ def test_migration_keeps_the_plans_that_only_the_log_had():
     do("set", "MAX_ITEMS=6", "--expires-at", "+1h")
     assert run("set", "MAX_ITEMS=7", "--apply-at", "+1h", "--expected-index", 0).code != 0
     plans = list(history.plans())
-    assert [each.is_cancelled for each in plans] == [False, True, False]
+    assert [plan.is_cancelled for plan in plans] == [False, True, False]
     PlanRecord.objects.all().delete()
     migration = import_module("raft_config.migrations.0010_plan_record")
     migration.copy_from_log(apps, SimpleNamespace(connection=connection))
@@ -247,7 +247,7 @@ def test_value_that_cannot_be_read_is_reported(deploy):
     assert problem in do("list", "--changed").out
     assert problem in do("get", "RETRIES", "--json").json["problem"]
     found = run("--json", command="raft_doctor").json["findings"]
-    codes = [each["code"] for each in found if each["subject"] == "RETRIES"]
+    codes = [finding["code"] for finding in found if finding["subject"] == "RETRIES"]
     assert codes == ["unreadable-value", "unreadable-schedule"]
 
 

@@ -32,8 +32,8 @@ def sessions(page):
         r"^( *)```console\n(.*?)^ *```", text, re.MULTILINE | re.DOTALL
     ):
         flush = re.sub(rf"^{indent}", "", block, flags=re.MULTILINE)
-        for each in re.split(r"^\$ ", flush, flags=re.MULTILINE)[1:]:
-            command, _, printed = each.partition("\n")
+        for example in re.split(r"^\$ ", flush, flags=re.MULTILINE)[1:]:
+            command, _, printed = example.partition("\n")
             yield command, printed
 
 
@@ -107,8 +107,8 @@ def test_page_on_conditions_runs_from_top_to_bottom(settings, stdin, page):
                 "SETTINGS": names["RAFT_CONFIG"].get("SETTINGS", settings.RAFT_CONFIG["SETTINGS"]),
             }
             continue
-        for each in text.split("$ ")[1:]:
-            command, _, expected = each.partition("\n")
+        for example in text.split("$ ")[1:]:
+            command, _, expected = example.partition("\n")
             require_same(command, expected, Shell(stdin)(command))
 
 

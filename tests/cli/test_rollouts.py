@@ -21,7 +21,7 @@ def test_rollout_is_started_paused_continued_and_moved_on_to_everybody():
         run("rollout", "MAX_ITEMS", f"--{action}", "--json").json
         for action in ("pause", "continue", "next", "next")
     ]
-    assert [(each["state"], each["step"], bool(each["due_at"])) for each in found] == [
+    assert [(rollout["state"], rollout["step"], bool(rollout["due_at"])) for rollout in found] == [
         ("paused", 1, False),
         ("running", 1, True),
         ("running", 2, True),
@@ -48,7 +48,7 @@ def test_options_of_the_guard_are_kept_and_it_is_taken_back():
     assert run("rollout", "MAX_ITEMS", "--next", "--expected-index", 1).code == 5
     lines = run("rollout", "MAX_ITEMS", "--take-back").lines
     assert lines[0].startswith("The roll-out of MAX_ITEMS to 30: Taken back.")
-    assert [each for each in lines if " = " in each] == ["MAX_ITEMS = 20"]
+    assert [line for line in lines if " = " in line] == ["MAX_ITEMS = 20"]
     assert config.source("MAX_ITEMS") == "default"
 
 

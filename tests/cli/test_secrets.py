@@ -102,7 +102,7 @@ def test_nothing_that_is_printed_holds_a_secret(stdin, tmp_path):
             ended = run(*words, "--json")
             printed.append(ended.out + ended.error)
     assert "hunter" not in "".join(printed)
-    assert sum("********" in each for each in printed) > 10
+    assert sum("********" in output for output in printed) > 10
 
 
 def test_wrong_secret_is_refused_without_repeating_it(stdin, keys):

@@ -164,7 +164,7 @@ def test_check_and_admin_say_when_the_day_is_over(declare, admin_client, days, i
     today = dt.datetime.now(dt.timezone.utc).replace(hour=12)
     declare(OLD=Setting(default=False, remove_after=today.date() - days * DAY))
     with time_machine.travel(today):
-        assert [each.id for each in check_declarations()] == is_overdue * ["raft_config.W048"]
+        assert [message.id for message in check_declarations()] == is_overdue * ["raft_config.W048"]
         for page in ("", "edit/?name=OLD"):
             shown = admin_client.get(f"/admin/raft_config/storedvalue/{page}").text
             assert ("OLD" in shown, "was to be removed after" in shown) == (True, is_overdue)

@@ -83,7 +83,7 @@ def test_list_may_be_limited_to_what_is_changed_and_to_a_group():
 
 def test_list_as_json_tells_scripts_everything_of_a_setting():
     index = run("set", "PAUSE", "00:10:00", "--json").json["index"]
-    found = {each["name"]: each for each in run("list", "--json").json}
+    found = {setting["name"]: setting for setting in run("list", "--json").json}
     assert found["PAUSE"] == {
         "name": "PAUSE",
         "value": 600_000_000,
@@ -142,7 +142,7 @@ def test_set_changes_one_setting_and_tells_the_index():
 def test_several_in_one_set_are_one_entry():
     answer = run("set", "MAX_ITEMS=30", "SITE_NAME=a=b c", "--json").json
     assert answer["values"] == {"MAX_ITEMS": 30, "SITE_NAME": "a=b c"}
-    assert {each.index for each in history.changes()} == {answer["index"]}
+    assert {change.index for change in history.changes()} == {answer["index"]}
 
 
 def test_one_wrong_value_of_several_changes_nothing_and_every_fault_is_reported():

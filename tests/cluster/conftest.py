@@ -63,7 +63,7 @@ def terminal(monkeypatch):
     """A function that says what a person types, one line per question."""
 
     def types(*answers):
-        lines = "".join(f"{each}\n" for each in answers)
+        lines = "".join(f"{answer}\n" for answer in answers)
         monkeypatch.setattr(sys, "stdin", Stdin(lines, is_terminal=True))
 
     return types

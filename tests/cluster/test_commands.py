@@ -52,7 +52,7 @@ def test_members_are_listed_as_each_tells_of_itself(leader, peers):
     ]
     assert members("--json", "list").json == members("list", "--json").json
     found = members("list", "--json").json["members"]
-    assert [each["answers"] for each in found] == [True, True, False]
+    assert [member["answers"] for member in found] == [True, True, False]
     assert "down" in found[2]["problem"]
 
 
@@ -220,7 +220,7 @@ def worker(monkeypatch):
 
     def start(*queues):
         app = Celery("of the tests", set_as_current=False)
-        app.conf.task_queues = [Queue(each) for each in queues]
+        app.conf.task_queues = [Queue(name) for name in queues]
         worker = SimpleNamespace(app=app)
         signals.celeryd_after_setup.send(sender="of the tests", instance=worker, conf=app.conf)
 

@@ -27,14 +27,14 @@ def node(one_of_three):
 
 def events():
     kinds = ("disagreement", "agreement")
-    return [(each.kind, each.subject) for each in Event.objects.filter(kind__in=kinds)][::-1]
+    return [(event.kind, event.subject) for event in Event.objects.filter(kind__in=kinds)][::-1]
 
 
 def answers(node, **hashes):
     index, own = node.storage.applied_hash()
     return {
-        each: said(each, last_applied=index, values_hash=own + more)
-        for each, more in hashes.items()
+        node_id: said(node_id, last_applied=index, values_hash=own + more)
+        for node_id, more in hashes.items()
     }
 
 
@@ -48,7 +48,7 @@ def test_another_hash_at_the_same_index_is_an_alarm_reported_once(node, caplog):
         compare_hashes(node, {}, answers(node, b=0, c=1))
     assert events() == [("disagreement", "c")]
     assert status.read().disagreement == "c"
-    assert [each.levelno for each in caplog.records if each.levelno >= logging.ERROR] == [
+    assert [record.levelno for record in caplog.records if record.levelno >= logging.ERROR] == [
         logging.CRITICAL
     ]
 
@@ -102,7 +102,7 @@ def test_peer_may_stand_where_this_node_stood_when_it_asked(node):
 def put_many(node, count):
     """So many entries more, of which none is level with a peer."""
     for first in range(0, count, 64):
-        batch = [put("X", str(each), f"{first}-{each}") for each in range(64)]
+        batch = [put("X", str(position), f"{first}-{position}") for position in range(64)]
         node.propose(batch, timeout_seconds=20)
 
 
@@ -123,7 +123,7 @@ def test_remembered_hash_is_that_of_its_index_however_many_entries_came_at_once(
     """Every node cuts its batches there: it is the hash that was at that index, not later."""
     sizes = (CHECKED_ENTRIES - node.state.last_applied - 1, 2)
     for number, size in enumerate(sizes):
-        batch = [put("X", str(each), f"{number}-{each}") for each in range(size)]
+        batch = [put("X", str(position), f"{number}-{position}") for position in range(size)]
         node.propose(batch, timeout_seconds=20)
         if number == 0:
             before = node.storage.values()

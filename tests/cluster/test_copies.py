@@ -58,8 +58,8 @@ def restart(leader, peers):
         return processes[-1]
 
     yield begin
-    for each in processes:
-        each.close()
+    for process in processes:
+        process.close()
 
 
 @pytest.mark.parametrize(
@@ -73,7 +73,7 @@ def restart(leader, peers):
     ],
 )
 def test_url_and_place_decide(restart, url, at_home, elsewhere, after_an_upgrade):
-    found = [restart(url, each).copies.standing().value for each in ("here", "another place", "")]
+    found = [restart(url, place).copies.standing().value for place in ("here", "another place", "")]
     assert found == [at_home, elsewhere, after_an_upgrade]
 
 
@@ -166,9 +166,9 @@ def call_own_url(node):
 @pytest.mark.parametrize("has_created_it", [False, True])
 def test_processes_that_are_left_behind_by_a_move_stop(restart, peers, has_created_it):
     driver, worker = restart("leads here", "here"), restart("leads here", "here")
-    for each in (driver, worker):
-        each.storage.created = each.state.incarnation if has_created_it else ""
-        each.receive(from_peer(each, append(9)))
+    for process in (driver, worker):
+        process.storage.created = process.state.incarnation if has_created_it else ""
+        process.receive(from_peer(process, append(9)))
     peers.answers["ping"] = URL["leads to the original"]
     call_own_url(driver)
     driver.clock.skipped += 3

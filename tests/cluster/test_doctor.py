@@ -26,7 +26,7 @@ def well(leader, peers, monkeypatch):
     monkeypatch.setattr(leader.journal, "clock", lambda: now)  # or its sample may lie in the future
     own = describe(leader)
     common = {"signs_with": own.signs_with, "verifies": own.verifies}
-    peers.facts = {each: dict(common) for each in "bc"}
+    peers.facts = {node_id: dict(common) for node_id in "bc"}
     peers.answers["probe"] = lambda **_: {"address": "http://a.test/raft", "problem": ""}
     leader.journal.sample(leader.storage.load)
     return leader
@@ -39,14 +39,14 @@ def doctor():
 def wrong(subject=None):
     """What is not as it should be, by code: the remedy."""
     return {
-        each["code"]: each["remedy"]
-        for each in doctor()["findings"]
-        if each["level"] != "ok" and subject in (None, each["subject"])
+        finding["code"]: finding["remedy"]
+        for finding in doctor()["findings"]
+        if finding["level"] != "ok" and subject in (None, finding["subject"])
     }
 
 
 def text_of(code):
-    (found,) = [each["text"] for each in doctor()["findings"] if each["code"] == code]
+    (found,) = [finding["text"] for finding in doctor()["findings"] if finding["code"] == code]
     return found
 
 
@@ -60,7 +60,7 @@ def fail(error):
 def test_healthy_cluster_is_reported_peer_by_peer(well):
     found = doctor()
     assert (found["errors"], wrong()) == (0, {})
-    codes = {(each["subject"], each["code"]) for each in found["findings"]}
+    codes = {(finding["subject"], finding["code"]) for finding in found["findings"]}
     assert codes >= {("own URL", "own-url"), ("driver", "driver"), ("leader", "leader")}
     assert {code for subject, code in codes if subject == "node b"} == {
         *("node", "way-back", "same-time", "same-secrets", "same-release")
@@ -70,8 +70,8 @@ def test_healthy_cluster_is_reported_peer_by_peer(well):
 
 def test_finding_keeps_the_fields_that_scripts_know(well):
     assert all(
-        {"level", "subject", "text", "remedy", "code"} == each.keys()
-        for each in doctor()["findings"]
+        {"level", "subject", "text", "remedy", "code"} == finding.keys()
+        for finding in doctor()["findings"]
     )
 
 
@@ -79,7 +79,7 @@ def test_finding_keeps_the_fields_that_scripts_know(well):
 def joining(raft_settings, peers):
     """A node without a log that runs with JOIN."""
     own = {"NODE_ID": "d", "URL": "http://d.test/raft", "JOIN": "http://a.test/raft"}
-    kept = {each: raft_settings[each] for each in ("SECRETS", "VERSION_FILE")}
+    kept = {option: raft_settings[option] for option in ("SECRETS", "VERSION_FILE")}
     peers.found = {"http://a.test/raft": "a"}
     with override_settings(RAFT_CONFIG={**own, **kept}):
         node = adopt(make_node(peers))

@@ -27,7 +27,7 @@ def found(queue, *, is_driven=True, late_seconds=0.02, is_late=False):
         lateness_seconds=late_seconds,
         driver_age_seconds=4.0,
     )
-    return {each.code: each for each in check_driver(here, queue)}
+    return {finding.code: finding for finding in check_driver(here, queue)}
 
 
 def test_driver_that_ticks_on_time_is_fine():
@@ -141,8 +141,8 @@ def app(tmp_path, monkeypatch):
     folders = {
         name: str(tmp_path / name) for name in ("data_folder_in", "control_folder", "processed")
     }
-    for each in folders.values():
-        (tmp_path / each).mkdir()
+    for folder in folders.values():
+        (tmp_path / folder).mkdir()
     app.conf.broker_transport_options = {
         "data_folder_in": folders["data_folder_in"],
         "data_folder_out": folders["data_folder_in"],

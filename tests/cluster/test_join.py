@@ -86,11 +86,13 @@ def test_driver_and_operator_who_join_at_once_name_the_same_database(node):
     join_cluster()
     join_again(node, URLS["b"])
     asked = [payload for _, _, name, payload in node.transport.calls if name == "join"]
-    assert [each["incarnation"] for each in asked] == [node.state.incarnation] * 2
+    assert [request["incarnation"] for request in asked] == [node.state.incarnation] * 2
 
 
 def test_operator_does_not_wipe_a_node_that_its_driver_has_added_meanwhile(node, monkeypatch):
-    members = Configuration(tuple(Member(each, URLS.get(each, OWN_URL)) for each in "abcd"), 1)
+    members = Configuration(
+        tuple(Member(node_id, URLS.get(node_id, OWN_URL)) for node_id in "abcd"), 1
+    )
 
     def let_the_driver_be_faster(_url):
         node.receive(from_peer(node, append(1, Entry(1, 1, configuration=members)), "a"))
@@ -136,7 +138,9 @@ def test_joining_again_waits_for_an_election(node):
 
 
 def test_member_does_not_ask_again(node):
-    members = Configuration(tuple(Member(each, URLS.get(each, OWN_URL)) for each in "abcd"), 1)
+    members = Configuration(
+        tuple(Member(node_id, URLS.get(node_id, OWN_URL)) for node_id in "abcd"), 1
+    )
     node.receive(from_peer(node, append(1, Entry(1, 1, configuration=members)), "a"))
     assert join_cluster()
     assert node.transport.calls == []
@@ -156,7 +160,7 @@ def test_newcomer_that_is_not_added_says_why_and_asks_again(node, error, level, 
     node.transport.answers["join"] = refuse
     with caplog.at_level(logging.INFO, "raft_config"):
         assert not join_cluster()
-    assert [each.levelno for each in caplog.records] == [level]
+    assert [record.levelno for record in caplog.records] == [level]
     assert str(error) in caplog.text
     node.transport.answers["join"] = lambda **_: {"index": 5}
     assert join_cluster()
@@ -172,7 +176,7 @@ def test_newcomer_that_asks_all_night_says_why_once(node, caplog):
     node.transport.answers["join"] = refuse
     while reasons:
         join_cluster()
-    assert [each.levelno for each in caplog.records] == [logging.WARNING] * 2
+    assert [record.levelno for record in caplog.records] == [logging.WARNING] * 2
 
 
 def test_node_that_was_alone_takes_up_its_url_before_it_lets_a_newcomer_in(tmp_path):
@@ -189,12 +193,14 @@ def test_node_that_was_alone_takes_up_its_url_before_it_lets_a_newcomer_in(tmp_p
     with override_settings(RAFT_CONFIG={**alone, "URL": URLS["a"]}):
         found = make_node(Peers())
         add_joining_node(found, "d", OWN_URL, "life of d")
-        addresses = {each.node_id: each.address for each in found.state.configuration.members}
+        addresses = {member.node_id: member.address for member in found.state.configuration.members}
         found.close()
     assert addresses == {"a": URLS["a"], "d": OWN_URL}
 
 
-@pytest.mark.parametrize("first", [{}, {"PEERS": {each: URLS[each] for each in "ab"}}], ids=str)
+@pytest.mark.parametrize(
+    "first", [{}, {"PEERS": {node_id: URLS[node_id] for node_id in "ab"}}], ids=str
+)
 def test_node_takes_nothing_in_from_the_cluster_that_other_peers_make(tmp_path, first):
     """What both have committed at the same places differs, and would differ for ever."""
     config = {"NODE_ID": "a", "SECRETS": SECRETS, "VERSION_FILE": tmp_path / "version"}

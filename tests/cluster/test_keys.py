@@ -30,7 +30,9 @@ def use(settings, tmp_path):
 
 def found(level):
     findings = run("--json", command="raft_doctor").json["findings"]
-    return {(each["subject"], each["code"]) for each in findings if each["level"] == level}
+    return {
+        (finding["subject"], finding["code"]) for finding in findings if finding["level"] == level
+    }
 
 
 @pytest.mark.parametrize("keys", [(NEW,), ()], ids=["wrong", "none"])
@@ -101,7 +103,7 @@ class TestAmongPeers:
     def test_doctor_compares_what_needs_an_approval(self, leader, peers):
         peers.answers["probe"] = lambda **_: {"address": "", "problem": ""}
         peers.facts = {"b": {"guarded_hash": 0}, "c": {"guarded_hash": 1}}
-        assert [each for each in found("warning") if "approval" in each[1]] == [
+        assert [finding for finding in found("warning") if "approval" in finding[1]] == [
             ("node c", "other-approvals")
         ]
 
@@ -109,7 +111,9 @@ class TestAmongPeers:
         peers.answers["probe"] = lambda **_: {"address": "", "problem": ""}
         same = list(key_ids())
         peers.facts = {"b": {"key_ids": same}, "c": {"key_ids": same[1:], "lacks_key": True}}
-        assert {each for each in found("warning") | found("error") if "key" in each[1]} == {
+        assert {
+            finding for finding in found("warning") | found("error") if "key" in finding[1]
+        } == {
             ("node c", "other-keys"),
             ("node c", "key-missing"),
         }

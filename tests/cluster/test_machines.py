@@ -62,7 +62,7 @@ def test_doctor_and_verify_name_the_nodes_that_differ(leader, b, c, named, remed
     let_peers_have(leader, b=b, c=c)
     compare_hashes(leader, {}, ask_all(leader))
     for command in ("raft_doctor", "raft_verify"):
-        (found,) = [each for each in findings(command) if each["code"] in ALARMS]
+        (found,) = [finding for finding in findings(command) if finding["code"] in ALARMS]
         assert found["text"].endswith(f"words has another state on: {named}.")
         assert remedy in found["remedy"]
     assert run(command="raft_verify").code == 1
@@ -104,7 +104,7 @@ def halted(leader, peers):
     eventually(leader.storage.halted_by)
     eventually(lambda: leader.check_reachability() or not leader.state.may_lead)
     same = {"halted_by": leader.storage.halted_by(), "may_lead": False, "leader_id": ""}
-    peers.facts = {each: {**same, "last_applied": index - 1} for each in "bc"}
+    peers.facts = {node_id: {**same, "last_applied": index - 1} for node_id in "bc"}
     return index
 
 
@@ -113,7 +113,7 @@ def test_doctor_names_the_command_first_and_blames_no_url(halted):
     assert (first["code"], f"raft_skip {halted}`" in first["remedy"]) == ("halted", True)
     assert "on a, b, c. Entry" in first["text"]
     assert 'the command "gift" here: ImportError' in first["text"]
-    assert not {"no-leader", "not-at-own-url", "halted"} & {each["code"] for each in others}
+    assert not {"no-leader", "not-at-own-url", "halted"} & {finding["code"] for finding in others}
 
 
 @pytest.mark.parametrize(("missed", "code"), [(1, "halted"), (0, "no-leader")])

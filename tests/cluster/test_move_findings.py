@@ -23,12 +23,14 @@ def test_stopped_changes_do_not_hide_other_faults(leader, peers, down, code):
     peers.down = {*down}
     found = overview.read()
     assert found.summary.code == code
-    assert {f"node {each}" for each in down} <= {each.subject for each in found.findings}
+    assert {f"node {node_id}" for node_id in down} <= {
+        finding.subject for finding in found.findings
+    }
 
 
 @pytest.mark.parametrize(("their_term", "left_behind"), [(2, "a"), (0, "b")], ids=["to", "back"])
 def test_node_that_was_left_behind_is_named(leader, peers, their_term, left_behind):
-    peers.facts = {each: {**ON_ETCD, "term": their_term} for each in "bc"}
+    peers.facts = {node_id: {**ON_ETCD, "term": their_term} for node_id in "bc"}
     found = overview.read()
     assert found.headline == f"Node {left_behind} has not finished a move between engines."
     assert "raft_recover" not in " ".join(found.warnings)

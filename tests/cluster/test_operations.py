@@ -68,7 +68,7 @@ def test_plan_changes_nothing(leader, peers):
 
 def answered_since(leader, instant):
     progress = leader.state.role.progress
-    return {each for each, known in progress.items() if known.contact_at >= instant}
+    return {node_id for node_id, known in progress.items() if known.contact_at >= instant}
 
 
 def lose(leader, peers, node_id):
@@ -206,7 +206,7 @@ def test_operator_who_gives_no_time_gets_one_attempt(node, peers):
 
 def test_newcomer_does_not_report_that_voters_of_no_cluster_are_missing(raft_settings, peers):
     joining = {"NODE_ID": "d", "URL": "http://d.test/raft", "JOIN": "http://a.test/raft"}
-    kept = {each: raft_settings[each] for each in ("SECRETS", "VERSION_FILE")}
+    kept = {option: raft_settings[option] for option in ("SECRETS", "VERSION_FILE")}
     with override_settings(RAFT_CONFIG={**joining, **kept}):
         waiting = adopt(make_node(peers))
         try:

@@ -46,17 +46,20 @@ LATE = PeerAnswer(error=PeerSilentError("no answer in time"))
 def composed(here=None, members="abc", leader="a", incarnations=None, **answers):
     """The overview in which a, b and c answered so; `a` is this node, and leads if not told."""
     shown = tuple(
-        MemberStatus(each, f"http://{each}.test", True, each == leader, each == "a", *[None] * 4)
-        for each in members
+        MemberStatus(
+            node_id, f"http://{node_id}.test", True, node_id == leader, node_id == "a", *[None] * 4
+        )
+        for node_id in members
     )
     driven = {"members": shown, "leader_id": leader, "term": 1, "driver_age_seconds": 0.0}
     own = here or replace(status.read(), **driven)
-    up = tuple(each for each in members if answers.get(each) is not DOWN)
+    up = tuple(node_id for node_id in members if answers.get(node_id) is not DOWN)
     everyone = {
-        each: said(each, role="leader", up=up) if each == leader else said(each) for each in members
+        node_id: said(node_id, role="leader", up=up) if node_id == leader else said(node_id)
+        for node_id in members
     }
     known = incarnations or {}
-    every = tuple(Member(each, incarnation=known.get(each, "")) for each in members)
+    every = tuple(Member(node_id, incarnation=known.get(node_id, "")) for node_id in members)
     configuration = Configuration(every, generation=GENERATION)
     return overview_of(
         observe(replace(get_config(), peers={}), own, {**everyone, **answers}, configuration)
@@ -64,7 +67,7 @@ def composed(here=None, members="abc", leader="a", incarnations=None, **answers)
 
 
 def codes(found):
-    return [each.code for each in found.findings]
+    return [finding.code for finding in found.findings]
 
 
 @pytest.mark.parametrize(
@@ -118,7 +121,7 @@ def test_headline_tells_how_many_more_may_be_lost(node, down, health, says):
 def test_overview_says_in_plain_words_what_may_be_switched_off(node, members, down, says, advice):
     found = composed(members=members, **dict.fromkeys(down, DOWN))
     assert headlines.headline(found) == says
-    assert [headlines.whether_to_stop(found, each) for each in found.nodes] == advice
+    assert [headlines.whether_to_stop(found, member) for member in found.nodes] == advice
 
 
 def test_nodes_that_disagree_are_not_said_to_agree(node):
@@ -197,7 +200,7 @@ def test_leader_that_is_heard_and_does_not_answer_has_its_quorum(node):
     here = replace(composed(leader="b").here, hears_leader=True)
     found = composed(here, leader="b", b=LATE, c=DOWN)
     assert (found.health, found.summary.code) == (Health.DEGRADED, "leader-slow")
-    assert [each.is_up for each in found.nodes] == [True, True, False]
+    assert [member.is_up for member in found.nodes] == [True, True, False]
     gone = composed(here, leader="b", b=DOWN, c=DOWN)
     unheard = composed(replace(here, hears_leader=False), leader="b", b=LATE, c=DOWN)
     assert gone.health is unheard.health is Health.NO_QUORUM
@@ -213,7 +216,7 @@ def test_nodes_that_refuse_this_one_are_not_reported_as_down(node):
 
 
 def test_clock_that_differs_is_reported_and_what_differs_from_all_others_is_this_nodes_own(node):
-    off = {each: replace(said(each), offset_seconds=-12.0) for each in "bc"}
+    off = {node_id: replace(said(node_id), offset_seconds=-12.0) for node_id in "bc"}
     (only,) = composed(**off).findings
     assert only.text == "The clock of node a is 12.0 s ahead."
     (only,) = composed(b=off["b"]).findings
@@ -244,15 +247,15 @@ def test_node_that_only_the_leader_hears_is_up_and_warned_of(node):
     ],
 )
 def test_nodes_with_other_values_at_the_same_index_disagree(node, members, answers, disagreeing):
-    given = {each: said(each, **more) for each, more in answers.items()}
+    given = {node_id: said(node_id, **more) for node_id, more in answers.items()}
     found = composed(members=members, **given)
-    assert "".join(each.node_id for each in found.nodes if each.disagrees) == disagreeing
+    assert "".join(member.node_id for member in found.nodes if member.disagrees) == disagreeing
 
 
 def test_disagreement_is_the_first_finding_and_drawn(node):
     found = composed(b=DOWN, c=said("c", values_hash=5), a=said("a", role="leader"))
     assert found.findings[0].text == "Nodes have applied different changes (a, c)."
-    drawn = {each.seen.node_id: each.detail for each in charts.draw(found).spots}
+    drawn = {spot.seen.node_id: spot.detail for spot in charts.draw(found).spots}
     assert drawn["c"] == "disagrees"
 
 
@@ -279,7 +282,7 @@ def test_node_whose_database_was_wiped_joins_again_while_the_others_have_a_leade
 def test_without_a_majority_the_node_with_the_settings_is_recovered_and_not_the_wiped_one(node):
     found = composed(leader=None, incarnations=KNOWN, b=DOWN, c=wiped("c"))
     assert "on node a: `manage.py raft_recover`" in found.summary.remedy
-    (replaced,) = [each for each in found.findings if each.code == "database-replaced"]
+    (replaced,) = [finding for finding in found.findings if finding.code == "database-replaced"]
     assert "on node a: `manage.py raft_recover`" in replaced.remedy
 
 
@@ -388,12 +391,12 @@ def test_leader_that_was_down_is_out_of_contact_since_it_last_heard_a_majority(n
 
 def test_page_without_a_quorum_offers_nothing_that_needs_a_leader(node, admin_client, monkeypatch):
     elect(node)
-    heard_at = min(each.contact_at for each in node.state.role.progress.values())
+    heard_at = min(progress.contact_at for progress in node.state.role.progress.values())
     monkeypatch.setattr(node, "clock", lambda: heard_at)
     monkeypatch.setattr(survey, "PAGE_SECONDS", 20)
     needs_leader = ("raft-transfer", "raft-add", "raft-remove", "raft-set-url")
     page = admin_client.get("/admin/raft_config/node/").text
-    assert all(each in page for each in needs_leader)
+    assert all(phrase in page for phrase in needs_leader)
 
     def refuse(*_):
         raise PeerUnreachableError("[Errno 111] Connection refused")
@@ -401,7 +404,9 @@ def test_page_without_a_quorum_offers_nothing_that_needs_a_leader(node, admin_cl
     node.transport.call, survey._last.node = refuse, None
     page, _, details = admin_client.get("/admin/raft_config/node/").text.partition("<details")
     assert [
-        each for each in (*needs_leader, "raft_members", "Errno", "up to date") if each in page
+        phrase
+        for phrase in (*needs_leader, "raft_members", "Errno", "up to date")
+        if phrase in page
     ] == []
     assert "The site still reads its settings." in page
     assert "[Errno 111]" in details
@@ -445,7 +450,7 @@ def test_single_node_relies_on_its_web_processes_until_a_change_is_overdue(node,
     here = composed(members="a").here
     seen = composed(replace(here, next_change_in_seconds=due_in, driver_age_seconds=None), "a")
     assert codes(seen) == found
-    assert all("web server" in each.remedy for each in seen.findings)
+    assert all("web server" in finding.remedy for finding in seen.findings)
 
 
 # -- drawing
@@ -453,22 +458,22 @@ def test_single_node_relies_on_its_web_processes_until_a_change_is_overdue(node,
 
 def test_drawing_shows_each_node_once_and_a_link_from_the_leader_to_each_other(node):
     drawn = charts.draw(composed(c=DOWN))
-    assert [(each.seen.node_id, each.kind) for each in drawn.spots] == [
+    assert [(spot.seen.node_id, spot.kind) for spot in drawn.spots] == [
         ("a", "leader"),
         ("b", "voter"),
         ("c", "down"),
     ]
-    assert [each.kind for each in drawn.links] == ["up", "down"]
+    assert [link.kind for link in drawn.links] == ["up", "down"]
     assert drawn.description.startswith("a: leader, up to date")
 
 
 def test_url_breaks_at_its_slashes_and_between_the_names_of_its_host(node):
     here = composed().here
     url = "https://config-a.eu.example.com:8443/raft"
-    members = tuple(replace(each, address=url) for each in here.members)
+    members = tuple(replace(member, address=url) for member in here.members)
     drawn = charts.draw(composed(replace(here, members=members)))
     parts = ["https://", "config-a.", "eu.", "example.", "com:8443/", "raft"]
-    assert [each.address_parts for each in drawn.spots] == [parts] * 3
+    assert [spot.address_parts for spot in drawn.spots] == [parts] * 3
 
 
 def test_drawing_without_a_leader_has_no_links(node):
@@ -484,7 +489,7 @@ def test_peers_are_asked_once_a_second_however_many_look(node, monkeypatch):
     node.transport.calls.clear()
     for _ in range(5):
         overview.read()
-    asked = [each[0] for each in node.transport.calls if each[2] == "describe"]
+    asked = [call[0] for call in node.transport.calls if call[2] == "describe"]
     assert sorted(asked) == ["b", "c"]
 
 
@@ -492,7 +497,7 @@ def test_picture_is_shown_while_every_peer_is_down(node):
     elect(node)
     node.transport.down = {"b", "c"}
     found = overview.read()
-    assert [(each.node_id, each.is_up) for each in found.nodes] == [
+    assert [(member.node_id, member.is_up) for member in found.nodes] == [
         ("a", True),
         ("b", False),
         ("c", False),
@@ -516,7 +521,7 @@ def test_why_a_node_does_not_answer_decides_what_is_advised(node, monkeypatch, e
     elect(node)
     monkeypatch.setattr(node.transport, "call", fail)
     found = overview.read()
-    assert {each.code for each in found.findings if each.subject == "node b"} == {code}
+    assert {finding.code for finding in found.findings if finding.subject == "node b"} == {code}
     assert str(error) in found.nodes[1].problem
     assert found.nodes[1].refuses is isinstance(error, PeerRejectedError)
 
@@ -537,7 +542,7 @@ def test_peer_that_hangs_holds_the_page_up_for_a_second_at_most(node, monkeypatc
         found = overview.read()  # returns, while they still hang
     finally:
         let_go.set()
-    assert [each.is_up for each in found.nodes] == [True, False, False]
+    assert [member.is_up for member in found.nodes] == [True, False, False]
 
 
 def test_clock_of_a_peer_is_compared_with_the_middle_of_the_way(node):
@@ -549,9 +554,9 @@ def test_clock_of_a_peer_is_compared_with_the_middle_of_the_way(node):
 
 def test_node_of_another_cluster_is_not_called_damaged(node):
     found = composed(c=said("c", generation="another", values_hash=7))
-    assert [each.code for each in found.findings] == ["other-cluster"]
+    assert [finding.code for finding in found.findings] == ["other-cluster"]
 
 
 def test_node_that_cannot_write_is_no_reason_to_check_the_network(node):
     found = composed(a=said("a", role="leader", up=("a", "b")), c=said("c", write_fault="full"))
-    assert [each.code for each in found.findings] == ["database-full"]
+    assert [finding.code for finding in found.findings] == ["database-full"]

@@ -27,7 +27,10 @@ CHECK = doctest.OutputChecker()
 
 
 def sessions():
-    return [(each["given"] or "all is well", each["lines"]) for each in SESSION.finditer(text())]
+    return [
+        (session["given"] or "all is well", session["lines"])
+        for session in SESSION.finditer(text())
+    ]
 
 
 def text():
@@ -67,7 +70,7 @@ def lose(leader, peers, name):
 
 def heard_since(leader, instant):
     progress = leader.state.role.progress
-    return {each for each, known in progress.items() if known.contact_at >= instant}
+    return {node_id for node_id, known in progress.items() if known.contact_at >= instant}
 
 
 @pytest.fixture
@@ -80,7 +83,7 @@ def page(leader, peers, tmp_path, monkeypatch):
     own = describe(leader)
     leader.journal.sample(leader.storage.load)
     common = {"signs_with": own.signs_with, "verifies": own.verifies}
-    peers.facts = {each: dict(common) for each in "bc"}
+    peers.facts = {node_id: dict(common) for node_id in "bc"}
     peers.answers["probe"] = lambda **_: {"address": "http://a.test/raft", "problem": ""}
     return leader
 
@@ -90,8 +93,8 @@ def test_session_prints_what_the_page_says(page, peers, number):
     given, lines = sessions()[number]
     GIVEN[given](page, peers)
     code = 0
-    for each in re.split(r"^\$ ", lines, flags=re.MULTILINE)[1:]:
-        command, _, expected = each.partition("\n")
+    for example in re.split(r"^\$ ", lines, flags=re.MULTILINE)[1:]:
+        command, _, expected = example.partition("\n")
         if command == "echo $?":
             printed = f"{code}\n"
         else:

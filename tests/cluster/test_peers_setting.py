@@ -66,7 +66,7 @@ def campaigns(node):
 
 
 def asked_to_join(node):
-    return [each for each in node.transport.calls if each[2] == "join"]
+    return [call for call in node.transport.calls if call[2] == "join"]
 
 
 # -- nodes without a log
@@ -156,7 +156,7 @@ def test_new_node_follows_an_unused_node_that_joins_another_one_at_the_same_time
     node.transport.facts = {"b": NO_LOG, "c": {**IN_USE, "generation": "of c", "members": ("c",)}}
     join_cluster()
     join_cluster()
-    assert [each[0] for each in asked_to_join(node)] == ["c"]
+    assert [call[0] for call in asked_to_join(node)] == ["c"]
 
 
 def test_node_keeps_waiting_for_the_cluster_that_an_operator_chose_and_says_so(start, caplog):
@@ -201,7 +201,7 @@ def test_node_whose_database_was_wiped_founds_no_second_cluster_with_another_wip
 
 def test_new_database_of_a_removed_node_waits_for_the_operator(start, caplog):
     node = start(PEERS=URLS)
-    node.transport.facts = {each: {"members": ("b", "c")} for each in "bc"}
+    node.transport.facts = {node_id: {"members": ("b", "c")} for node_id in "bc"}
     for _ in range(3):
         join_cluster()
         assert not campaigns(node)
@@ -258,7 +258,7 @@ def test_lone_node_without_changes_joins_the_cluster_of_its_new_peers(start):
 def test_of_lone_nodes_without_changes_the_first_by_name_keeps_its_cluster(start):
     lead_alone(start())
     node = start(PEERS=URLS)
-    node.transport.facts = {each: {**UNUSED, "members": (each,)} for each in "bc"}
+    node.transport.facts = {node_id: {**UNUSED, "members": (node_id,)} for node_id in "bc"}
     join_cluster()
     assert node.state.is_leader
 
@@ -314,7 +314,7 @@ def test_node_whose_url_did_not_answer_leads_again_once_it_has_no_peers(start):
 def test_all_nodes_may_move_at_once(start):
     """The agreed URLs reach nobody, and without a leader no other ones can be agreed on."""
     elect(start(PEERS=URLS))
-    moved = {each: f"http://{each}.new.test/raft" for each in URLS}
+    moved = {node_id: f"http://{node_id}.new.test/raft" for node_id in URLS}
     node = start(PEERS=moved)
     send = node.transport.send
 
@@ -361,7 +361,7 @@ def test_operator_may_choose_another_url_than_the_settings_name(start):
 
 def test_shorter_list_is_reported_with_the_command_that_removes_a_member(start, caplog):
     elect(start(PEERS=URLS))
-    start(PEERS={each: URLS[each] for each in "ab"})
+    start(PEERS={node_id: URLS[node_id] for node_id in "ab"})
     join_cluster()
     assert "PEERS does not name c, which is a member" in caplog.text
     assert "manage.py raft_members remove c" in caplog.text
@@ -371,7 +371,7 @@ def test_system_check_tells_how_peers_and_the_members_differ(start):
     elect(start(PEERS=URLS))
     start(PEERS={"a": URLS["a"], "b": "https://b.test/raft", "d": "http://d.test/raft"})
     found = [*check_peers_are_the_members(get_config())]
-    assert [each.msg for each in found] == [
+    assert [message.msg for message in found] == [
         "PEERS names d, which the cluster of this node does not have as a member yet.",
         (
             "PEERS says that node b is at https://b.test/raft, and the cluster has agreed on "

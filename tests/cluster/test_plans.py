@@ -10,11 +10,11 @@ URL = "http://{}.test/raft"
 
 def view(voters="abc", learners="", *, up=None, match=None, last=10, **more):
     """A view of the leader a, who hears everybody that is not said to be down."""
-    members = [Member(each, URL.format(each)) for each in voters]
-    members += [Member(each, URL.format(each), voter=False) for each in learners]
+    members = [Member(node_id, URL.format(node_id)) for node_id in voters]
+    members += [Member(node_id, URL.format(node_id), voter=False) for node_id in learners]
     everybody = voters + learners
     return QuorumView(
-        Configuration(tuple(sorted(members, key=lambda each: each.node_id)), 1),
+        Configuration(tuple(sorted(members, key=lambda member: member.node_id)), 1),
         "a",
         last,
         frozenset(everybody if up is None else up),

@@ -46,7 +46,7 @@ def texts(node):
 
 
 def audit():
-    return [each.note.comment for each in history.changes(names=[AUDIT_NAME])]
+    return [change.note.comment for change in history.changes(names=[AUDIT_NAME])]
 
 
 def backup_to(path):

@@ -74,7 +74,7 @@ def test_member_that_a_leader_has_not_heard_yet_is_behind_by_nobody_knows_what(n
     text, _ = shown()
     row = next(line for line in text.splitlines() if line.strip().startswith("c "))
     assert row.split()[1:3] == ["voter", "down"], text
-    found = {each.node_id: each for each in status.read().members}["c"]
+    found = {member.node_id: member for member in status.read().members}["c"]
     assert (found.match_index, found.lag_entries) == (None, None)
     assert found.last_contact_seconds is not None
 
@@ -98,8 +98,8 @@ def test_follower_tells_of_losses_as_the_leader_would(follower, peers, down, cod
     follower.clock.skipped += 1.0  # what was heard before that is long ago
     text, ended = shown()
     assert (ended, says in text) == (code, True), text
-    for each in down:
-        assert f"! Node {each} " in text
+    for node_id in down:
+        assert f"! Node {node_id} " in text
 
 
 @pytest.mark.parametrize(
@@ -153,8 +153,10 @@ def test_status_for_scripts_is_one_line_of_json(follower, peers):
     found = json.loads(text)
     assert (found["node_id"], found["role"], found["health"]) == ("a", "follower", "degraded")
     assert (found["leader_id"], len(found["warnings"])) == ("b", 1)
-    assert [each["code"] for each in found["findings"]] == ["quorum", "node-silent"]
-    members = {each["node_id"]: (each["is_up"], each["answers"]) for each in found["members"]}
+    assert [finding["code"] for finding in found["findings"]] == ["quorum", "node-silent"]
+    members = {
+        member["node_id"]: (member["is_up"], member["answers"]) for member in found["members"]
+    }
     assert members == {"a": (True, True), "b": (True, True), "c": (True, False)}
 
 

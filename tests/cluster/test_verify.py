@@ -27,15 +27,15 @@ def written(leader):
 
 def wrong(node):
     return [
-        (each.subject, each.text)
-        for each in verify(node, ask_peers=False)
-        if each.level is Level.ERROR
+        (finding.subject, finding.text)
+        for finding in verify(node, ask_peers=False)
+        if finding.level is Level.ERROR
     ]
 
 
 def test_healthy_node_is_reported_line_by_line(written):
     assert wrong(written) == []
-    subjects = [each.subject for each in verify(written, ask_peers=False)]
+    subjects = [finding.subject for finding in verify(written, ask_peers=False)]
     assert subjects == ["indexes", "log", "snapshot", "members", "tables"]
     assert run("--local", command="raft_verify").lines[-1] == "Everything is in order."
 
@@ -49,7 +49,7 @@ def test_progress_is_reported_entry_by_entry(written):
 def test_findings_are_reported_in_the_language_of_who_reads_them(written):
     with translation.override("de"):
         found = verify(written, ask_peers=False)
-    assert [each.text for each in found[:3]] == [
+    assert [finding.text for finding in found[:3]] == [
         "in Ordnung",
         f"{LogEntry.objects.count()} Einträge, ohne Lücke",
         "stimmt mit der Prüfsumme überein",
@@ -90,7 +90,9 @@ def test_damage_is_found_and_named(written, damage, subject, text):
     written.dispatcher.close()  # a reply on its way would bring the term back
     damage()
     found = wrong(written)
-    assert any(each == subject and re.search(text, said) for each, said in found), found
+    assert any(
+        found_subject == subject and re.search(text, said) for found_subject, said in found
+    ), found
     ended = run("--local", command="raft_verify")
     assert ended.code == 1
     assert "raft_recover --join" in ended.out
@@ -130,7 +132,7 @@ def test_node_that_has_not_begun_is_unknown(raft_settings, peers):
 
 
 def by_subject(node):
-    return {each.subject: each for each in verify(node)}
+    return {finding.subject: finding for finding in verify(node)}
 
 
 def test_peers_that_hold_the_same_are_reported(written, peers):

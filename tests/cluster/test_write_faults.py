@@ -29,7 +29,7 @@ def test_every_door_says_why_the_database_cannot_be_written(
     wanted = DATABASE_FAULTS[fault]("node", node="a", problem="", migrate="manage.py migrate")
     url = reverse("admin:raft_config_node_changelist")
     with damaged():  # a door that waited for a lock would outlast it, and find no fault
-        doctor, status = (run(command=each) for each in ("raft_doctor", "raft_status"))
+        doctor, status = (run(command=name) for name in ("raft_doctor", "raft_status"))
         ready = Client().get("/raft/health/ready")
         page = admin_client.get(url)
     assert (doctor.code, status.code, ready.status_code) == (1, 3, 503)

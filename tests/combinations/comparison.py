@@ -76,23 +76,25 @@ class Comparison:
         _same(
             "the roll-outs",
             {
-                each["name"]: (
-                    len(each["steps"]) - each["step"],
-                    each["due_at"] and math.ceil(_minute(each["due_at"]) / 10) * 10,
+                rollout["name"]: (
+                    len(rollout["steps"]) - rollout["step"],
+                    rollout["due_at"] and math.ceil(_minute(rollout["due_at"]) / 10) * 10,
                 )
-                for each in rollouts
+                for rollout in rollouts
             },
             {
                 model.settings[setting].name: (len(rollout.ahead), model.end_of_step(setting))
                 for setting, rollout in model.rollouts().items()
             },
         )
-        assert all(each > seconds(model.now or 1) for each in deadlines), "a request is overdue"
+        assert all(deadline > seconds(model.now or 1) for deadline in deadlines), (
+            "a request is overdue"
+        )
 
     def forget_signals(self, nodes):
         for node in nodes:
             node.forget_what_was_heard()
-        self.before = {each: self.model.in_force(each) for each in self.model.declared}
+        self.before = {setting: self.model.in_force(setting) for setting in self.model.declared}
 
     def forget_history(self):
         self.history = []
@@ -109,7 +111,9 @@ class Comparison:
         assert min(node.due_times(), default=float("inf")) > seconds(self.model.now or 1)
 
     def _in_force(self):
-        return [(each, self.model.in_force(key)) for key, each in self.model.declared.items()]
+        return [
+            (declared, self.model.in_force(key)) for key, declared in self.model.declared.items()
+        ]
 
     def _shown(self, declared, value):
         return MASK if declared.is_secret else _read(value.plain)
@@ -122,16 +126,18 @@ class Comparison:
         _same("the stock", found["stock"], self.model.data.stock)
         for declared, value in self._in_force():
             name, cases = declared.name, dict(value.when)
-            share = next((each for each in cases if "%" in each), None)
-            for_staff = [cases[each] for each in cases if each == "staff"] or [value.plain]
+            share = next((condition for condition in cases if "%" in condition), None)
+            for_staff = [cases[condition] for condition in cases if condition == "staff"] or [
+                value.plain
+            ]
             if share is None or next(iter(cases)) == "staff":
                 _same(f"{name} for staff", found["staff"][name], _read(for_staff[0]))
-            read = [each[name] for each in found["visitors"]]
+            read = [visitor[name] for visitor in found["visitors"]]
             if share is None:
                 _same(f"{name} for visitors", set(read), {_read(value.plain)})
             else:
                 assert set(read) <= {value.plain, cases[share]}, f"{name} for visitors: {read}"
-                chosen = {number for number, each in enumerate(read) if each == cases[share]}
+                chosen = {number for number, value in enumerate(read) if value == cases[share]}
                 if cases[share] != value.plain:
                     self._check_share(name, value.rollout, int(share.rstrip("% ")), chosen)
 
@@ -147,11 +153,11 @@ class Comparison:
         _same(
             "the API",
             {
-                each["name"]: (
-                    _read(each["value"]),
-                    [tuple(c.values()) for c in each.get("when", ())],
+                row["name"]: (
+                    _read(row["value"]),
+                    [tuple(c.values()) for c in row.get("when", ())],
                 )
-                for each in found["settings"]
+                for row in found["settings"]
             },
             {
                 declared.name: (self._shown(declared, value), list(value.when))
@@ -159,15 +165,18 @@ class Comparison:
             },
         )
         requests = self.model.open_requests()
-        _same("the requests", [*found["requests"]], [each.number for each in requests])
-        for request in (each for each in requests if not each.is_lost):
+        _same("the requests", [*found["requests"]], [request.number for request in requests])
+        for request in (request for request in requests if not request.is_lost):
             is_outdated = bool(found["requests"][request.number])
             _same(f"whether {request} is out of date", is_outdated, self.model.is_stale(request))
         self._check_schedules(
             "the API",
             [
-                (each, {name: value and value["value"] for name, value in each["values"].items()})
-                for each in found["schedules"]
+                (
+                    schedule,
+                    {name: value and value["value"] for name, value in schedule["values"].items()},
+                )
+                for schedule in found["schedules"]
             ],
         )
 
@@ -175,18 +184,21 @@ class Comparison:
         assert "raft_config:" not in json.dumps(found), f"a command shows a record of ours: {found}"
         _same(
             "`list`",
-            {each["name"]: _for_everybody(each["value"]) for each in found["settings"]},
+            {row["name"]: _for_everybody(row["value"]) for row in found["settings"]},
             {declared.name: self._shown(declared, value) for declared, value in self._in_force()},
         )
         self._check_schedules(
             "`schedule`",
-            [(each, dict.fromkeys(each["reset"]) | each["values"]) for each in found["schedules"]],
+            [
+                (schedule, dict.fromkeys(schedule["reset"]) | schedule["values"])
+                for schedule in found["schedules"]
+            ],
         )
 
     def _check_admin(self, page):
         assert "raft_config:machines" not in page, "the admin shows a record of ours"
         fields = read_form(page)
-        off = {self.model.settings[each].name for each in self.model.data.off}
+        off = {self.model.settings[setting].name for setting in self.model.data.off}
         for declared, value in self._in_force():
             name, field = declared.name, fields.get(f"value-{declared.name}")
             _same(f"whether the admin resumes {name}", f'resume/?name={name}"' in page, name in off)
@@ -211,7 +223,7 @@ class Comparison:
     def _check_schedules(self, door, found):
         """Left out: settings that are not declared, and values that they cannot have."""
         model = self.model
-        settings = {each.name: setting for setting, each in model.declared.items()}
+        settings = {declared.name: setting for setting, declared in model.declared.items()}
         plans = {plan.at: plan for plan in self.announced()}
         announced = {}
         for schedule, values in found:
@@ -235,7 +247,7 @@ class Comparison:
 
     def _check_history(self, found, *, is_first):
         """It only grows, and is the same everywhere. The model learns the number of a change."""
-        lines = [(each["index"], each["user"], each["origin"]) for each in reversed(found)]
+        lines = [(change["index"], change["user"], change["origin"]) for change in reversed(found)]
         if not is_first:
             _same("the history", lines, self.history)
             return
@@ -276,10 +288,12 @@ class ComparisonOfStates(Comparison):
     def check(self, nodes):
         (node,) = nodes
         cases = (case for _declared, value in self._in_force() for case, _value in value.when)
-        self._check_python(node.read_in_python(12 if any("%" in each for each in cases) else 1))
+        self._check_python(
+            node.read_in_python(12 if any("%" in condition for condition in cases) else 1)
+        )
         found = node.read_states()
         for setting, declared in self.model.declared.items():
-            lost = {each.number for each in self.model.data.requests if each.is_lost}
+            lost = {request.number for request in self.model.data.requests if request.is_lost}
             found[declared.name]["requests"] = sorted({*found[declared.name]["requests"]} - lost)
             for key, expected in self._state_of(setting).items():
                 _same(f"{declared.name}, {key}", found[declared.name][key], expected)
@@ -293,7 +307,7 @@ class ComparisonOfStates(Comparison):
 
     def _state_of(self, setting):
         model, rollout = self.model, self.model.rollouts().get(setting)
-        requests = [each for each in model.open_requests() if setting in each.plan.values]
+        requests = [request for request in model.open_requests() if setting in request.plan.values]
         plans = [plan for plan in self.announced() if setting in model.still_wanted(plan)]
         coming = [
             (plan, seconds(plan.at), _read(model.meaning_of(setting, plan.values[setting]).plain))
@@ -309,7 +323,7 @@ class ComparisonOfStates(Comparison):
                 if not plan.ends_change
             ],
             "steps ahead": rollout and len(rollout.ahead),
-            "requests": [each.number for each in requests if not each.is_lost],
+            "requests": [request.number for request in requests if not request.is_lost],
         }
 
 
@@ -321,21 +335,21 @@ class ComparisonWithMessages(Comparison):
         done = {"targets": [{"name": "all", "waiting": 0, "problem": ""}], "findings": []}
         eventually(lambda: _same("`notify`", nodes[-1].send_notifications(), done))
         lines = (nodes[0].project.folder / "messages").read_text().splitlines()
-        messages = [json.loads(each) for each in lines]
-        assert len({each["id"] for each in messages}) == len(messages), "one was sent twice"
+        messages = [json.loads(line) for line in lines]
+        assert len({message["id"] for message in messages}) == len(messages), "one was sent twice"
         changes = {
-            (each["index"], _minute(each["changed_at"])): (each["user"], each["origin"])
-            for each in reversed(nodes[0].read_history())
-            if each["origin"] != "maintenance"
+            (change["index"], _minute(change["changed_at"])): (change["user"], change["origin"])
+            for change in reversed(nodes[0].read_history())
+            if change["origin"] != "maintenance"
         }
         sent = [
-            (key, (each["data"]["user"], each["data"]["origin"]))
-            for each in messages
-            if (key := (each["data"]["index"], _minute(each["timestamp"]))) in changes
+            (key, (message["data"]["user"], message["data"]["origin"]))
+            for message in messages
+            if (key := (message["data"]["index"], _minute(message["timestamp"]))) in changes
         ]
         _same("the messages", [key for key, _ in sent], [*changes])
         _same("their authors", dict(sent), changes)
-        for change in (change for each in messages for change in each["data"]["changes"]):
+        for change in (change for message in messages for change in message["data"]["changes"]):
             assert not change["name"].startswith("raft_config:"), "a record of ours was sent"
             assert not change["name"].startswith("TOKEN") or change.get("new") in (MASK, None)
 

@@ -26,7 +26,7 @@ def future_of(model, setting):
     model, events = deepcopy(model), []
     model.timed_steps = dict
     while model.data.plans:
-        plan, old = min(model.data.plans, key=lambda each: each.at), model.when_on(setting)
+        plan, old = min(model.data.plans, key=lambda plan: plan.at), model.when_on(setting)
         is_decided = setting in model.still_wanted(plan)
         model.pass_time(plan.at)
         if is_decided:
@@ -38,30 +38,40 @@ def future_of(model, setting):
 
 def check_consequences(said, before, after, setting, *, is_cancellation):
     """`before` and `after` are the model, and `said` is the list of `Consequence`."""
-    kinds = {each.kind for each in said}
+    kinds = {consequence.kind for consequence in said}
     without, future = future_of(before, setting), future_of(after, setting)
     known = {(plan.at, plan.until) for plan in before.data.plans}  # an edit moves the end
     changes = (plan for plan in after.data.plans if not plan.ends_change)
     new_plans = [plan for plan in changes if (plan.at, plan.until) not in known]
     start = seconds(new_plans[0].at) if new_plans else 0
-    made = next((each.new for each in future if each.at == start), after.when_on(setting))
+    made = next((firing.new for firing in future if firing.at == start), after.when_on(setting))
 
-    following = [(each.at, each.new.plain, each.new.when) for each in future if each.at > start]
+    following = [
+        (firing.at, firing.new.plain, firing.new.when) for firing in future if firing.at > start
+    ]
     told = [
-        (each.at, each.then.value, each.then.conditional.cases if each.then.conditional else ())
-        for each in said
-        if each.at and each.then
+        (
+            consequence.at,
+            consequence.then.value,
+            consequence.then.conditional.cases if consequence.then.conditional else (),
+        )
+        for consequence in said
+        if consequence.at and consequence.then
     ]
     expected = [] if is_cancellation else following[:1]
     assert told == expected, f"what follows: it says {told}, and not {expected}"
 
     _check_timeline(said, before, after, setting)
-    ends = {each.at for each in future if each.is_end}
-    dropped = [each for each in without if each.is_end and each.at not in ends]
-    told = {each.at for each in said if each.kind == "end_dropped"}
-    assert told <= {each.at for each in dropped}, f"it says that an end is dropped: {told}"
+    ends = {firing.at for firing in future if firing.is_end}
+    dropped = [firing for firing in without if firing.is_end and firing.at not in ends]
+    told = {consequence.at for consequence in said if consequence.kind == "end_dropped"}
+    assert told <= {firing.at for firing in dropped}, f"it says that an end is dropped: {told}"
     told |= {seconds(plan.until) for plan in before.data.plans if plan not in after.data.plans}
-    missed = [each for each in dropped if each.new not in (each.old, made) and each.at not in told]
+    missed = [
+        firing
+        for firing in dropped
+        if firing.new not in (firing.old, made) and firing.at not in told
+    ]
     assert not missed, f"it does not say that an end is dropped: {missed}"
 
     if not start and not is_cancellation:
@@ -131,12 +141,12 @@ def check_promise(door, spans, now, got):
 
 def _check_rollout(said, before, after, setting):
     old, new = before.rollouts().get(setting), after.rollouts().get(setting)
-    kinds = {each.kind for each in said}
+    kinds = {consequence.kind for consequence in said}
     if old and not new:
         assert kinds & {"rollout", "rollout_ended"}, "it does not say that the roll-out ends"
     if new:
         assert "rollout_ended" not in kinds, "it says that the roll-out ends"
     if new and new != old and setting not in after.data.off:
-        final = [each.then.value for each in said if each.kind == "rollout"]
+        final = [consequence.then.value for consequence in said if consequence.kind == "rollout"]
         assert final == [new.new], f"the end of the roll-out: it says {final}"
         assert ("unguarded" in kinds) != new.has_guard, f"the guard: it says {kinds}"

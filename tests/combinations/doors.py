@@ -73,10 +73,10 @@ def prepare():
 
 
 def log_in():
-    for each, name in ((client, "ada"), (approver, "bob")):
-        each.cookies.clear()
-        each.force_login(User.objects.get(username=name))
-        session = each.session
+    for browser, name in ((client, "ada"), (approver, "bob")):
+        browser.cookies.clear()
+        browser.force_login(User.objects.get(username=name))
+        session = browser.session
         session.set_expiry(datetime(9000, 1, 1, tzinfo=timezone.utc))
         session.save()
 
@@ -135,7 +135,9 @@ def _press_save(page, typed=None, *, shown=None):
     shown = shown or client.get(page)
     assert shown.status_code == 200, shown.content
     fields = read_form(shown.content.decode()) | (typed or {})
-    return client.post(page, {name: each for name, each in fields.items() if each is not None})
+    return client.post(
+        page, {name: field_value for name, field_value in fields.items() if field_value is not None}
+    )
 
 
 def _admin(page, typed=None, **options):
@@ -178,22 +180,24 @@ def _assignments(given):
 def _times(at, until):
     given = {"apply_at": at, "expires_at": until}
     return {
-        name: datetime.fromtimestamp(each, timezone.utc) for name, each in given.items() if each
+        name: datetime.fromtimestamp(moment, timezone.utc)
+        for name, moment in given.items()
+        if moment
     }
 
 
 def _times_as_text(at, until):
-    return {name: each.isoformat() for name, each in _times(at, until).items()}
+    return {name: moment.isoformat() for name, moment in _times(at, until).items()}
 
 
 def _time_options(at, until):
     return [
-        f"--{name.replace('_', '-')}={each}" for name, each in _times_as_text(at, until).items()
+        f"--{name.replace('_', '-')}={moment}" for name, moment in _times_as_text(at, until).items()
     ]
 
 
 def _time_fields(at, until):
-    fields = {name: each[:16] for name, each in _times_as_text(at, until).items()}
+    fields = {name: moment[:16] for name, moment in _times_as_text(at, until).items()}
     return {**fields, "when": "temporarily" if until else "later" if at else "now"}
 
 
@@ -220,17 +224,23 @@ def set_conditions(door, name, conditional, at, until):
     if door == "python":
         config.set(name, Conditional(value, when), **AUTHOR, **_times(at, until))
     elif door == "api":
-        cases = [{"if": condition, "value": each} for condition, each in when]
+        cases = [{"if": condition, "value": case_value} for condition, case_value in when]
         _api("PUT", f"{name}/", {"value": value, "when": cases, **_times_as_text(at, until)})
     elif door == "cli":
-        cases = [word for condition, each in when for word in ("--when", condition, str(each))]
+        cases = [
+            word
+            for condition, case_value in when
+            for word in ("--when", condition, str(case_value))
+        ]
         _cli("set", name, str(value), *(cases or ["--for-everybody"]), *_time_options(at, until))
     else:
         page = f"{LIST}visitors/?name={name}"
         shown = client.get(page)
-        typed = {each: "" for each in read_form(shown.content.decode()) if each.startswith("if-")}
-        for number, (condition, each) in enumerate(when):
-            typed |= {f"if-{number}": condition, f"then-{number}": _as_typed(each)}
+        typed = {
+            field: "" for field in read_form(shown.content.decode()) if field.startswith("if-")
+        }
+        for number, (condition, case_value) in enumerate(when):
+            typed |= {f"if-{number}": condition, f"then-{number}": _as_typed(case_value)}
         typed |= {f"value-{name}": _as_typed(value), **_time_fields(at, until)}
         _admin(page, typed, shown=shown)
 
@@ -265,7 +275,7 @@ def roll_out(door, name, value, steps, has_guard):
         sent = [{"if": condition, "duration": duration} for condition, duration in steps]
         _api("POST", f"{name}/rollout/", {"value": value, "steps": sent, "guard": has_guard})
     elif door == "cli":
-        words = [word for each in steps for word in ("--step", *each)]
+        words = [word for step in steps for word in ("--step", *step)]
         _cli("rollout", name, str(value), *words, *["--no-guard"] * (not has_guard))
     else:
         typed = {"value": _as_typed(value), "if-2": "", "guard": _as_typed(has_guard)}
@@ -343,7 +353,7 @@ def go_back(door, action, index):
     elif door == "api":
         _api("POST", f"{action}/", {"index": index, **force})
     else:
-        _cli(action, str(index), *(f"--{each}" for each in force))
+        _cli(action, str(index), *(f"--{option}" for option in force))
 
 
 def request(door, values, at, until):
@@ -395,13 +405,13 @@ def is_refused(name, *arguments):
 
 
 def _open_numbers():
-    return {each.number for each in import_module("raft_config.approvals").open_requests()}
+    return {request.number for request in import_module("raft_config.approvals").open_requests()}
 
 
 def _open_requests():
     """Why each one is out of date, if it is."""
     found = _api("GET", "change-requests/")["change_requests"]
-    return {each["number"]: each["outdated"] for each in found}
+    return {request["number"]: request["outdated"] for request in found}
 
 
 def export(door):
@@ -452,13 +462,13 @@ def _seconds(text):
 
 
 def due_times():
-    return [_seconds(each["apply_at"]) for each in _api("GET", "schedules/")["schedules"]]
+    return [_seconds(schedule["apply_at"]) for schedule in _api("GET", "schedules/")["schedules"]]
 
 
 def read_timed_work():
     """The roll-outs, and the deadlines of the requests whose end is not in the log yet."""
     stored = import_module("raft_config.storage.rows").whole_schedule("default")
-    return _cli("rollout"), [each.apply_at for each in stored if each.is_request]
+    return _cli("rollout"), [schedule.apply_at for schedule in stored if schedule.is_request]
 
 
 def read_timeline(door, name):
@@ -490,18 +500,18 @@ def read_states():
             "value": _as_json(state.value),
             "is off": state.is_off,
             "end": state.end and (state.end.at, _as_json(state.end.returns.value)),
-            "planned": [(each.at, _as_json(each.sets.value), each.until) for each in state.planned],
+            "planned": [(plan.at, _as_json(plan.sets.value), plan.until) for plan in state.planned],
             "steps ahead": len(state.rollout.steps) - state.rollout.step - 1
             if state.rollout and not state.setting.is_secret
             else None,
-            "requests": [each.number for each in state.requests],
+            "requests": [request.number for request in state.requests],
         }
         for name, state in import_module("raft_config.history.states").current_states().items()
     }
 
 
 def last_change():
-    return max((each.index for each in history.latest(config.all()).values()), default=0)
+    return max((change.index for change in history.latest(config.all()).values()), default=0)
 
 
 def read_in_python(visitors=None):
@@ -515,7 +525,7 @@ def read_in_python(visitors=None):
     return {
         "everybody": {name: _as_json(value) for name, value in config.all().items()},
         "staff": values_for(STAFF),
-        "visitors": [values_for(each) for each in VISITORS[:visitors]],
+        "visitors": [values_for(visitor) for visitor in VISITORS[:visitors]],
         "stock": dict(stock),
     }
 
@@ -530,7 +540,7 @@ def read_setting(name):
 
 def read_history():
     changes = _api("GET", "history/?limit=500")["changes"]
-    return [each for each in changes if each["name"] != RESTORED]
+    return [change for change in changes if change["name"] != RESTORED]
 
 
 def read_in_api():

@@ -78,7 +78,7 @@ class LocalNode:
         config = {"NODE_ID": self.node_id, "VERSION_FILE": str(self.folder / "version")}
         config |= {
             "ENCRYPTION_KEYS": keys,
-            "SETTINGS": dict(declaration(*each) for each in settings),
+            "SETTINGS": dict(declaration(*setting) for setting in settings),
         }
         self._deployed.enter_context(override_settings(RAFT_CONFIG=config))
         self._clock.move_to(START + 60 * model.now)
@@ -86,7 +86,7 @@ class LocalNode:
     def drive(self):
         """What the driver and the supervisor of roll-outs would do."""
         get_node().tick()
-        if any(each.rollout for each in current_states().values()):
+        if any(state.rollout for state in current_states().values()):
             self._supervisor.look()
 
     def stop(self):
@@ -130,9 +130,11 @@ class NodeWithApprover(LocalNode):
                 call(*arguments)
             except AwaitingApprovalError as waiting:
                 assert _what_is_decided() == before, "a request has changed something"
-                authors = {each.text for each in self.said or ()}
+                authors = {consequence.text for consequence in self.said or ()}
                 self.review(waiting.number)
-                assert {each.text for each in self.said} >= authors, f"the author saw {authors}"
+                assert {consequence.text for consequence in self.said} >= authors, (
+                    f"the author saw {authors}"
+                )
                 approvals.approve(waiting.number, user="bob")
                 has_waited = True
             else:
@@ -165,7 +167,7 @@ class LocalSteps(Steps):
             path.unlink()
 
     def follow(self, story):
-        super().follow(each for each in story if each[0] not in ("join", "sell"))
+        super().follow(step for step in story if step[0] not in ("join", "sell"))
 
     def _check(self):
         self.nodes[0].drive()

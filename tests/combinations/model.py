@@ -155,7 +155,7 @@ class Model:
 
     @property
     def declared(self):
-        return {each: found for each, found in self.settings.items() if not found.is_removed}
+        return {setting: found for setting, found in self.settings.items() if not found.is_removed}
 
     def can_read(self, setting, value):
         """A value stays stored when its type no longer fits, and returns when it fits again."""
@@ -279,11 +279,15 @@ class Model:
         if until is not None:
             lasting = {setting: self._lasting_value(setting) for setting in values}
             data.plans.append(Plan(until, lasting, ends_change=number))
-        data.values = {each: value for each, value in (data.values | values).items() if value}
+        data.values = {setting: value for setting, value in (data.values | values).items() if value}
         data.set_by |= dict.fromkeys(values, number)
-        old = {each: was for each, was in old.items() if was or values[each] or each in data.off}
+        old = {
+            setting: was
+            for setting, was in old.items()
+            if was or values[setting] or setting in data.off
+        }
         if until is None and not was_planned:
-            data.off |= {each: value for each, value in values.items() if each in data.off}
+            data.off |= {setting: value for setting, value in values.items() if setting in data.off}
         for setting, is_off in switch.items():
             if is_off:
                 data.off[setting] = data.values.get(setting)
@@ -306,11 +310,11 @@ class Model:
             value = self.value_for(setting, present.plain, (*others, (ahead[0], new)))
             value = replace(value, under_way=replace(rollout, ahead=ahead[1:], is_paused=False))
         else:
-            value = self.value_for(setting, new, tuple(each for each in others if each[1] != new))
+            value = self.value_for(setting, new, tuple(case for case in others if case[1] != new))
         self.change({setting: value})
 
     def open_requests(self):
-        return [each for each in self.data.requests if each.deadline > self.now]
+        return [request for request in self.data.requests if request.deadline > self.now]
 
     def is_stale(self, request):
         return request.is_outdated or not request.plan.values.keys() <= self.declared.keys()
@@ -324,7 +328,7 @@ class Model:
         """What would be over by now is not begun."""
         self.now = now
         while due := [plan for plan in self.data.plans if plan.at <= now]:
-            plan = min(due, key=lambda each: each.at)
+            plan = min(due, key=lambda plan: plan.at)
             is_made = plan.until is None or plan.until > now
             for setting in self.still_wanted(plan) if is_made else ():
                 if self.is_temporary_while_off(setting):  # it must not last
@@ -364,5 +368,5 @@ class Model:
 
         self.data.values = with_first_key(self.data.values)
         self.data.off = with_first_key(self.data.off)
-        for plan in (*self.data.plans, *(each.plan for each in self.data.requests)):
+        for plan in (*self.data.plans, *(request.plan for request in self.data.requests)):
             plan.values = with_first_key(plan.values)

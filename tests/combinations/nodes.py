@@ -40,10 +40,16 @@ def eventually(check, seconds=PATIENCE_SECONDS, errors=AssertionError):
 
 def code_of_model(model):
     """The keys of encryption, and the arguments of `site.declaration` for each setting."""
-    keys = [f"encryption key number {each} of tests/combinations" for each in model.keys]
+    keys = [f"encryption key number {number} of tests/combinations" for number in model.keys]
     return keys, [
-        (each.name, each.type, each.former_names, each.is_secret, each.needs_approval)
-        for each in model.declared.values()
+        (
+            setting.name,
+            setting.type,
+            setting.former_names,
+            setting.is_secret,
+            setting.needs_approval,
+        )
+        for setting in model.declared.values()
     ]
 
 

@@ -170,7 +170,7 @@ class ShortStories(LocalSteps):
         try:
             yield
         except Exception as error:  # noqa: BLE001 - the test fails with all of them
-            self.failures.append(("".join(f"{each},\n" for each in self.told), error))
+            self.failures.append(("".join(f"{step},\n" for step in self.told), error))
 
     def _tell(self, steps):
         """Return whether each step was possible."""
@@ -179,7 +179,7 @@ class ShortStories(LocalSteps):
                 return False
             door = next(self.doors)
             given = {DOOR: door, SETTING: self.setting, str([SETTING]): [self.setting]}
-            filled = [given.get(str(each), each) for each in arguments]
+            filled = [given.get(str(argument), argument) for argument in arguments]
             self.told.append((name, *filled))
             before, self.nodes[0].said = deepcopy(self.model), None
             getattr(self, name)(*filled)

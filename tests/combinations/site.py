@@ -70,7 +70,7 @@ def run_node(order: dict) -> None:
     logging.basicConfig(filename="log", level=logging.INFO, format="%(asctime)s %(message)s")
     logging.getLogger("django.server").disabled = True
     connection.settings_dict["NAME"] = order["database"]
-    declared = dict(declaration(*each) for each in order["settings"])
+    declared = dict(declaration(*setting) for setting in order["settings"])
     override_settings(RAFT_CONFIG={**order["config"], "SETTINGS": declared}).enable()
     doors = import_module(f"{__package__}.doors")
     if order["config"]["NODE_ID"] == "spare":  # as staging has

@@ -98,7 +98,7 @@ class Steps:
     @step(DOORS, NUMBERS, SETTINGS, PERIODS, weight=4)
     def set(self, door, node, settings, period):
         """Also uploads, and secrets."""
-        plain = {each: self._new_value(each, door) for each in self._declared(settings)}
+        plain = {setting: self._new_value(setting, door) for setting in self._declared(settings)}
         if door == "cli" and "note" in plain and self.model.settings["note"].is_secret:
             plain.pop("token", None)  # standard input takes one secret
         at, until = self._period(*period)
@@ -107,7 +107,9 @@ class Steps:
             assert self._node(node).is_refused("set_values", *given)
         elif plain:
             self._node(node).set_values(*given)
-            values = {each: self.model.value_for(each, new, at=at) for each, new in plain.items()}
+            values = {
+                setting: self.model.value_for(setting, new, at=at) for setting, new in plain.items()
+            }
             self.model.change(values, at, until)
 
     @step(DOORS, NUMBERS, st.sampled_from(["flag", "limit", "note"]), CONDITIONS, PERIODS, weight=2)
@@ -117,8 +119,8 @@ class Steps:
             return
         plain = self._new_value(setting, door)
         when = tuple(
-            (each, not plain if setting == "flag" else self._new_value(setting, door))
-            for each in conditions
+            (condition, not plain if setting == "flag" else self._new_value(setting, door))
+            for condition in conditions
         )
         at, until = self._period(*period)
         given = door, declared.name, (plain, when), seconds(at), seconds(until)
@@ -130,7 +132,11 @@ class Steps:
 
     @step(DOORS, NUMBERS, SETTINGS, HOURS, needs=lambda self: self.model.data.values)
     def reset(self, door, node, settings, starts):
-        values = {each: None for each in self._declared(settings) if each in self.model.data.values}
+        values = {
+            setting: None
+            for setting in self._declared(settings)
+            if setting in self.model.data.values
+        }
         at, _ = self._period(starts, None)
         if values:
             self._node(node).reset(door, list(self._by_name(values)), seconds(at))
@@ -156,7 +162,7 @@ class Steps:
         if any("%" in condition for condition, _ in (before.when if before else ())):
             return
         new, minutes = self._new_value(setting, door), STEP_MINUTES[setting]
-        steps = [(each, f"{minutes - 5}m") for each in SHARES]  # the nodes' clocks run meanwhile
+        steps = [(share, f"{minutes - 5}m") for share in SHARES]  # the nodes' clocks run meanwhile
         given = door, model.settings[setting].name, new, steps, has_guard
         if model.end_of(setting):
             assert self._node(node).is_refused("roll_out", *given)
@@ -241,7 +247,7 @@ class Steps:
         for setting in filter(self._is_secret, self._declared(wanted.keys() - values)):
             if wanted[setting] is not self.model.data.values.get(setting):
                 return  # It may be set again: telling that two secrets are equal would reveal one.
-        off_then = {each: each in change.off_after for each in self.model.settings}
+        off_then = {setting: setting in change.off_after for setting in self.model.settings}
         switch = self.model.switches(change.was_off if action == "revert" else off_then)
         if not (change.index and (values or switch) and self._can_be_set(values)):
             return
@@ -259,19 +265,27 @@ class Steps:
             for setting, value in self.model.data.values.items()
             if setting in self.model.declared and not self.model.settings[setting].is_secret
         }
-        off = [each for each in self._declared(self.model.data.off) if not self._is_secret(each)]
+        off = [
+            setting
+            for setting in self._declared(self.model.data.off)
+            if not self._is_secret(setting)
+        ]
         self.exports.append((self._node(node).export(door), values, off))
 
     @step(DOORS, NUMBERS, NUMBERS, st.booleans(), needs=lambda self: self.exports)
     def import_file(self, door, node, which, prune):
         content, exported, off = pick(self.exports, which)
-        known = {each: value for each, value in exported.items() if each in self.model.declared}
-        others = [each for each, found in self.model.declared.items() if not found.is_secret]
+        known = {
+            setting: value for setting, value in exported.items() if setting in self.model.declared
+        }
+        others = [setting for setting, found in self.model.declared.items() if not found.is_secret]
         values = self.model.differing(dict.fromkeys(others if prune else ()) | known)
         for setting, value in self.model.data.values.items():
             if values.get(setting) == without_rollout(value):
                 del values[setting]
-        switch = self.model.switches({each: True for each in off if not self._is_secret(each)})
+        switch = self.model.switches(
+            {setting: True for setting in off if not self._is_secret(setting)}
+        )
         if (known or switch) and self._can_be_set(known) and (values or switch):
             assert self._node(node).import_file(door, content, prune)
             self.model.change(self._encrypted(values), switch=switch)
@@ -283,7 +297,7 @@ class Steps:
     @step(DOORS, NUMBERS, SETTINGS, PERIODS, weight=2)
     def request(self, door, node, settings, period):
         """One of the settings needs an approval, until the request is filed."""
-        plain = {each: self._new_value(each, door) for each in self._declared(settings)}
+        plain = {setting: self._new_value(setting, door) for setting in self._declared(settings)}
         if door == "cli" and "note" in plain and self.model.settings["note"].is_secret:
             plain.pop("token", None)
         if not plain:
@@ -297,7 +311,9 @@ class Steps:
         number = self._node(node).request(door, self._by_name(plain), seconds(at), seconds(until))
         self._declare(min(plain), needs_approval=declared.needs_approval)
         self._restart()
-        values = {each: self.model.value_for(each, new, at=at) for each, new in plain.items()}
+        values = {
+            setting: self.model.value_for(setting, new, at=at) for setting, new in plain.items()
+        }
         deadline = until or self.model.now // 10 * 10 + WEEK + 10
         self.model.data.requests.append(Request(number, Plan(at, values, until), deadline))
 
@@ -348,7 +364,8 @@ class Steps:
         self._restart()
 
     @step(
-        NUMBERS, needs=lambda self: any(each.former_names for each in self.model.declared.values())
+        NUMBERS,
+        needs=lambda self: any(declared.former_names for declared in self.model.declared.values()),
     )
     def forget_former_names(self, node):
         """As the manual allows. What names a setting by a forgotten name is of no use any more."""
@@ -433,7 +450,7 @@ class Steps:
         return pick(self.nodes, which)
 
     def _declared(self, settings):
-        return [each for each in settings if each in self.model.declared]
+        return [setting for setting in settings if setting in self.model.declared]
 
     def _is_secret(self, setting):
         return self.model.settings[setting].is_secret
@@ -442,7 +459,9 @@ class Steps:
         """After the next plan or timed step; without any, once all requests have expired."""
         model = self.model
         due = [*(plan.at for plan in model.data.plans), *model.timed_steps().values()]
-        at = min(due, default=max((each.deadline for each in model.open_requests()), default=0))
+        at = min(
+            due, default=max((request.deadline for request in model.open_requests()), default=0)
+        )
         return at + 1 if at and not model.is_race(at) else None
 
     def _by_name(self, values):
@@ -467,7 +486,7 @@ class Steps:
 
     def _free_time(self, after, hours):
         """No two plans are due at the same time."""
-        plans = [*self.model.data.plans, *(each.plan for each in self.model.data.requests)]
+        plans = [*self.model.data.plans, *(request.plan for request in self.model.data.requests)]
         taken = {time for plan in plans for time in (plan.at, plan.until)}
         return next(time for time in count(after // 10 * 10 + 60 * hours, 10) if time not in taken)
 

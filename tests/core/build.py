@@ -158,8 +158,10 @@ def entries(terms, start=1):
 
 
 def members(voters="abc", learners="", index=0):
-    every = [Member(each) for each in voters] + [Member(each, voter=False) for each in learners]
-    return Configuration(tuple(sorted(every, key=lambda each: each.node_id)), index)
+    every = [Member(node_id) for node_id in voters] + [
+        Member(node_id, voter=False) for node_id in learners
+    ]
+    return Configuration(tuple(sorted(every, key=lambda member: member.node_id)), index)
 
 
 def snapshot_meta(index, term, data, configuration=None):
@@ -197,7 +199,7 @@ def candidate(*, votes="a", deadline=NOW + TIMEOUT, **values):
 
 def leader(*, term, log, match=None, contact_at=NOW, transfer=None, driven_at=NOW, **values):
     """A leader that takes its peers to hold its whole log, and knows it of those in `match`."""
-    terms = [int(each) for each in log.split()] if isinstance(log, str) else list(log)
+    terms = [int(digits) for digits in log.split()] if isinstance(log, str) else list(log)
     node = _node(Follower(0.0), term=term, log=terms, **{"voted_for": "a", **values})
     state = node.state
     progress = {
@@ -304,7 +306,7 @@ def talk(nodes, effects, *, among=None, lost=None):
     Only the nodes named in `among` are reached; the message number `lost` (from 0) is not.
     """
     reached = set(nodes if among is None else among)
-    under_way = deque(each.envelope for each in of_type(effects, (Send, Reply)))
+    under_way = deque(effect.envelope for effect in of_type(effects, (Send, Reply)))
     delivered = []
     while under_way:
         found = under_way.popleft()
@@ -314,5 +316,5 @@ def talk(nodes, effects, *, among=None, lost=None):
             assert len(delivered) < 10_000, "they do not stop talking"
             delivered.append(found)
             more = nodes[found.recipient].step(Receive(found))
-            under_way.extend(each.envelope for each in of_type(more, (Send, Reply)))
+            under_way.extend(effect.envelope for effect in of_type(more, (Send, Reply)))
     return delivered

@@ -129,7 +129,7 @@ def test_follower_commits_what_it_hears_of_if_it_holds_that_entry(
 def test_node_alone_commits_what_it_stores_in_the_same_step():
     node = leader(term=2, log="2", voters="a", commit=1)
     effects = node.step(Propose((b"x",)))
-    assert [type(each) for each in effects] == [Append, Accepted, Apply]
+    assert [type(effect) for effect in effects] == [Append, Accepted, Apply]
     assert node.state.commit_index == 2
 
 

@@ -70,7 +70,7 @@ def test_tick_that_is_not_due_asks_the_log_for_nothing(boss, lower):
 def test_append_at_the_tail_reads_no_entry_of_the_leaders_log(boss, length):
     effects = boss.step(Propose((b"x",)))
     (message,) = messages_to(effects, "b")
-    assert [each.index for each in message.entries] == [length + 1]
+    assert [entry.index for entry in message.entries] == [length + 1]
     assert "entries" not in boss.view.calls
     assert boss.view.entries_read == 0
 

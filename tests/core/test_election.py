@@ -137,7 +137,9 @@ def test_new_leader_starts_every_peer_after_its_own_log_and_knows_of_no_match():
     node.receive("b", VOTE)
     assert isinstance(node.role, Leader)
     assert (node.role.first_index, node.role.heartbeat_deadline) == (3, NOW + HEARTBEAT)
-    assert {(each.next_index, each.match_index) for each in node.role.progress.values()} == {(3, 0)}
+    assert {
+        (progress.next_index, progress.match_index) for progress in node.role.progress.values()
+    } == {(3, 0)}
 
 
 def test_first_leader_writes_the_initial_members_in_place_of_the_no_op():
@@ -262,7 +264,7 @@ def test_node_that_may_not_lead_votes_but_does_not_campaign():
 def test_only_voters_are_asked_for_votes():
     node = follower(learners="d")
     effects = node.step(Tick(), now=NOW + TIMEOUT)
-    assert {each.envelope.recipient for each in of_type(effects, Send)} == {"b", "c"}
+    assert {effect.envelope.recipient for effect in of_type(effects, Send)} == {"b", "c"}
 
 
 def test_news_of_the_own_removal_is_passed_on():

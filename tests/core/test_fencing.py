@@ -10,7 +10,7 @@ from raft_config.exceptions import RolledBackError
 
 from .build import append_entries, follower, leader, messages_to, of_type, pre_candidate, success
 
-MEMBERS = initial_configuration([Member(each, incarnation=f"i{each}") for each in "abc"])
+MEMBERS = initial_configuration([Member(node_id, incarnation=f"i{node_id}") for node_id in "abc"])
 
 
 def made(kind, **more):
@@ -54,7 +54,7 @@ def test_leader_passes_on_to_the_others_what_each_has_acknowledged():
     node.receive("b", success(1, 1), incarnation="ib", saves={"ib": 9})
     sent = of_type(node.step(Propose((b"x",))), Send)
     known = {"ia": 4, "ib": 9}
-    assert {each.envelope.recipient: each.envelope.saves for each in sent} == {
+    assert {send.envelope.recipient: send.envelope.saves for send in sent} == {
         "b": known,
         "c": known,
     }

@@ -41,7 +41,7 @@ def elected(term, log, voters, vote_of):
 
 
 def refusals(delivered):
-    found = [each.message for each in delivered]
+    found = [envelope.message for envelope in delivered]
     return [m for m in found if isinstance(m, AppendEntriesResponse) and not m.success]
 
 
@@ -88,10 +88,14 @@ def figure_8_c():
     terms = {"2": 4, "3": 4, "4": 3, "5": 3}
     votes = {"2": "1", "3": "1", "4": "5", "5": "5"}
     nodes = {
-        each: follower(
-            node_id=each, term=terms[each], voted_for=votes[each], log=logs[each], voters=FIVE
+        node_id: follower(
+            node_id=node_id,
+            term=terms[node_id],
+            voted_for=votes[node_id],
+            log=logs[node_id],
+            voters=FIVE,
         )
-        for each in logs
+        for node_id in logs
     }
     nodes["1"] = candidate(node_id="1", term=4, log="1 2", voters=FIVE, voted_for="1", votes="1")
     return nodes
@@ -132,7 +136,7 @@ def test_figure_8_d_that_entry_can_still_be_overwritten():
     assert nodes["5"].state.current_term == 4  # S2 has told it
     talk(nodes, nodes["5"].step(Tick(), now=NOW + 5), among="2345")
     assert (nodes["5"].state.is_leader, nodes["5"].state.current_term) == (True, 5)
-    assert {nodes[each].terms for each in "2345"} == {"1 3 5"}
+    assert {nodes[node_id].terms for node_id in "2345"} == {"1 3 5"}
     talk(nodes, nodes["5"].step(Tick(), now=NOW + 5 + HEARTBEAT))
     assert nodes["1"].terms == "1 3 5"
     assert {node.state.commit_index for node in nodes.values()} == {3}
@@ -144,10 +148,10 @@ def test_figure_8_e_entry_of_the_own_term_on_a_majority_commits_both_for_good():
     s1_leads_term_4(nodes)
     s1_copies_its_old_entry_to_s3(nodes)
     talk(nodes, nodes["1"].step(Tick(), now=NOW + TIMEOUT / 2), among="123")
-    assert {nodes[each].terms for each in "123"} == {"1 2 4"}
+    assert {nodes[node_id].terms for node_id in "123"} == {"1 2 4"}
     assert nodes["1"].state.commit_index == 3
-    for each in "2345":
-        nodes[each].now = NOW + 10
+    for node_id in "2345":
+        nodes[node_id].now = NOW + 10
     for later in (10, 20, 30):
         talk(nodes, nodes["5"].step(Tick(), now=NOW + later), among="2345")
     assert nodes["5"].state.current_term == 4
@@ -167,7 +171,8 @@ def test_fifty_uncommitted_entries_on_two_wrong_sides_cost_one_round_trip_per_wr
     delivered = talk({"a": boss, "b": wrong_once, "c": wrong_twice}, effects)
     assert boss.terms == wrong_once.terms == wrong_twice.terms == "1 1 5"
     refused = {
-        name: len(refusals([each for each in delivered if each.sender == name])) for name in "bc"
+        name: len(refusals([envelope for envelope in delivered if envelope.sender == name]))
+        for name in "bc"
     }
     assert refused == {"b": 1, "c": 1}
 

@@ -37,7 +37,7 @@ def boss(**more):
 
 
 def bound(incarnation="old", voters="abc", **more):
-    every = [Member(each) for each in voters if each != "b"]
+    every = [Member(node_id) for node_id in voters if node_id != "b"]
     every.append(Member("b", incarnation=incarnation, **more))
     return initial_configuration(every)
 
@@ -83,9 +83,9 @@ def test_member_that_speaks_a_new_version_is_written_down():
 def test_messages_name_the_incarnation_they_are_meant_for():
     node = boss(configuration=bound())
     (sent,) = [
-        each.envelope
-        for each in of_type(node.step(Propose((b"x",))), Send)
-        if each.envelope.recipient == "b"
+        send.envelope
+        for send in of_type(node.step(Propose((b"x",))), Send)
+        if send.envelope.recipient == "b"
     ]
     assert sent.recipient_incarnation == "old"
 
@@ -202,4 +202,4 @@ def test_command_waits_until_every_member_speaks_its_version():
 def test_messages_carry_the_version_of_their_sender():
     node = boss(version=7)
     sent = of_type(node.step(Propose((b"x",))), Send)
-    assert {each.envelope.version for each in sent} == {7}
+    assert {send.envelope.version for send in sent} == {7}

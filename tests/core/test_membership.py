@@ -124,7 +124,9 @@ def test_configuration_that_is_truncated_gives_way_to_the_one_before():
 
 
 def test_configuration_that_replaces_a_truncated_one_follows_the_one_before_that():
-    old, lost, new = (members(each, index=at) for each, at in (("abc", 1), ("abcd", 3), ("ab", 4)))
+    old, lost, new = (
+        members(voters, index=at) for voters, at in (("abc", 1), ("abcd", 3), ("ab", 4))
+    )
     node = follower(term=2, log="1 1 2", commit=2, configuration=lost, previous=old)
     later = (entry(3, 3), entry(4, 3, configuration=new))
     node.receive("b", replace(append_entries(3, prev=(2, 1)), entries=later))
@@ -208,7 +210,7 @@ def test_learner_is_made_a_voter_on_request_caught_up_or_not():
 def test_removed_peer_is_sent_nothing_more_and_remembered():
     node = boss()
     effects = node.step(Remove("c"))
-    assert {each.envelope.recipient for each in of_type(effects, Send)} == {"b"}
+    assert {send.envelope.recipient for send in of_type(effects, Send)} == {"b"}
     assert node.state.configuration.removed == ("c",)
 
 
@@ -308,7 +310,7 @@ def test_newcomer_counts_as_silent_until_it_answers_and_is_brought_up_from_the_s
     newcomer = follower(node_id="d", term=0, voters="")
     answer = messages_to(newcomer.receive("a", first), "a")[0]
     sent = messages_to(node.receive("d", answer), "d")
-    assert [each.index for each in sent[0].entries] == [1, 2, 3]
+    assert [sent_entry.index for sent_entry in sent[0].entries] == [1, 2, 3]
 
 
 def test_follower_that_learns_of_its_promotion_may_campaign():
@@ -347,7 +349,7 @@ def test_node_that_is_not_in_its_own_uncommitted_configuration_may_campaign():
     gone, before = members("bc", index=2), members("abc", index=1)
     node = follower(log="1 1", commit=1, configuration=gone, previous=before)
     effects = node.step(Tick(), now=NOW + TIMEOUT)
-    assert {each.envelope.recipient for each in of_type(effects, Send)} == {"b", "c"}
+    assert {send.envelope.recipient for send in of_type(effects, Send)} == {"b", "c"}
 
 
 def test_candidate_outside_its_own_configuration_does_not_count_its_own_vote():

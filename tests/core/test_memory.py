@@ -46,7 +46,7 @@ def test_log_finds_the_last_entry_up_to_a_term(index, term, found):
 def test_log_replaces_everything_from_the_first_new_entry_on():
     log = log_of("1 1 2 2", compacted=1)
     log.append(entries("3", 3))
-    assert [each.term for each in log.kept] == [1, 3]
+    assert [entry.term for entry in log.kept] == [1, 3]
 
 
 def test_log_keeps_what_it_still_has_when_a_snapshot_keeps_more_than_there_is():

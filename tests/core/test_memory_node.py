@@ -47,7 +47,7 @@ def test_node_without_members_elects_itself_and_works():
 )
 def test_members_are_ids_or_values_or_a_provider_of_them(given):
     node = MemoryNode("a", MemoryNetwork(), members=given)
-    assert [each.node_id for each in node.state.configuration.members] == ["a", "b"]
+    assert [member.node_id for member in node.state.configuration.members] == ["a", "b"]
 
 
 def test_node_that_is_to_join_waits_until_it_is_added():
@@ -68,7 +68,7 @@ def test_state_machine_is_the_users_choice():
 
 def test_listener_learns_of_each_change():
     network, news = MemoryNetwork(), []
-    node = network.add(MemoryNode("a", network, listener=lambda *each: news.append(each)))
+    node = network.add(MemoryNode("a", network, listener=lambda *arguments: news.append(arguments)))
     network.run_until(lambda: node.is_leader)
     assert news == [
         ("a", RoleChanged("leader", 1)),
@@ -252,7 +252,7 @@ def test_cut_separates_both_ways_until_it_is_healed():
     network = cluster("abcd")
     network.cut("a", "b")
     pairs = [("a", "b"), ("c", "d"), ("a", "c"), ("d", "b"), ("a", "x")]
-    assert [network.is_connected(*each) for each in pairs] == [True, True, False, False, False]
+    assert [network.is_connected(*pair) for pair in pairs] == [True, True, False, False, False]
     network.heal()
     assert network.is_connected("a", "c")
 

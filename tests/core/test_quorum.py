@@ -393,7 +393,7 @@ def test_silent_peer_is_probed_with_each_heartbeat_and_not_with_each_step():
             role, progress={**role.progress, "c": replace(role.progress["c"], contact_at=NOW - 5)}
         ),
     )
-    effects = [each for _ in range(3) for each in node.receive("b", success(2, 3))]
+    effects = [effect for _ in range(3) for effect in node.receive("b", success(2, 3))]
     effects += node.step(Tick(), now=NOW + HEARTBEAT)
-    sent = [each for each in of_type(effects, Send) if each.envelope.recipient == "c"]
+    sent = [effect for effect in of_type(effects, Send) if effect.envelope.recipient == "c"]
     assert len(sent) == 1

@@ -24,7 +24,7 @@ def answer(sender, term=2, **more):
 
 
 def asked(found):
-    return [each.recipient for each in found.requests()]
+    return [request.recipient for request in found.requests()]
 
 
 # -- the leader's end
@@ -164,7 +164,7 @@ def test_voter_tells_its_term_and_changes_nothing(node, term):
 def test_question_to_another_database_is_refused():
     node = follower(term=2, incarnation="second")
     effects = node.receive("b", RequestTerm(2, "r"), meant_for="first")
-    (found,) = [each.envelope.message for each in effects]
+    (found,) = [effect.envelope.message for effect in effects]
     assert found == Rejected(2, Rejection.WRONG_INCARNATION)
 
 
@@ -190,7 +190,7 @@ def test_first_read_of_a_leader_that_was_paused_is_not_stale():
     found = read(paused)
     for question in (*found.requests(), *found.requests()):
         voter = network.nodes[question.recipient]
-        for each in voter.handle(Receive(question)):
-            found.handle_response(each.envelope)
+        for effect in voter.handle(Receive(question)):
+            found.handle_response(effect.envelope)
     assert found.is_deposed
     assert not found.is_confirmed

@@ -77,7 +77,7 @@ def test_commands_that_arrive_while_a_batch_is_on_its_way_go_together_in_the_nex
     assert of_type(node.step(propose(b"y")), Send) == []
     assert of_type(node.step(propose(b"z")), Send) == []
     (message,) = messages_to(node.receive("b", success(2, 3, prev=2)), "b")
-    assert [each.command for each in message.entries] == [b"y", b"z"]
+    assert [sent_entry.command for sent_entry in message.entries] == [b"y", b"z"]
     assert (message.prev_log_index, message.leader_commit) == (3, 3)
 
 
@@ -112,7 +112,7 @@ def test_batch_is_bounded_by_entries():
     settings = replace(SETTINGS, max_batch_entries=2)
     node = leader(term=2, log="2 2 2 2 2", match={"b": 1, "c": 5}, commit=5, settings=settings)
     (message,) = messages_to(node.receive("b", success(2, 1)), "b")
-    assert [each.index for each in message.entries] == [2, 3]
+    assert [sent_entry.index for sent_entry in message.entries] == [2, 3]
 
 
 def test_batch_is_bounded_by_bytes_but_holds_at_least_one_entry():
@@ -130,7 +130,7 @@ def test_batch_is_bounded_by_bytes_but_holds_at_least_one_entry():
     sizes = []
     for match in (1, 3, 4):
         (message,) = messages_to(node.receive("b", success(2, match)), "b")
-        sizes.append([each.index for each in message.entries])
+        sizes.append([sent_entry.index for sent_entry in message.entries])
     assert sizes == [[2, 3], [4], [5]]
 
 
@@ -138,13 +138,13 @@ def test_batch_of_what_was_just_proposed_is_bounded_too():
     settings = replace(SETTINGS, max_batch_entries=3, max_batch_bytes=400, max_command_bytes=300)
     node = leader(term=2, log="2", voters="ab", commit=0, settings=settings)
     (message,) = messages_to(node.step(propose(b"x" * 136, b"x" * 136, b"x" * 136)), "b")
-    assert [each.index for each in message.entries] == [2, 3]
+    assert [sent_entry.index for sent_entry in message.entries] == [2, 3]
 
 
 def test_batch_that_begins_in_the_stored_log_never_skips_an_entry():
     node = leader(term=2, log="2 2 2", voters="ab", match={"b": 1})
     (message,) = messages_to(node.step(propose(b"x")), "b")
-    found = [each.index for each in message.entries]
+    found = [sent_entry.index for sent_entry in message.entries]
     assert found == list(range(2, 2 + len(found)))
     assert found[:2] == [2, 3]
 

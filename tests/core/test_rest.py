@@ -47,7 +47,9 @@ class Cluster:
 
     def __init__(self, *, interval=INTERVAL, version_of_c=REST_VERSION):
         versions = {"a": REST_VERSION, "b": REST_VERSION, "c": version_of_c}
-        members = [Member(each, incarnation=each, version=versions[each]) for each in versions]
+        members = [
+            Member(node_id, incarnation=node_id, version=versions[node_id]) for node_id in versions
+        ]
         common = {
             "log": "1",
             "commit": 1,
@@ -55,9 +57,11 @@ class Cluster:
             "settings": replace(SETTINGS, rest_interval_seconds=interval),
         }
         own = {x: {"node_id": x, "incarnation": x, "version": versions[x]} for x in versions}
-        self.nodes = {each: follower(leader_id="a", **own[each], **common) for each in "bc"}
+        self.nodes = {
+            node_id: follower(leader_id="a", **own[node_id], **common) for node_id in "bc"
+        }
         self.nodes["a"] = leader(term=1, **own["a"], **common)
-        self.a, self.b, self.c = (self.nodes[each] for each in "abc")
+        self.a, self.b, self.c = (self.nodes[node_id] for node_id in "abc")
         self.now = NOW
         self.up = "abc"
 
@@ -68,17 +72,21 @@ class Cluster:
             self.now += HEARTBEAT
             for node in self.nodes.values():
                 node.now = self.now
-            for each in self.up:
-                arrived += self.deliver(self.nodes[each].step(Tick()))
-                self.nodes[each].apply()
-        return [each.message for each in arrived if isinstance(each.message, Rest | AppendEntries)]
+            for node_id in self.up:
+                arrived += self.deliver(self.nodes[node_id].step(Tick()))
+                self.nodes[node_id].apply()
+        return [
+            envelope.message
+            for envelope in arrived
+            if isinstance(envelope.message, Rest | AppendEntries)
+        ]
 
     def deliver(self, effects):
         return talk(self.nodes, effects, among=self.up)
 
     @property
     def resting(self):
-        return "".join(each for each in self.up if self.nodes[each].state.is_resting)
+        return "".join(node_id for node_id in self.up if self.nodes[node_id].state.is_resting)
 
 
 @pytest.fixture
@@ -213,7 +221,7 @@ def test_snapshot_needs_no_leader(cluster):
 def test_follower_that_needs_a_dead_leader_starts_everybodys_timeout(cluster):
     cluster.up = "bc"
     cluster.deliver(cluster.b.step(Wake()))
-    deadlines = {next_deadline(each.state) for each in (cluster.b, cluster.c)}
+    deadlines = {next_deadline(node.state) for node in (cluster.b, cluster.c)}
     assert deadlines == {cluster.now + TIMEOUT * (1 + JITTER)}
     cluster.run(2 * TIMEOUT)
     assert cluster.b.state.is_leader
@@ -249,7 +257,7 @@ def test_follower_does_not_rest_for_an_old_leader_or_without_the_whole_log(messa
 def test_node_in_memory_wakes_up_when_it_forwards_a_proposal():
     network, settings = MemoryNetwork(), replace(SETTINGS, rest_interval_seconds=INTERVAL)
     nodes = [network.add(MemoryNode(x, network, members="abc", settings=settings)) for x in "abc"]
-    network.run_until(lambda: all(each.state.is_resting for each in nodes))
-    asked = next(each for each in nodes if not each.is_leader)
+    network.run_until(lambda: all(node.state.is_resting for node in nodes))
+    asked = next(node for node in nodes if not node.is_leader)
     asked.propose(b"{}")
     assert not asked.state.is_resting

@@ -265,7 +265,7 @@ def test_leader_removed_steps_down_and_the_others_go_on():
 
 def test_node_removed_while_cut_off_can_neither_win_nor_disturb_and_is_notified():
     news = []
-    network = cluster("abcd", listener=lambda node_id, each: news.append((node_id, each)))
+    network = cluster("abcd", listener=lambda node_id, effect: news.append((node_id, effect)))
     boss = elect(network)
     gone = others(network, boss.node_id)[0]
     network.cut(gone.node_id)
@@ -275,7 +275,7 @@ def test_node_removed_while_cut_off_can_neither_win_nor_disturb_and_is_notified(
     network.run(10)
     assert (boss.is_leader, boss.state.current_term) == (True, term)
     assert gone.state.current_term == term
-    assert gone.node_id in {node_id for node_id, each in news if isinstance(each, Removed)}
+    assert gone.node_id in {node_id for node_id, effect in news if isinstance(effect, Removed)}
 
 
 def test_node_removed_may_be_added_again():
@@ -296,7 +296,7 @@ def test_wiped_node_with_the_old_id_is_refused_until_it_is_added_again():
     network = cluster("")
     for node_id in "abc":
         options = {"members": "abc", "incarnation": f"{node_id}-1"}
-        add_node(network, node_id, listener=lambda _, each: news.append(each), **options)
+        add_node(network, node_id, listener=lambda _, effect: news.append(effect), **options)
     boss = elect(network)
     network.run_until(
         lambda: all(member.incarnation for member in boss.state.configuration.members)
@@ -320,7 +320,7 @@ def test_wiped_node_with_the_old_id_is_refused_until_it_is_added_again():
 def test_wiped_node_cannot_win_the_term_in_which_it_had_voted_for_another():
     """Or a term has two leaders: its first vote and its second make one majority each."""
     network = cluster("")
-    every = [Member(each, incarnation=f"{each}-1") for each in "abc"]
+    every = [Member(node_id, incarnation=f"{node_id}-1") for node_id in "abc"]
     for node_id in "abc":
         add_node(network, node_id, members=every, incarnation=f"{node_id}-1")
     network.cut("c")
@@ -347,7 +347,7 @@ def test_leader_from_an_older_copy_of_its_disk_appends_nothing_in_place_of_what_
     write(network, boss, "X", "2")
     settle(network)
     network.cut(boss.node_id)
-    elect(network, {each.node_id for each in others(network, boss.node_id)})
+    elect(network, {peer.node_id for peer in others(network, boss.node_id)})
     boss.storage = copy
     assert boss.is_leader
     assert Refused(Refusal.NOT_LEADER) in boss.handle(event)

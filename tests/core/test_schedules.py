@@ -292,10 +292,10 @@ def test_everything_survives_a_snapshot(machine):
     other = Machine()
     other.restore(machine.snapshot())
     other.index = machine.index
-    for each in (machine, other):
-        each.fire(2)
-        each.fire(3)
-        assert each.texts == {"X": "1", "Y": "1"}
+    for replica in (machine, other):
+        replica.fire(2)
+        replica.fire(3)
+        assert replica.texts == {"X": "1", "Y": "1"}
     assert other.snapshot() == machine.snapshot()
 
 
@@ -312,7 +312,7 @@ def test_each_row_of_the_schedule_is_read_as_what_it_is(machine):
         ChangePart(3, {"Z": "3"}, part),
         ChangeRequest(4, {"X": "4"}, "{}", 50.0, NOTE),
     ]
-    assert [each.guard for each in machine.scheduled.values()] == [0, 2, 0, 0]
+    assert [schedule.guard for schedule in machine.scheduled.values()] == [0, 2, 0, 0]
 
 
 @pytest.mark.parametrize("is_off_first", [False, True])

@@ -329,7 +329,7 @@ def test_snapshot_arrives_whole_whichever_message_is_lost(lost):
     delivered = talk(nodes, boss.step(Tick(), now=NOW + RETRY))
     assert joining.state.commit_index == boss.state.commit_index == 4
     assert joining.storage.machine.applied == [[1, "x"], [2, "y"]]
-    chunks = [each for each in delivered if isinstance(each.message, InstallSnapshot)]
+    chunks = [envelope for envelope in delivered if isinstance(envelope.message, InstallSnapshot)]
     assert len(chunks) <= 3
 
 

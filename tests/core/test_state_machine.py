@@ -116,7 +116,7 @@ def test_parts_are_made_as_one_change_of_one_entry():
     found = apply(state, CombineParts("r", (7, 8), ("Y",), {"X": 3, "Z": 0}, NOTE), 9)
     assert found.answer == Answer(9)
     assert found.values == {"X": Value("5", 9), "Y": None, "Z": Value("6", 9)}
-    assert {(each.index, each.name, each.note) for each in found.records} == {
+    assert {(record.index, record.name, record.note) for record in found.records} == {
         (9, name, NOTE) for name in "XYZ"
     }
     assert found.scheduled == {7: None, 8: None}
@@ -127,7 +127,7 @@ def test_parts_are_made_as_one_change_of_one_entry():
 )
 def test_parts_that_do_not_fit_any_more_change_nothing_and_are_gone(parts, expected, conflict):
     found = applied(CombineParts("r", parts, (), expected), 9, scheduled=PARTS)
-    gone = {each: None for each in parts if each in PARTS}
+    gone = {part: None for part in parts if part in PARTS}
     assert found == Changes(Answer(9, (conflict,)), scheduled=gone)
 
 
@@ -248,7 +248,7 @@ def test_snapshot_brings_back_values_answers_scheduled_changes_and_history():
 
 
 def test_same_state_gives_the_same_snapshot():
-    turned = State(*(dict(reversed(each.items())) for each in (VALUES, ANSWERED, SCHEDULED)))
+    turned = State(*(dict(reversed(mapping.items())) for mapping in (VALUES, ANSWERED, SCHEDULED)))
     as_stored = [HISTORY[0], HISTORY[2], HISTORY[1]]  # a database orders names as it likes
     assert dump_snapshot(STATE, HISTORY) == dump_snapshot(turned, as_stored)
 

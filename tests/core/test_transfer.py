@@ -233,7 +233,7 @@ def test_transfer_to_a_node_that_may_not_lead_does_not_flood_the_network():
     network.send = lambda envelope: (sent.append(envelope), send_on(envelope))
     old.handle(TransferLeadership(unwilling.node_id))
     network.run_until(lambda: old.state.role.transfer is None)
-    assert len([each for each in sent if isinstance(each.message, TimeoutNow)]) < 30
+    assert len([envelope for envelope in sent if isinstance(envelope.message, TimeoutNow)]) < 30
 
 
 def test_change_of_members_is_refused_meanwhile():

@@ -82,7 +82,7 @@ def check_invariants(nodes: Nodes, node_ids: Iterable[str]) -> None:
             assert leaders.setdefault(term, node_id) == node_id
         for index, *entry in rows(nodes, node_id, f"{LOG} {commit}"):
             assert logs.setdefault(index, tuple(entry)) == tuple(entry), f"{node_id} differs"
-        found.add((applied, *(_content(nodes, node_id, *each) for each in STATE.items())))
+        found.add((applied, *(_content(nodes, node_id, *table) for table in STATE.items())))
     assert len(found) == 1, found
 
 
@@ -92,13 +92,16 @@ def _content(nodes: Nodes, node_id: str, table: str, names: str) -> tuple[tuple,
 
 
 def terms(nodes):
-    return {each: rows(nodes, each, "select current_term from raft_config_node") for each in "abc"}
+    return {
+        node_id: rows(nodes, node_id, "select current_term from raft_config_node")
+        for node_id in "abc"
+    }
 
 
 def ticks(nodes):
     """How often each node was driven by a driver, not by its web processes."""
     query = "select coalesce(sum(ticks), 0) from raft_config_sample"
-    return [rows(nodes, each, query)[0][0] for each in "abc"]
+    return [rows(nodes, node_id, query)[0][0] for node_id in "abc"]
 
 
 def wait_for_ticks(nodes):

@@ -51,10 +51,10 @@ class GrowingCluster(MeasuredCluster):
     def nodes(self) -> tuple[Node, ...]:
         ports = dict(self.ports)
         found = super().nodes
-        return tuple(replace(each, port=ports.get(each.node_id, each.port)) for each in found)
+        return tuple(replace(node, port=ports.get(node.node_id, node.port)) for node in found)
 
     def environment(self, node: Node) -> dict[str, str]:
-        first_port = super().nodes[[each.node_id for each in self.nodes].index(node.node_id)].port
+        first_port = super().nodes[[peer.node_id for peer in self.nodes].index(node.node_id)].port
         return {
             **super().environment(node),
             "DATABASE_NAME": f"raft_e2e_{first_port}",
@@ -123,20 +123,20 @@ class Cluster(Nodes):
     def grow_by(self, count: int) -> None:
         """Start so many nodes more, which ask to join."""
         self.cluster = replace(self.cluster, size=self.cluster.size + count)
-        newcomers = [each.node_id for each in self.cluster.nodes[-count:]]
+        newcomers = [node.node_id for node in self.cluster.nodes[-count:]]
         self._prepare(*newcomers)
         for node_id in newcomers:
             self.come_back(node_id)
 
     def name_in_peers(self, count: int) -> None:
         """Let PEERS name so many nodes from the next start on; the new ones get their tables."""
-        known = {each.node_id for each in self.cluster.nodes}
+        known = {node.node_id for node in self.cluster.nodes}
         self.cluster = replace(self.cluster, founders=count, size=count)
-        self._prepare(*(each.node_id for each in self.cluster.nodes if each.node_id not in known))
+        self._prepare(*(node.node_id for node in self.cluster.nodes if node.node_id not in known))
 
     def _prepare(self, *node_ids: str) -> None:
         """Make the tables of these nodes alone: the others are at work."""
-        nodes = [self.cluster.node(each) for each in node_ids]
+        nodes = [self.cluster.node(node_id) for node_id in node_ids]
         make_databases(self.cluster, nodes)
         processes.prepare(SimpleNamespace(nodes=nodes, environment=self.cluster.environment))
 
@@ -175,7 +175,7 @@ def growing(count: int, *, room: int, **more: str) -> Iterator[Cluster]:
     with tempfile.TemporaryDirectory(prefix="raft-config-growth-") as folder:
         request = clusters.Request(Path(folder), nodes=count, port=free_ports(2 * room + 10))
         planned = clusters.plan(request)
-        facts = {each.name: getattr(planned, each.name) for each in fields(planned)}
+        facts = {field.name: getattr(planned, field.name) for field in fields(planned)}
         cluster = GrowingCluster(**{**facts, **more})
         make_databases(cluster)
         nodes = Cluster(cluster)

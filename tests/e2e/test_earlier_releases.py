@@ -65,10 +65,11 @@ def value_everywhere(nodes: Cluster, name: str) -> str | None:
 def flags(nodes: Cluster, node_id: str) -> dict[str, str]:
     """The state of each roll-out, and "off" for each setting that is switched off."""
     rollouts, settings = (
-        json.loads(nodes.do(node_id, "raft_config", each, "--json")) for each in ("rollout", "list")
+        json.loads(nodes.do(node_id, "raft_config", subcommand, "--json"))
+        for subcommand in ("rollout", "list")
     )
-    off = {each["name"]: "off" for each in settings if each.get("switched_off")}
-    return {each["name"]: each["state"] for each in rollouts} | off
+    off = {setting["name"]: "off" for setting in settings if setting.get("switched_off")}
+    return {rollout["name"]: rollout["state"] for rollout in rollouts} | off
 
 
 def check_new_forms_are_refused(nodes: Cluster, older: str) -> None:
@@ -112,7 +113,7 @@ def test_cluster_of_the_last_release_is_upgraded_with_its_rollout_and_switch_off
         assert flags(nodes, "a") == {"GOODS_SHOWN": "running", "SALE": "off"}
         nodes.do("c", "raft_config", "resume", "SALE")
         wait_for(lambda: flags(nodes, "a") == {"GOODS_SHOWN": "running"})
-        assert [rows(nodes, each, HALTED) for each in "abc"] == [[("",)]] * 3
+        assert [rows(nodes, node_id, HALTED) for node_id in "abc"] == [[("",)]] * 3
 
 
 @pytest.mark.parametrize("commit", ["5bdf925", "c26f1b8"])
@@ -144,4 +145,4 @@ def test_cluster_of_an_earlier_release_is_upgraded_without_a_failed_write(
         older.failures += newer.failures
         wait_for(lambda: "Closed" in (value_everywhere(nodes, "BANNER") or ""))
         check_all(nodes, older)
-        assert [rows(nodes, each, HALTED) for each in "abc"] == [[("",)]] * 3
+        assert [rows(nodes, node_id, HALTED) for node_id in "abc"] == [[("",)]] * 3

@@ -50,7 +50,7 @@ def all_is_well_afterwards(nodes: Nodes) -> Iterator[None]:
 
 
 def others(nodes: Nodes, node_id: str) -> list[str]:
-    return [each for each in nodes.agents if each != node_id]
+    return [other for other in nodes.agents if other != node_id]
 
 
 def write(nodes: Nodes, node_id: str, value: str) -> int:
@@ -98,7 +98,7 @@ def test_change_succeeds_although_the_leader_died_during_a_rest(nodes: Nodes) ->
     leader = nodes.wait_for_leader()
     nodes.kill(leader)
     write(nodes, others(nodes, leader)[0], "after the rest")
-    wait_for(lambda: all(nodes.agents[each].ask()["rests"] for each in others(nodes, leader)))
+    wait_for(lambda: all(nodes.agents[node_id].ask()["rests"] for node_id in others(nodes, leader)))
     nodes.start(leader)
     wait_for(lambda: values(nodes) == {"after the rest"})
 
@@ -138,7 +138,7 @@ def test_leader_whose_web_server_died_steps_down(nodes: Nodes) -> None:
     leader = nodes.wait_for_leader()
     nodes.kill(leader, WEB)
     rest = others(nodes, leader)
-    wait_for(lambda: {nodes.agents[each].ask()["leader"] for each in rest} <= set(rest))
+    wait_for(lambda: {nodes.agents[node_id].ask()["leader"] for node_id in rest} <= set(rest))
     write(nodes, rest[0], "without that web server")
     # On a busy machine another one may have been elected before it knew.
     wait_for(lambda: not nodes.agents[leader].ask()["may_lead"])

@@ -27,12 +27,12 @@ HISTORY = "select new_text from raft_config_change where name = 'SHOP_NAME'"
 
 
 def voters(nodes: Cluster, node_id: str) -> str:
-    return "".join(each for each, is_voter in rows(nodes, node_id, MEMBERS) if is_voter)
+    return "".join(member for member, is_voter in rows(nodes, node_id, MEMBERS) if is_voter)
 
 
 def agree(nodes: Cluster, expected: str) -> bool:
     """Whether all name these voters, and one leader."""
-    seen = {voters(nodes, each) for each in nodes.agents}
+    seen = {voters(nodes, node_id) for node_id in nodes.agents}
     return seen == {expected} and nodes.leader() is not None
 
 
@@ -41,7 +41,7 @@ def check_all(nodes: Cluster, writer: Writer) -> None:
     assert writer.failures == []
     for node_id in nodes.agents:
         kept = {json.loads(text)["value"] for (text,) in rows(nodes, node_id, HISTORY)}
-        lost = [each for each in writer.acknowledged if each not in kept]
+        lost = [value for value in writer.acknowledged if value not in kept]
         assert lost == [], node_id
     check_invariants(nodes, nodes.agents)
 
@@ -76,7 +76,7 @@ def test_nodes_are_restarted_one_after_the_other_without_a_failed_write(three: C
             wait_for(lambda: three.leader() is not None)
             writer.goes_on()
         drained = "select drained from raft_config_node"
-        wait_for(lambda: not any(rows(three, each, drained)[0][0] for each in "abc"))
+        wait_for(lambda: not any(rows(three, node_id, drained)[0][0] for node_id in "abc"))
     check_all(three, writer)
 
 
@@ -105,7 +105,7 @@ def test_node_that_comes_back_empty_is_refused_until_it_joins_anew(three: Cluste
         three.wipe("c")
         three.come_back("c")
         remedy = "raft_members remove, raft_recover --join"
-        wait_for(lambda: any(remedy in three.events(each) for each in "ab"))
+        wait_for(lambda: any(remedy in three.events(node_id) for node_id in "ab"))
         too_early = three.manage("c", "raft_recover", "--join", url)
         assert "raft_members remove c" in too_early.stderr
         writer.goes_on()

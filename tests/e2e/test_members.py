@@ -15,7 +15,7 @@ MEMBERS = "select node_id, voter from raft_config_member order by node_id"
 
 
 def voters(nodes: Nodes, node_id: str) -> str:
-    return "".join(each for each, is_voter in rows(nodes, node_id, MEMBERS) if is_voter)
+    return "".join(member for member, is_voter in rows(nodes, node_id, MEMBERS) if is_voter)
 
 
 def has_joined(nodes: Nodes, node_id: str) -> bool:
@@ -38,12 +38,12 @@ def test_later_node_becomes_the_fifth_voter_and_a_second_start_changes_nothing()
 
         # Of five voters two may be lost, the leader among them: not so of the four before.
         leader = nodes.wait_for_leader()
-        rest = [each for each in "abcd" if each != leader]
-        for each in (leader, rest[0]):
-            nodes.kill(each)
+        rest = [node_id for node_id in "abcd" if node_id != leader]
+        for node_id in (leader, rest[0]):
+            nodes.kill(node_id)
         answer = nodes.agents[newcomer].ask(set="by three of five", timeout=60)
         assert "error" not in answer, answer
-        for each in (leader, rest[0]):
-            nodes.start(each)
+        for node_id in (leader, rest[0]):
+            nodes.start(node_id)
         wait_for(lambda: nodes.leader() is not None and nodes.are_level())
         check_invariants(nodes, nodes.agents)

@@ -161,7 +161,7 @@ class Site:
 
     def times(self, what, since=0.0):
         """Which process has said this, and when."""
-        said = [each.split() for each in self.lines() if each.startswith(f"{what} ")]
+        said = [line.split() for line in self.lines() if line.startswith(f"{what} ")]
         return [(pid, float(at)) for _, pid, at in said if float(at) >= since]
 
     def wait_for(self, what, processes, since=0.0):
@@ -182,8 +182,8 @@ def get(url):
 def warnings_of(site):
     """Except for a slow answer: twenty processes that connect at once may overload the machine."""
     slow = ("no answer within", "has the current settings again")
-    warned = [each for each in site.lines() if len(each.split()) != 3]
-    return [each for each in warned if not any(words in each for words in slow)]
+    warned = [line for line in site.lines() if len(line.split()) != 3]
+    return [line for line in warned if not any(words in line for words in slow)]
 
 
 def test_twenty_processes_that_share_only_a_database_are_one_node(site):
@@ -222,7 +222,7 @@ def test_twenty_processes_that_share_only_a_database_are_one_node(site):
     queries = Counter(pid for pid, at in site.times("query", idle) if at < idle + 4)
     assert max(queries.values()) <= 7  # one at each end, and two if the connection is renewed
     assert max(Counter(pid for pid, _ in site.times("connected", idle)).values(), default=0) <= 1
-    assert [get(each) for each in urls] == ["21", "21"]
+    assert [get(url) for url in urls] == ["21", "21"]
 
     others = f"datname = '{site.name}' AND pid != pg_backend_pid()"
     site.sql(f"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE {others}")  # noqa: S608
@@ -240,9 +240,9 @@ def test_twenty_containers_send_each_notification_once(site):
         site.serve("gunicorn", "--preload", "--workers", "10")
     site.wait_for("query", 20)
     site.python("from raft_config import config\nfor n in range(9): config.MAX_ITEMS = 30 + n")
-    until(lambda: sum(each.startswith("msg_") for each in site.lines()) >= 10)
+    until(lambda: sum(line.startswith("msg_") for line in site.lines()) >= 10)
     until(lambda: "audit: 0 waiting" in site.manage("raft_config", "notify").splitlines())
-    ids = [each.split()[0] for each in site.lines() if each.startswith("msg_")]
+    ids = [line.split()[0] for line in site.lines() if line.startswith("msg_")]
     assert len(ids) == len(set(ids)) == 10
     print("entries:", site.sql("SELECT last_applied FROM raft_config_node"))  # noqa: T201
     assert warnings_of(site) == []
@@ -308,4 +308,4 @@ for name in ("bakery", "florist", "bakery"):
     print("page", Client().get("/", headers={"host": name}).text)
 """
     said = site.python(VALUE_OF_TENANT + pages).splitlines()
-    assert [each for each in said if each.startswith("page")] == ["page 50", "page 20", "page 50"]
+    assert [line for line in said if line.startswith("page")] == ["page 50", "page 20", "page 50"]

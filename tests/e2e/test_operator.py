@@ -19,7 +19,7 @@ def test_status_is_the_same_on_every_node_that_is_left() -> None:
     with growing(3, room=3) as nodes:
         wait_for(lambda: reported_health(nodes, "abc") == {(0, "healthy")})
         leader = nodes.wait_for_leader()
-        nodes.forget(next(each for each in "abc" if each != leader))
+        nodes.forget(next(node_id for node_id in "abc" if node_id != leader))
         left = "".join(nodes.agents)
         wait_for(lambda: reported_health(nodes, left) == {(1, "degraded")})
         nodes.forget(left[0])
@@ -27,9 +27,9 @@ def test_status_is_the_same_on_every_node_that_is_left() -> None:
 
 
 def reported_health(nodes: Cluster, node_ids: str) -> set[tuple[int, str]]:
-    ended = [nodes.manage(each, "raft_status", "--json") for each in node_ids]
-    print([json.loads(each.stdout)["warnings"] for each in ended])  # noqa: T201 - shown on failure
-    return {(each.returncode, json.loads(each.stdout)["health"]) for each in ended}
+    ended = [nodes.manage(node_id, "raft_status", "--json") for node_id in node_ids]
+    print([json.loads(result.stdout)["warnings"] for result in ended])  # noqa: T201 - shown on failure
+    return {(result.returncode, json.loads(result.stdout)["health"]) for result in ended}
 
 
 @pytest.mark.skipif(IS_POSTGRES, reason="it copies a file")
@@ -70,15 +70,15 @@ def test_one_trace_leads_from_the_proposer_over_the_leader_to_the_followers() ->
 def is_traced_whole(nodes: Cluster) -> bool:
     """Write through a follower; whether one trace tells of everybody who took part in a write."""
     leader = nodes.leader()
-    proposer = next(each for each in "abc" if each != leader)
+    proposer = next(node_id for node_id in "abc" if node_id != leader)
     nodes.agents[proposer].ask(set="traced", timeout=10)
     return any(names == path(proposer, leader) for names in traces(nodes).values())
 
 
 def path(proposer: str, leader: str | None) -> set[tuple[str, str]]:
     """Who takes part in a write, by the spans in which they take in something."""
-    followers = {each for each in "abc" if each != leader}
-    taken = {(each, "raft_config.raft") for each in followers}
+    followers = {node_id for node_id in "abc" if node_id != leader}
+    taken = {(node_id, "raft_config.raft") for node_id in followers}
     return {(proposer, "raft_config.write"), (str(leader), "raft_config.propose"), *taken}
 
 

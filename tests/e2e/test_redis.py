@@ -40,7 +40,7 @@ def nodes(redis: Redis, monkeypatch: pytest.MonkeyPatch) -> Iterator[Nodes]:
 
 
 def findings_of(nodes: Nodes, node_id: str) -> set[str]:
-    return {each["code"] for each in nodes.agents[node_id].ask(doctor=True)["findings"]}
+    return {finding["code"] for finding in nodes.agents[node_id].ask(doctor=True)["findings"]}
 
 
 def test_cluster_outlives_its_broker(nodes: Nodes, redis: Redis) -> None:
@@ -50,7 +50,7 @@ def test_cluster_outlives_its_broker(nodes: Nodes, redis: Redis) -> None:
     redis.stop()
     assert "error" not in nodes.agents[leader].ask(set="without")
     nodes.kill(leader)
-    survivor = next(each for each in nodes.agents if each != leader)
+    survivor = next(node_id for node_id in nodes.agents if node_id != leader)
     assert "error" not in nodes.agents[survivor].ask(set="after an election", timeout=60)
     assert "broker-down" in findings_of(nodes, survivor)
     redis.start()

@@ -25,7 +25,9 @@ def spoken(nodes: Cluster, node_id: str) -> list[int]:
 
 
 def is_known(nodes: Cluster, expected: list[int]) -> bool:
-    return nodes.leader() is not None and all(spoken(nodes, each) == expected for each in "abc")
+    return nodes.leader() is not None and all(
+        spoken(nodes, node_id) == expected for node_id in "abc"
+    )
 
 
 def test_nodes_of_two_releases_agree_and_are_upgraded_without_a_failed_write() -> None:

@@ -22,7 +22,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.long]
 
 def roles(nodes: Cluster) -> Counter[str]:
     query = "select role from raft_config_node"
-    return Counter(role for each in nodes.agents for (role,) in rows(nodes, each, query))
+    return Counter(role for node_id in nodes.agents for (role,) in rows(nodes, node_id, query))
 
 
 def wait_for_another_leader(nodes: Cluster, former: str) -> None:
@@ -32,7 +32,7 @@ def wait_for_another_leader(nodes: Cluster, former: str) -> None:
 
 def terms(nodes: Cluster) -> list[int]:
     query = "select current_term from raft_config_node"
-    return [rows(nodes, each, query)[0][0] for each in nodes.agents]
+    return [rows(nodes, node_id, query)[0][0] for node_id in nodes.agents]
 
 
 def has_one_leader(nodes: Cluster) -> bool:
@@ -42,7 +42,7 @@ def has_one_leader(nodes: Cluster) -> bool:
 
 def leader_and_follower(nodes: Cluster) -> tuple[str, str]:
     leader = nodes.wait_for_leader()
-    return leader, next(each for each in nodes.agents if each != leader)
+    return leader, next(node_id for node_id in nodes.agents if node_id != leader)
 
 
 @pytest.fixture(scope="module")
@@ -85,7 +85,7 @@ def test_02_four_nodes_join_it_through_a_longer_list_of_peers(joined: Cluster) -
 
 def test_03_command_accepted_before_they_joined_is_applied_by_all_five(joined: Cluster) -> None:
     first = sales(joined, "a")[:1]
-    wait_for(lambda: all(sales(joined, each)[:1] == first for each in "abcde"))
+    wait_for(lambda: all(sales(joined, node_id)[:1] == first for node_id in "abcde"))
 
 
 def test_04_command_after_they_joined_reaches_all_five(joined: Cluster) -> None:

@@ -32,9 +32,9 @@ def nodes() -> Iterator[Nodes]:
 def apis(nodes: Nodes) -> Iterator[list[Api]]:
     """Of each node, the leader's last."""
     leader = nodes.wait_for_leader()
-    in_order = sorted(nodes.cluster.nodes, key=lambda each: each.node_id == leader)
+    in_order = sorted(nodes.cluster.nodes, key=lambda node: node.node_id == leader)
     with ExitStack() as stack:
-        yield [Api(stack.enter_context(requests.Session()), each) for each in in_order]
+        yield [Api(stack.enter_context(requests.Session()), node) for node in in_order]
 
 
 class Api:

@@ -23,8 +23,8 @@ _prefixes = itertools.count(1)
 
 
 def pytest_collection_modifyitems(config, items):
-    left_out = [each for each in items if each.originalname in LED_BY_THE_NODE]
-    items[:] = [each for each in items if each not in left_out]
+    left_out = [test for test in items if test.originalname in LED_BY_THE_NODE]
+    items[:] = [test for test in items if test not in left_out]
     config.hook.pytest_deselected(items=left_out)
 
 

@@ -20,8 +20,8 @@ def compare(etcd_node, monkeypatch):
 
     def ask_and_conclude():
         comparison.run_if_due()
-        for each in comparison._under_way.values():
-            each.result(timeout=10)
+        for future in comparison._under_way.values():
+            future.result(timeout=10)
         comparison.run_if_due()
 
     return ask_and_conclude
@@ -29,7 +29,7 @@ def compare(etcd_node, monkeypatch):
 
 def events():
     kinds = ("disagreement", "agreement")
-    return [(each.kind, each.subject) for each in Event.objects.filter(kind__in=kinds)][::-1]
+    return [(event.kind, event.subject) for event in Event.objects.filter(kind__in=kinds)][::-1]
 
 
 def test_node_leaves_the_hash_of_its_values_for_the_others(etcd_node):
@@ -55,12 +55,12 @@ def test_another_hash_of_the_same_index_is_an_alarm_until_they_agree_again(etcd_
     compare()
     assert events() == [("disagreement", "etcd")]
     assert status.read().disagreement == "etcd"
-    assert {each.node_id for each in overview.read().nodes if each.disagrees} == {"a", "etcd"}
+    assert {member.node_id for member in overview.read().nodes if member.disagrees} == {"a", "etcd"}
     config.set("LIMIT", 21)
     etcd_node.run_for(0.1)
     compare()
     assert events() == [("disagreement", "etcd"), ("agreement", "etcd")]
-    assert not [each for each in overview.read().nodes if each.disagrees]
+    assert not [member for member in overview.read().nodes if member.disagrees]
 
 
 def test_hash_of_another_index_tells_nothing(etcd_node, compare):

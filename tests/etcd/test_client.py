@@ -26,8 +26,8 @@ def client():
         return made[-1]
 
     yield make
-    for each in made:
-        each.close()
+    for client in made:
+        client.close()
 
 
 def test_requests_share_a_kept_connection(client):
@@ -73,7 +73,10 @@ def test_change_is_sent_only_to_a_member_that_has_answered(client):
         with pytest.raises(UnavailableError, match="ReadTimeoutError") as caught:
             client(hung.url, other.url, timeout_seconds=0.3).request("kv/txn", {"change": 1})
         assert not isinstance(caught.value, PeerUnavailableError)  # so nothing was stored
-    assert [b"change" in each.body for each in hung.requests + other.requests] == [False, False]
+    assert [b"change" in request.body for request in hung.requests + other.requests] == [
+        False,
+        False,
+    ]
 
 
 def test_redirect_is_not_followed(client):

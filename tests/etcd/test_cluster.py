@@ -43,9 +43,11 @@ def rows(nodes, node_id, table):
 
 def differing(nodes, table):
     """The rows of each node, by its id, unless all have the same; without their keys."""
-    found = {each: sorted(row[1:] for row in rows(nodes, each, table)) for each in nodes.agents}
+    found = {
+        node_id: sorted(row[1:] for row in rows(nodes, node_id, table)) for node_id in nodes.agents
+    }
     first, *others = found.values()
-    return {} if all(each == first for each in others) else found
+    return {} if all(table_rows == first for table_rows in others) else found
 
 
 def test_nodes_that_write_at_once_agree_and_outlive_their_etcd(start_with, own_etcd):
@@ -55,15 +57,18 @@ def test_nodes_that_write_at_once_agree_and_outlive_their_etcd(start_with, own_e
         failed = []
 
         def write(agent, name):
-            for each in range(15):
-                answer = agent.ask(set=f"{name} {each}")
+            for number in range(15):
+                answer = agent.ask(set=f"{name} {number}")
                 failed.extend([answer["error"]] if "error" in answer else [])
 
-        threads = [threading.Thread(target=write, args=(nodes.agents[each], each)) for each in "ab"]
-        for each in threads:
-            each.start()
-        for each in threads:
-            each.join()
+        threads = [
+            threading.Thread(target=write, args=(nodes.agents[node_id], node_id))
+            for node_id in "ab"
+        ]
+        for thread in threads:
+            thread.start()
+        for thread in threads:
+            thread.join()
         assert failed == []
         own_etcd.kill()
         assert "UnavailableError" in nodes.agents["a"].ask(set="without", timeout=1)["error"]
@@ -107,16 +112,16 @@ def test_three_nodes_move_to_etcd_and_back_under_their_readers(start_with):
     with running(3, settings_module=SETTINGS) as nodes:
         index = nodes.agents["a"].ask(set="with raft", request_id="first")["index"]
         there = [move(nodes, node_id, "etcd") for node_id in nodes.agents]
-        assert [each["step"] for each in there] == ["move", "follow", "follow"]
-        assert len({(each["index"], each["digest"]) for each in there}) == 1
+        assert [report["step"] for report in there] == ["move", "follow", "follow"]
+        assert len({(report["index"], report["digest"]) for report in there}) == 1
         assert {agent.ask()["value"] for agent in nodes.agents.values()} == {"with raft"}
         start_with("etcd")
         switch(nodes)
         assert nodes.agents["b"].ask(set="again", request_id="first")["index"] == index
         assert "error" not in nodes.agents["c"].ask(set="with etcd")
         back = [move(nodes, node_id, "raft") for node_id in nodes.agents]
-        assert [each["step"] for each in back] == ["move", "follow", "follow"]
-        assert len({(each["index"], each["digest"]) for each in back}) == 1
+        assert [report["step"] for report in back] == ["move", "follow", "follow"]
+        assert len({(report["index"], report["digest"]) for report in back}) == 1
         start_with("raft")
         switch(nodes)
         wait_for(lambda: nodes.leader() in nodes.agents)
@@ -125,7 +130,7 @@ def test_three_nodes_move_to_etcd_and_back_under_their_readers(start_with):
         assert "error" not in found, found
         wait_for(nodes.are_level)
         assert [differing(nodes, table) for table in ("change", "storedvalue")] == [{}, {}]
-        texts = [each[3] for each in sorted(rows(nodes, "a", "change"), key=lambda each: each[1])]
+        texts = [row[3] for row in sorted(rows(nodes, "a", "change"), key=lambda row: row[1])]
         assert len(texts) == 4
 
 

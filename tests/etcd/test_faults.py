@@ -103,8 +103,8 @@ def test_driver_tells_once_that_etcd_is_away_and_once_that_it_is_back(mortal, ow
     mortal.run_for(2.0)
     own_etcd.start()
     eventually(lambda: mortal.run_for(2.0) or mortal.state.leader_id == ETCD)
-    messages = [each.message for each in caplog.records if "etcd" in each.message]
-    assert ["cannot read from" in each for each in messages] == [True, False]
+    messages = [record.message for record in caplog.records if "etcd" in record.message]
+    assert ["cannot read from" in message for message in messages] == [True, False]
     assert "again" in messages[1]
 
 
@@ -123,8 +123,8 @@ def test_driver_follows_a_full_etcd_and_tells_once_that_it_is_full(mortal, own_e
     own_etcd.request("maintenance/alarm", {"action": "ACTIVATE", "alarm": "NOSPACE"})
     mortal.run_for(4.0)
     assert config.LIMIT == 20
-    messages = [each.message for each in caplog.records if "from etcd" in each.message]
-    assert ["has reached its quota" in each for each in messages] == [True]
+    messages = [record.message for record in caplog.records if "from etcd" in record.message]
+    assert ["has reached its quota" in message for message in messages] == [True]
 
 
 @pytest.mark.parametrize("name", ["tail", "snapshot", "generation"])
@@ -171,7 +171,9 @@ class Proxy:
                 answer = connection.getresponse()
                 content = answer.read()
                 connection.close()
-                changes = any("request_put" in each for each in json.loads(body).get("success", ()))
+                changes = any(
+                    "request_put" in operation for operation in json.loads(body).get("success", ())
+                )
                 if changes and proxy.losses:
                     proxy.losses -= 1
                     time.sleep(proxy.silence_seconds)
@@ -259,8 +261,8 @@ def three_members(tmp_path):
     with ThreadPoolExecutor(3) as pool:
         started = list(pool.map(start, ports))
     yield started
-    for each in started:
-        each.kill()
+    for member in started:
+        member.kill()
 
 
 def test_new_process_does_not_wait_for_a_member_that_hangs(
@@ -268,9 +270,9 @@ def test_new_process_does_not_wait_for_a_member_that_hangs(
 ):
     hung, *others = three_members
     hung.process.send_signal(signal.SIGSTOP)
-    eventually(lambda: all(_has_other_leader(each, others) for each in others))
+    eventually(lambda: all(_has_other_leader(member, others) for member in others))
     given = settings_for(hung, tmp_path, WRITE_TIMEOUT_SECONDS=120)
-    given["ETCD"]["ENDPOINTS"] += [each.url for each in others]
+    given["ETCD"]["ENDPOINTS"] += [member.url for member in others]
     with override_settings(RAFT_CONFIG=given):
         began = time.monotonic()
         config.set("LIMIT", 20)
@@ -280,7 +282,7 @@ def test_new_process_does_not_wait_for_a_member_that_hangs(
 
 
 def _has_other_leader(member, others):
-    ids = [each.request("maintenance/status", {})["header"]["member_id"] for each in others]
+    ids = [other.request("maintenance/status", {})["header"]["member_id"] for other in others]
     return member.request("maintenance/status", {}).get("leader") in ids
 
 

@@ -33,7 +33,8 @@ def announce(node, node_id, digest=None, **more):
     """Another node, which is like this one but for that."""
     own = node._announcement()
     digests = [
-        replace(each, node_id=node_id, digest=digest or each.digest) for each in own.machine_digests
+        replace(known, node_id=node_id, digest=digest or known.digest)
+        for known in own.machine_digests
     ]
     told = replace(own, machine_digests=tuple(digests), **more)
     Roster(node.etcd.client, node.config.etcd.prefix, node_id, lambda: told).announce()

@@ -39,8 +39,8 @@ def use(transactional_db, shared_etcd, tmp_path):
     used = []
 
     def use(engine, **more):
-        for each in used:
-            each.disable()
+        for connection in used:
+            connection.disable()
         used[:] = [override_settings(RAFT_CONFIG={**given, "ENGINE": engine, **more})]
         used[0].enable()
 
@@ -64,8 +64,8 @@ def refusal_of(*options):
 def everything():
     """All that is applied here, but for the traces of moving."""
     state, records = load_snapshot(get_node().storage.snapshot()[1])
-    values = {name: each for name, each in state.values.items() if name != SEAL}
-    return values, state.scheduled, [each for each in records if each.name != SEAL]
+    values = {name: value for name, value in state.values.items() if name != SEAL}
+    return values, state.scheduled, [record for record in records if record.name != SEAL]
 
 
 def fill():
@@ -92,7 +92,7 @@ def test_there_and_back_everything_is_as_it_was(use):
     assert everything() == in_etcd
     assert config.set("LIMIT", 20, request_id="first") == first
     config.set("LIMIT", 50)
-    assert [each.new for each in history.changes(names=["LIMIT"])] == [
+    assert [change.new for change in history.changes(names=["LIMIT"])] == [
         f'{{"type":"int","value":{value}}}' for value in (50, 40, 30, 20)
     ]
     assert back["index"] > there["index"]

@@ -96,15 +96,15 @@ def test_what_another_node_wrote_comes_with_the_next_look(etcd_node, other):
 
 def test_changes_of_two_nodes_at_once_all_find_a_place_of_their_own(etcd_node, other):
     writer = threading.Thread(
-        target=lambda: [other.write(put("NAME", f'"{each}"')) for each in range(20)]
+        target=lambda: [other.write(put("NAME", f'"{number}"')) for number in range(20)]
     )
     writer.start()
-    indexes = [config.set("LIMIT", each) for each in range(20)]
+    indexes = [config.set("LIMIT", number) for number in range(20)]
     writer.join()
     etcd_node.pull()
     found = history.changes(limit=100)
-    assert sorted(each.index for each in found) == list(range(2, 42))
-    assert [each.index for each in found if each.name == "LIMIT"] == indexes[::-1]
+    assert sorted(change.index for change in found) == list(range(2, 42))
+    assert [change.index for change in found if change.name == "LIMIT"] == indexes[::-1]
 
 
 def test_guard_holds_against_what_this_node_has_not_seen_yet(etcd_node, other):
@@ -142,7 +142,7 @@ def test_change_that_is_too_large_for_etcd_is_refused(shared_etcd, tmp_path, tra
 
 
 def test_driver_hears_of_a_change_at_once_and_after_any_gap(etcd_node, other, drive):
-    other.write(*(put("LIMIT", text(each)) for each in range(100)))
+    other.write(*(put("LIMIT", text(number)) for number in range(100)))
     drive()
     eventually(lambda: config.LIMIT == 99)
     other.write(put("LIMIT", text(100)))
@@ -162,8 +162,8 @@ def test_driver_looks_on_in_time_when_the_clock_is_set_back(etcd_node, other):
 def test_nothing_is_missed_when_etcd_compacts_its_revisions(etcd_node, other, shared_etcd, drive):
     drive()
     eventually(lambda: etcd_node.state.leader_id == ETCD)
-    for each in range(20):
-        other.write(put("LIMIT", text(each)))
+    for number in range(20):
+        other.write(put("LIMIT", text(number)))
         shared_etcd.compact()
     eventually(lambda: config.LIMIT == 19)
     assert len(history.changes(names=["LIMIT"])) == 20
@@ -191,9 +191,9 @@ def forget_everything():
 
 def test_log_in_etcd_is_trimmed_and_a_new_node_begins_with_the_snapshot(short_log):
     config.set("NAME", "set before", apply_at=timezone.now() + timedelta(days=1))
-    for each in range(45):
+    for number in range(45):
         short_log.roster.announce()  # as its driver would
-        config.set("LIMIT", each)
+        config.set("LIMIT", number)
     view = short_log.etcd.read(1, limit=1000)
     assert view.tail - len(view.entries) > 30
     assert view.snapshot.size_bytes > 2 * 700
@@ -209,8 +209,8 @@ def test_node_that_was_away_while_the_log_was_trimmed_catches_up(short_log):
     config.set("LIMIT", 1)
     other = OtherNode(short_log)
     behind = short_log.state.last_applied
-    for each in range(40):
-        other.write(put("LIMIT", text(each)))
+    for number in range(40):
+        other.write(put("LIMIT", text(number)))
     view = short_log.etcd.read(1, limit=1000)
     keep_from = view.tail - 2
     data = snapshot_of(view)
@@ -232,15 +232,15 @@ def snapshot_of(view):
 
 def test_unfinished_upload_is_cleared_away_by_the_next_one(short_log, shared_etcd):
     short_log.etcd._store_chunks(1, b"never finished" * 100)
-    for each in range(25):
+    for number in range(25):
         short_log.roster.announce()
-        config.set("LIMIT", each)
+        config.set("LIMIT", number)
     digest = short_log.etcd.read(1).snapshot.digest
     key = f"{get_config().etcd.prefix}/chunk/"
     found = short_log.etcd._txn([], [short_log.etcd._range("chunk/", "chunk0", limit=100)])
-    keys = {each for each, _ in etcd_log._found(found["responses"][0])}
+    keys = {stored_key for stored_key, _ in etcd_log._found(found["responses"][0])}
     assert keys
-    assert {each.removeprefix(key).split("/")[0] for each in keys} == {digest}
+    assert {stored_key.removeprefix(key).split("/")[0] for stored_key in keys} == {digest}
 
 
 # -- what etcd must not do
@@ -260,7 +260,7 @@ def test_etcd_that_lost_entries_is_not_followed(etcd_node, other):
 
 
 def test_gap_in_the_log_of_etcd_is_reported(etcd_node, other):
-    first = other.write(*(put("LIMIT", text(each)) for each in range(9)))
+    first = other.write(*(put("LIMIT", text(number)) for number in range(9)))
     other.log._txn([], [other.log._delete(f"log/{first + 3:020}", f"log/{first + 5:020}")])
     with pytest.raises(PeerRejectedError, match=f"has lost entry {first + 3} of {first + 8}"):
         etcd_node.pull()
@@ -283,8 +283,8 @@ def test_log_of_another_life_is_not_followed_and_not_written_to(etcd_node, other
 
 def test_linearizable_read_is_none_of_a_log_that_this_node_does_not_follow(etcd_node, other):
     """This node has applied more entries than stand there now: so it seemed to lack none."""
-    for each in (20, 30, 40):
-        config.set("LIMIT", each)
+    for number in (20, 30, 40):
+        config.set("LIMIT", number)
     other.log._txn(
         [], [other.log._put("tail", b"2"), other.log._delete("log/" + 19 * "0" + "3", "log0")]
     )

@@ -29,14 +29,16 @@ def test_page_runs_from_top_to_bottom(settings, transactional_db, shared_etcd, t
     forget_everything()
     assert len(sessions) == 2
     for given, _, session in sessions:
-        changed = dict(each.split("=") for each in given.split())
+        changed = dict(pair.split("=") for pair in given.split())
         if "CLUSTER_ID" in changed:  # another cluster, of another chapter
             forget_everything()
         config |= changed
         file = tmp_path / f"version {config.get('CLUSTER_ID')}"
         settings.RAFT_CONFIG = {**config, "VERSION_FILE": str(file)}
-        assert [each for each in run_checks(tags=["raft_config"]) if each.is_serious()] == []
-        for each in re.split(r"^\$ ", session, flags=re.MULTILINE)[1:]:
-            command, _, expected = each.partition("\n")
+        assert [
+            message for message in run_checks(tags=["raft_config"]) if message.is_serious()
+        ] == []
+        for example in re.split(r"^\$ ", session, flags=re.MULTILINE)[1:]:
+            command, _, expected = example.partition("\n")
             require_same(command, expected, shell(command))
     get_node().close()

@@ -32,7 +32,7 @@ def test_cluster_page_shows_etcd_and_this_node(etcd_node, admin_client):
     found = overview.read()
     assert found.health is Health.HEALTHY
     assert "etcd keeps the log" in found.headline
-    assert [(each.node_id, each.is_up, each.lag_entries) for each in found.nodes] == [
+    assert [(member.node_id, member.is_up, member.lag_entries) for member in found.nodes] == [
         ("a", True, 0),
         ("etcd", True, 0),
     ]
@@ -45,10 +45,10 @@ def test_lag_is_how_much_of_the_log_is_not_applied_here(etcd_node):
     from .test_node import OtherNode, put, text  # noqa: PLC0415 - a helper of those tests
 
     config.set("LIMIT", 20)
-    OtherNode(etcd_node).write(*(put("LIMIT", text(each)) for each in range(5)))
+    OtherNode(etcd_node).write(*(put("LIMIT", text(number)) for number in range(5)))
 
     def lags():
-        nodes = {each.node_id: each.lag_entries for each in overview.read().nodes}
+        nodes = {member.node_id: member.lag_entries for member in overview.read().nodes}
         return nodes == {"a": 5, "etcd": 0}
 
     eventually(lags)

@@ -86,8 +86,8 @@ def test_doctor_names_the_nodes_of_other_releases(node):
     node.roster.announce()
     driver(node, "b", OLD)
     earlier_driver(node, "c")
-    found = [each.text for each in examine_cluster(node) if each.code == "other-release"]
-    assert [each.partition(",")[0] for each in found] == [
+    found = [finding.text for finding in examine_cluster(node) if finding.code == "other-release"]
+    assert [text.partition(",")[0] for text in found] == [
         "Node b runs release 0.1 (protocol 1)",
         "Node c runs release ?",
     ]
@@ -196,8 +196,8 @@ def test_leader_counts_while_it_renews_its_lease_and_is_waited_out_once_it_has_d
     def sleep(seconds):
         time.sleep(seconds)
         if next(looks) % 6 == 0:
-            for each in drivers:
-                each.announce()
+            for driver in drivers:
+                driver.announce()
 
     monkeypatch.setattr(roster, "time", SimpleNamespace(sleep=sleep, monotonic=time.monotonic))
     with pytest.raises(NotLeaderError, match="Node b leads"):
@@ -219,8 +219,8 @@ def test_secret_is_not_stored_under_a_key_that_a_running_node_lacks(node, settin
         earlier_driver(node, "c")  # nothing is known of its keys
         with pytest.raises(InvalidCommandError, match=r"these nodes lack: b\."):
             config.KEY = "sk_1"
-        found = {(each.code, each.subject) for each in examine_cluster(get_node())}
-        assert {each for each in found if "keys" in each[0]} == {("other-keys", "node b")}
+        found = {(finding.code, finding.subject) for finding in examine_cluster(get_node())}
+        assert {finding for finding in found if "keys" in finding[0]} == {("other-keys", "node b")}
         driver(node, "b", get_node().roster.read().nodes["a"])
         config.KEY = "sk_1"
         assert config.KEY == "sk_1"

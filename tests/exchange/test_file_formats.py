@@ -200,7 +200,7 @@ def test_library_that_is_missing_is_named(content, package, monkeypatch):
 
 
 def rows(model, *fields):
-    return json.dumps([{"model": model, "pk": 1, "fields": each} for each in fields])
+    return json.dumps([{"model": model, "pk": 1, "fields": row} for row in fields])
 
 
 def test_dump_of_constance_is_read():

@@ -65,7 +65,11 @@ def hunt() -> int:
 def _make_runs(options: argparse.Namespace) -> int:
     chosen = [FAULTS[name] for name in options.only or FAULTS]
     kinds = _kinds(
-        [each for each in chosen if (not each.flushes if options.postgres else not each.postgres)]
+        [
+            fault
+            for fault in chosen
+            if (not fault.flushes if options.postgres else not fault.postgres)
+        ]
     )
     deadline = time.monotonic() + 60 * options.minutes
     failed = 0
@@ -77,8 +81,8 @@ def _make_runs(options: argparse.Namespace) -> int:
             with running(
                 first.nodes, settings_module=settings_of(options), **first.needs
             ) as cluster:
-                for each in faults:
-                    failed += _run(cluster, each, number, options.out)
+                for fault in faults:
+                    failed += _run(cluster, fault, number, options.out)
     return min(failed, 1)
 
 
@@ -113,8 +117,8 @@ def _line(run: Run) -> str:
 def _kinds(faults: list[Fault]) -> list[list[Fault]]:
     """The faults by the cluster that they need."""
     found: dict[tuple[int, ...], list[Fault]] = {}
-    for each in faults:
-        found.setdefault((each.nodes, *each.needs.values()), []).append(each)
+    for fault in faults:
+        found.setdefault((fault.nodes, *fault.needs.values()), []).append(fault)
     return list(found.values())
 
 

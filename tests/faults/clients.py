@@ -102,16 +102,16 @@ class Clients:
                 thread.join(ATTEMPTS * TIMEOUT_SECONDS + 10)
 
     def succeeded(self) -> int:
-        return sum(each.result == "ok" for each in self.outcomes)
+        return sum(outcome.result == "ok" for outcome in self.outcomes)
 
     def first_write_after(self, instant: float) -> Outcome | None:
         """The first change that was begun after that instant and acknowledged."""
         found = [
-            each
-            for each in self.outcomes
-            if each.kind != "read" and each.result == "ok" and each.began_at >= instant
+            outcome
+            for outcome in self.outcomes
+            if outcome.kind != "read" and outcome.result == "ok" and outcome.began_at >= instant
         ]
-        return min(found, key=lambda each: each.ended_at, default=None)
+        return min(found, key=lambda outcome: outcome.ended_at, default=None)
 
     # -- one operation after the other
 

@@ -47,8 +47,8 @@ def _jump(choose: Chooser, seconds: float) -> Callable[[FaultyCluster], Iterator
 def _seen(cluster: FaultyCluster, chosen: list[str], seconds: float) -> str:
     """What processes of these nodes hold for the time, which must be off by about so much."""
     found = [cluster.clock_of(node_id) - time.time() for node_id in chosen]
-    is_off = all(abs(each - seconds) < abs(seconds) / 2 for each in found)
-    return f"clocks off by {[round(each, 1) for each in found]} s" if is_off else ""
+    is_off = all(abs(offset - seconds) < abs(seconds) / 2 for offset in found)
+    return f"clocks off by {[round(offset, 1) for offset in found]} s" if is_off else ""
 
 
 def _drift(choose: Chooser, share: float) -> Callable[[FaultyCluster], Iterator[Proof]]:

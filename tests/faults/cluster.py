@@ -131,7 +131,7 @@ class FaultyCluster:
 
     def of(self, node_id: str, *kinds: str) -> list[Child]:
         """Its processes, of all kinds or of these."""
-        return [each for each in self.children[node_id] if not kinds or each.kind in kinds]
+        return [child for child in self.children[node_id] if not kinds or child.kind in kinds]
 
     def workers(self, node_id: str) -> list[int]:
         """The pids of its web server's workers."""
@@ -170,7 +170,7 @@ class FaultyCluster:
 
     def followers(self) -> list[str]:
         leader = self.wait_for_leader()
-        return [each for each in self.node_ids if each != leader]
+        return [node_id for node_id in self.node_ids if node_id != leader]
 
     def wait_for_leader(self) -> str:
         return wait_for(self.leader)
@@ -233,9 +233,11 @@ class State:
 
 def leader_in(states: dict[str, State]) -> str | None:
     """The node that leads the highest term that anybody is in."""
-    term = max((each.term for each in states.values()), default=0)
+    term = max((state.term for state in states.values()), default=0)
     leaders = [
-        node_id for node_id, each in states.items() if each.role == "leader" and each.term == term
+        node_id
+        for node_id, state in states.items()
+        if state.role == "leader" and state.term == term
     ]
     return leaders[0] if len(leaders) == 1 else None
 
@@ -258,7 +260,7 @@ def running(
             more["broker_url"] = server.url
         request = clusters.Request(Path(folder), nodes=count, port=free_ports(ROOM))
         planned = clusters.plan(request)
-        facts = {each.name: getattr(planned, each.name) for each in fields(planned)}
+        facts = {field.name: getattr(planned, field.name) for field in fields(planned)}
         links = Links()
         stack.callback(links.close)
         found = FaultyCluster(ProxiedCluster(**facts, **more), links)

@@ -46,7 +46,7 @@ def awkward_commands(cluster: FaultyCluster) -> Iterator[Proof]:
             answered[command] += _send(cluster, machine, command) == status
 
     with again_and_again(send, threads=2):
-        wait_for(lambda: all(answered[each] for each in ANSWERS))
+        wait_for(lambda: all(answered[answer] for answer in ANSWERS))
         wait_for(lambda: cluster.rows(cluster.node_ids[0], ECHOES)[0][0])
         yield lambda: f"{answered.total()} were answered as they should be"
 
@@ -54,10 +54,10 @@ def awkward_commands(cluster: FaultyCluster) -> Iterator[Proof]:
 @fault("a command stops every node, and is skipped", seconds=1, excused="giftwrap")
 def fatal_command(cluster: FaultyCluster) -> Iterator[Proof]:
     wait_for(lambda: _send(cluster, "stock", "missing module") != requests.codes.unavailable)
-    wait_for(lambda: all(cluster.rows(each, HALTED) for each in cluster.node_ids))
+    wait_for(lambda: all(cluster.rows(node_id, HALTED) for node_id in cluster.node_ids))
     ((index,),) = cluster.rows(cluster.node_ids[0], HALTED)
     yield lambda: f"all nodes have stopped before entry {index}"
-    longest = max(cluster.node_ids, key=lambda each: cluster.rows(each, LOG))
+    longest = max(cluster.node_ids, key=lambda node_id: cluster.rows(node_id, LOG))
     assert cluster.manage(longest, "raft_skip", str(index), "--yes")
 
 
@@ -68,7 +68,7 @@ def table_edited(cluster: FaultyCluster) -> Iterator[Proof]:
 
     def alarms() -> int:
         others = {*cluster.node_ids} - {edited}
-        return sum(len(cluster.rows(each, ALARMS.format(edited))) for each in others)
+        return sum(len(cluster.rows(node_id, ALARMS.format(edited))) for node_id in others)
 
     before = alarms()
     with closing(connect(cluster, edited)) as connection:

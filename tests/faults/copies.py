@@ -85,4 +85,6 @@ def _beside(choose: Callable[[FaultyCluster], str]) -> Callable[[FaultyCluster],
 
 
 fault("a copy of the leader runs beside it")(_beside(FaultyCluster.wait_for_leader))
-fault("a copy of a follower runs beside it")(_beside(lambda each: random.choice(each.followers())))
+fault("a copy of a follower runs beside it")(
+    _beside(lambda cluster: random.choice(cluster.followers()))
+)

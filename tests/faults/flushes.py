@@ -34,7 +34,7 @@ def who_died(control: mmap.mmap) -> int:
 @fault("killed at each durable write", seconds=20, flushes=True)
 def killed_at_each_flush(cluster: FaultyCluster) -> Iterator[Proof]:
     """Of the leader or of a follower, at one flush after the other; what died is started again."""
-    numbers = iter([(each, after) for each in FLUSHES for after in (False, True)])
+    numbers = iter([(flush, after) for flush in FLUSHES for after in (False, True)])
     died: list[str] = []
 
     def kill_one(ends: threading.Event) -> None:

@@ -221,7 +221,7 @@ class Links:
         try:
             yield lambda: self._suffered() - before
         finally:
-            self._rules = {pair: each for pair, each in self._rules.items() if pair not in rules}
+            self._rules = {pair: kept for pair, kept in self._rules.items() if pair not in rules}
 
     def _suffered(self) -> int:
         return sum(self.done[evil] for evil in EVILS)

@@ -31,7 +31,7 @@ def minority(cluster: FaultyCluster) -> Iterator[Proof]:
 def minority_of_two(cluster: FaultyCluster) -> Iterator[Proof]:
     leader = cluster.wait_for_leader()
     some = [leader, random.choice(cluster.followers())]
-    others = [each for each in cluster.node_ids if each not in some]
+    others = [node_id for node_id in cluster.node_ids if node_id not in some]
     with ruled(cluster, cluster.between(some, others), CUT) as proof:
         yield proof
 

@@ -23,16 +23,16 @@ BAD: Rule = {"drop reply": 0.05, "reset": 0.05, "delay": 0.1}
 
 @fault("leadership moved, under loss", seconds=2)
 def leadership_moved(cluster: FaultyCluster) -> Iterator[Proof]:
-    before = max(each.term for each in cluster.states().values())
+    before = max(state.term for state in cluster.states().values())
 
     def moved() -> bool:
         follower = cluster.followers()[0]
         cluster.manage(cluster.wait_for_leader(), "raft_transfer", "--yes", follower)
-        return max(each.term for each in cluster.states().values()) > before
+        return max(state.term for state in cluster.states().values()) > before
 
     with ruled(cluster, cluster.all_pairs(), BAD):
         wait_for(moved, 120)
-        now = max(each.term for each in cluster.states().values())
+        now = max(state.term for state in cluster.states().values())
         yield lambda: f"from term {before} to term {now}"
 
 

@@ -89,7 +89,7 @@ def _paused(cluster: FaultyCluster, node_id: str, *kinds: str) -> Iterator[Proof
     for child in children:
         child.signal_group(signal.SIGSTOP)
     try:
-        yield lambda: f"pids {[each.pid for each in children if _is_stopped(each.pid)]} stopped"
+        yield lambda: f"pids {[child.pid for child in children if _is_stopped(child.pid)]} stopped"
     finally:
         for child in children:
             child.signal_group(signal.SIGCONT)
@@ -191,8 +191,8 @@ def doubled_beat(cluster: FaultyCluster) -> Iterator[Proof]:
         for node_id in cluster.node_ids
     ]
     try:
-        yield lambda: f"pids {[each.pid for each in doubles if each.running]} are twins"
+        yield lambda: f"pids {[child.pid for child in doubles if child.running]} are twins"
     finally:
-        for each in doubles:
-            each.signal_group(signal.SIGKILL)
-            each.process.wait()
+        for child in doubles:
+            child.signal_group(signal.SIGKILL)
+            child.process.wait()

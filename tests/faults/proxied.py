@@ -43,14 +43,14 @@ class ProxiedCluster(MeasuredCluster):
     def environment(self, node: Node) -> dict[str, str]:
         founders = self.nodes[: self.founders]
         joins = bool(node.join) or node.node_id in self.emptied
-        others = (each for each in founders if each.node_id != node.node_id)
-        at = min(others, key=lambda each: each.node_id in self.emptied)
+        others = (founder for founder in founders if founder.node_id != node.node_id)
+        at = min(others, key=lambda founder: founder.node_id in self.emptied)
         found = {
             **super().environment(node),
             "RAFT_URL": self.proxied(node),
             "PEERS": ""
             if joins
-            else ",".join(f"{each.node_id}={self.proxied(each)}" for each in founders),
+            else ",".join(f"{founder.node_id}={self.proxied(founder)}" for founder in founders),
             "JOIN": self.proxied(at) if joins else "",
             "SECRETS": self.secrets.get(node.node_id, self.secret),
             "MUTANT": self.mutant,

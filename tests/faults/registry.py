@@ -76,11 +76,11 @@ def again_and_again(work: Callable[[threading.Event], object], threads: int = 1)
             work(ends)
 
     begun = [threading.Thread(target=repeat) for _ in range(threads)]
-    for each in begun:
-        each.start()
+    for thread in begun:
+        thread.start()
     try:
         yield
     finally:
         ends.set()
-        for each in begun:
-            each.join()
+        for thread in begun:
+            thread.join()

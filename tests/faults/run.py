@@ -89,7 +89,7 @@ def make_run(cluster: FaultyCluster, fault: Fault, *, clients: int = CLIENTS) ->
 
 def _prepared(cluster: FaultyCluster) -> Clients:
     """Clients that know how each register begins."""
-    urls = {each: cluster.cluster.node(each).site_url for each in cluster.node_ids}
+    urls = {node_id: cluster.cluster.node(node_id).site_url for node_id in cluster.node_ids}
     team = Clients(urls, REGISTERS)
     with requests.Session() as session:
         session.auth = USER
@@ -98,7 +98,7 @@ def _prepared(cluster: FaultyCluster) -> Clients:
             wait_for(lambda name=name: team.read(session, name) is not None)
         url = f"{next(iter(urls.values()))}api/settings/CARD_KEY/"
         wait_for(lambda: session.put(url, json={"value": verdict.CARD_KEY}, timeout=10).ok)
-    team.tickets_before = {each: max(counted(cluster, each).values()) for each in COUNTS}
+    team.tickets_before = {machine: max(counted(cluster, machine).values()) for machine in COUNTS}
     return team
 
 
@@ -111,12 +111,12 @@ def _read_once_more(team: Clients) -> None:
 
 
 def _ok_since(team: Clients, instant: float) -> int:
-    return sum(each.result == "ok" and each.began_at >= instant for each in team.outcomes)
+    return sum(outcome.result == "ok" and outcome.began_at >= instant for outcome in team.outcomes)
 
 
 def _are_equal(watch: Watch) -> bool:
     found = watch.look().states.values()
-    return len({(each.last_applied, each.last_log_index) for each in found}) == 1
+    return len({(state.last_applied, state.last_log_index) for state in found}) == 1
 
 
 def _wait_until(condition: object, seconds: float) -> bool:
@@ -134,7 +134,7 @@ def _fill_in_pages(run: Run, visitors: Visitors, hurt_at: float, healed_at: floa
 
 
 def _fill_in(run: Run, team: Clients, watch: Watch, hurt_at: float, healed_at: float) -> None:
-    results = [each.result for each in team.outcomes]
+    results = [outcome.result for outcome in team.outcomes]
     run.ok, run.failed = results.count("ok"), results.count("failed")
     run.unknown = results.count("unknown")
     run.codes = dict(team.codes)

@@ -27,7 +27,7 @@ PAUSE_SECONDS = 0.01
 
 def visit(cluster: FaultyCluster, node_ids: list[str], pages: tuple[str, ...]) -> Visitors:
     """A visitor for each of these nodes, who looks at these pages for some seconds."""
-    urls = {each: cluster.cluster.node(each).site_url for each in node_ids}
+    urls = {node_id: cluster.cluster.node(node_id).site_url for node_id in node_ids}
     found = Visitors(urls, pages, pause_seconds=PAUSE_SECONDS)
     with found.at_work():
         time.sleep(VISIT_SECONDS)
@@ -55,11 +55,11 @@ class Illness:
 def no_quorum(cluster: FaultyCluster) -> Iterator[list[str]]:
     """Two of three are dead."""
     survivor, *dead = cluster.node_ids
-    for each in dead:
-        cluster.kill(each)
+    for node_id in dead:
+        cluster.kill(node_id)
     yield [survivor]
-    for each in dead:
-        cluster.start(each)
+    for node_id in dead:
+        cluster.start(node_id)
     wait_for(lambda: all(map(cluster.answers, dead)))
 
 
@@ -92,11 +92,11 @@ def _restart(cluster: FaultyCluster, node_id: str) -> None:
 @contextmanager
 def broker_gone(cluster: FaultyCluster) -> Iterator[list[str]]:
     """With its worker and beat: nothing drives any node."""
-    for each in cluster.node_ids:
-        cluster.kill(each, RAFT)
+    for node_id in cluster.node_ids:
+        cluster.kill(node_id, RAFT)
     yield cluster.node_ids
-    for each in cluster.node_ids:
-        cluster.start(each)
+    for node_id in cluster.node_ids:
+        cluster.start(node_id)
 
 
 TABLES = ("raft_config_node", "raft_config_storedvalue", "raft_config_logentry")
@@ -107,21 +107,21 @@ def tables_missing(cluster: FaultyCluster) -> Iterator[list[str]]:
     """As before the first `migrate`, or after somebody's mistake."""
     node_id = cluster.node_ids[0]
     with closing(connect(cluster, node_id)) as connection:
-        for each in TABLES:
-            connection.execute(f"alter table {each} rename to lost_{each}")
+        for table in TABLES:
+            connection.execute(f"alter table {table} rename to lost_{table}")
         try:
             yield [node_id]
         finally:
-            for each in TABLES:
-                connection.execute(f"alter table lost_{each} rename to {each}")
+            for table in TABLES:
+                connection.execute(f"alter table lost_{table} rename to {table}")
 
 
 @contextmanager
 def locked(cluster: FaultyCluster) -> Iterator[list[str]]:
     """Somebody holds the write lock of every node's database."""
     with ExitStack() as stack:
-        for each in cluster.node_ids:
-            connection = stack.enter_context(closing(connect(cluster, each)))
+        for node_id in cluster.node_ids:
+            connection = stack.enter_context(closing(connect(cluster, node_id)))
             connection.execute("begin" if on_postgres(cluster.cluster) else "begin immediate")
             connection.execute("update raft_config_node set id = id")
         yield cluster.node_ids

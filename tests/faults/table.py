@@ -12,8 +12,8 @@ from typing import Any
 def table(path: Path) -> str:
     """Markdown: a row for each fault."""
     runs = [json.loads(line) for line in path.read_text().splitlines()]
-    names = list(dict.fromkeys(each["fault"] for each in runs))
-    rows = [_row(name, [each for each in runs if each["fault"] == name]) for name in names]
+    names = list(dict.fromkeys(run["fault"] for run in runs))
+    rows = [_row(name, [run for run in runs if run["fault"] == name]) for name in names]
     return "\n".join([HEAD, *rows, _row(f"**all {len(names)}**", runs)])
 
 
@@ -26,18 +26,18 @@ HEAD = f"| {' | '.join(COLUMNS)} |\n{'|---' * len(COLUMNS)}|"
 
 
 def _row(name: str, runs: list[dict[str, Any]]) -> str:
-    sums = {key: sum(each[key] for each in runs) for key in ("seconds", "ok", "failed", "unknown")}
+    sums = {key: sum(run[key] for run in runs) for key in ("seconds", "ok", "failed", "unknown")}
     cells = [
         name,
         len(runs),
         f"{sums['seconds'] / 60:.1f}",
         *(f"{sums[key]:,}" for key in ("ok", "failed", "unknown")),
-        sum(bool(each["violations"]) for each in runs),
+        sum(bool(run["violations"]) for run in runs),
         *(
-            spread(each[f"{key}_seconds"] for each in runs)
+            spread(run[f"{key}_seconds"] for run in runs)
             for key in ("new_leader", "first_write", "catch_up")
         ),
-        f"{sum(each.get('pages', 0) for each in runs):,}",
+        f"{sum(run.get('pages', 0) for run in runs):,}",
         spread(map(page_time, runs)),
     ]
     return f"| {' | '.join(map(str, cells))} |"
@@ -51,7 +51,7 @@ def page_time(run: dict[str, Any]) -> float | None:
 
 def spread(seconds: Iterable[float | None]) -> str:
     """p50 / p95 / max of those that there are."""
-    found = sorted(each for each in seconds if each is not None)
+    found = sorted(duration for duration in seconds if duration is not None)
     if not found:
         return "never"
     if len(found) == 1:

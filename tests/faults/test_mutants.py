@@ -16,4 +16,4 @@ def test_planted_bug_is_caught(name: str) -> None:
 
 
 def test_there_is_one_way_to_see_each() -> None:
-    assert all(bool(each.fault) != bool(each.test) for each in MUTANTS.values())
+    assert all(bool(mutant.fault) != bool(mutant.test) for mutant in MUTANTS.values())

@@ -13,7 +13,7 @@ PLANT_ALL = (
     "from unittest.mock import Mock\n"
     "from tests.faults.mutants import MUTANTS\n"
     "from tests.power import mutants as power\n"
-    "for each in MUTANTS.values(): each.plant()\n"
+    "for mutant in MUTANTS.values(): mutant.plant()\n"
     "for plant in power.MUTANTS.values(): plant(Mock())"
 )
 

@@ -52,13 +52,13 @@ def test_every_message_of_a_run_sent_again_changes_nothing(monkeypatch: pytest.M
         captured = _captured(cluster)
         _forget_nonces(cluster)
         _let_one_lead(cluster)
-        before = {each: _tables(cluster, each) for each in cluster.node_ids}
+        before = {node_id: _tables(cluster, node_id) for node_id in cluster.node_ids}
         statuses = _send_again(cluster, captured)
-        after = {each: _tables(cluster, each) for each in cluster.node_ids}
+        after = {node_id: _tables(cluster, node_id) for node_id in cluster.node_ids}
         taken = {name for name, status in statuses if status == 200}
         assert taken >= {"raft", "propose", "read_index"}, statuses
         assert statuses["raft", 200] > len(captured) / 2, statuses  # taken, once by each process
-        assert not [each for each in statuses if each[1] == 500], statuses
+        assert not [answer for answer in statuses if answer[1] == 500], statuses
         for node_id in cluster.node_ids:
             assert not _changed(before[node_id], after[node_id]), (node_id, statuses)
             assert not _not_answered(before[node_id], after[node_id]), (node_id, statuses)
@@ -68,8 +68,8 @@ def test_every_message_of_a_run_sent_again_changes_nothing(monkeypatch: pytest.M
 def _changed(before: Tables, after: Tables) -> list[str]:
     """The tables that are not as they were: votes, terms, members, values, history, answers."""
     return [
-        f"{name}: {[each for each in rows if each not in after[name]][:3]} is now "
-        f"{[each for each in after[name] if each not in rows][:3]}"
+        f"{name}: {[row for row in rows if row not in after[name]][:3]} is now "
+        f"{[row for row in after[name] if row not in rows][:3]}"
         for name, rows in before.items()
         if name not in NOT_COMPARED and rows != after[name]
     ]
@@ -85,7 +85,7 @@ def _not_answered(before: Tables, after: Tables) -> list[Any]:
 
 def _captured(cluster: FaultyCluster) -> list[tuple[str, bytes]]:
     """What nodes say to each other while clients write and read, and the lead moves."""
-    urls = {each: cluster.cluster.node(each).site_url for each in cluster.node_ids}
+    urls = {node_id: cluster.cluster.node(node_id).site_url for node_id in cluster.node_ids}
     team = Clients(urls, REGISTERS)
     cluster.links.captures = True
     with team.at_work(2):
@@ -141,7 +141,7 @@ def _send_again(
     again = captured * TIMES
     random.shuffle(again)
     with ThreadPoolExecutor(SENDERS) as pool:
-        return Counter(pool.map(lambda each: _send(cluster, *each), again))
+        return Counter(pool.map(lambda request: _send(cluster, *request), again))
 
 
 def _send(cluster: FaultyCluster, node_id: str, request: bytes) -> tuple[str, int]:
@@ -152,7 +152,7 @@ def _send(cluster: FaultyCluster, node_id: str, request: bytes) -> tuple[str, in
 
 def _are_level(cluster: FaultyCluster) -> bool:
     states = cluster.states().values()
-    return len({(each.last_applied, each.last_log_index) for each in states}) == 1
+    return len({(state.last_applied, state.last_log_index) for state in states}) == 1
 
 
 def _tables(cluster: FaultyCluster, node_id: str) -> Tables:

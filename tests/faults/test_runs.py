@@ -42,7 +42,7 @@ def case(fault):
     return pytest.param(fault, id=f"{subject}: {fault.name}", marks=marks)
 
 
-@pytest.mark.parametrize("fault", [case(each) for each in FAULTS.values()])
+@pytest.mark.parametrize("fault", [case(fault) for fault in FAULTS.values()])
 def test_nothing_is_lost_and_all_agree_after(cluster_with, fault):
     run = make_run(cluster_with(fault.nodes, **fault.needs), fault)
     assert not run.violations, run.as_json()

@@ -34,7 +34,7 @@ def test_a_read_that_misses_an_acknowledged_write_has_no_order() -> None:
 
 def test_a_command_that_was_lost_repeated_or_overtaken_is_miscounted() -> None:
     def wrong(numbers: list[int | None], *counts: int) -> str:
-        tickets = [Ticket("m", each, 2 * at, 2 * at + 1) for at, each in enumerate(numbers)]
+        tickets = [Ticket("m", number, 2 * at, 2 * at + 1) for at, number in enumerate(numbers)]
         return " ".join(miscounted(tickets, 10, dict(zip("ab", counts, strict=True))))
 
     assert wrong([11, None, 12], 12, 12) == wrong([11, None, 13], 13, 13) == ""

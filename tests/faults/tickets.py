@@ -29,22 +29,24 @@ class Ticket:
 
 def counted(cluster: FaultyCluster, machine: str) -> dict[str, int]:
     """How many tickets each node has handed out, by its database."""
-    found = {each: cluster.rows(each, COUNTS[machine]) for each in cluster.node_ids}
-    return {each: int(rows[0][0]) if rows else 0 for each, rows in found.items()}
+    found = {node_id: cluster.rows(node_id, COUNTS[machine]) for node_id in cluster.node_ids}
+    return {node_id: int(rows[0][0]) if rows else 0 for node_id, rows in found.items()}
 
 
 def miscounted(tickets: Sequence[Ticket], before: int, counts: dict[str, int]) -> Iterator[str]:
     """What is wrong with these tickets of one state machine, which had counted `before`."""
-    known = sorted((each for each in tickets if each.number), key=lambda each: each.number)
-    for number, times in Counter(each.number for each in known).items():
+    known = sorted(
+        (ticket for ticket in tickets if ticket.number), key=lambda ticket: ticket.number
+    )
+    for number, times in Counter(ticket.number for ticket in known).items():
         if times > 1:
             yield f"ticket {number} was handed out {times} times"
     latest_begin = -1
-    for each in known:
-        if each.returned_at < latest_begin:
-            yield f"ticket {each.number} was handed out before a lower one was asked for"
-        latest_begin = max(latest_begin, each.invoked_at)
-    least = max([before + len(known), *(each.number for each in known)])
+    for ticket in known:
+        if ticket.returned_at < latest_begin:
+            yield f"ticket {ticket.number} was handed out before a lower one was asked for"
+        latest_begin = max(latest_begin, ticket.invoked_at)
+    least = max([before + len(known), *(ticket.number for ticket in known)])
     most = before + len(tickets)
-    if len({*counts.values()}) > 1 or not all(least <= each <= most for each in counts.values()):
+    if len({*counts.values()}) > 1 or not all(least <= count <= most for count in counts.values()):
         yield f"the nodes have counted {counts}, instead of one number from {least} to {most}"

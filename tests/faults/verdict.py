@@ -37,7 +37,7 @@ def violations(cluster: FaultyCluster, clients: Clients, *, excused: str = "") -
         yield from (f"{node_id} {text}" for text in lost(found, clients))
     yield from unequal(cluster)
     for machine, before in clients.tickets_before.items():
-        tickets = [each for each in clients.tickets if each.machine == machine]
+        tickets = [ticket for ticket in clients.tickets if ticket.machine == machine]
         wrong = miscounted(tickets, before, counted(cluster, machine))
         yield from (f"{machine}: {text}" for text in wrong)
     yield from problems_in_logs(cluster, excused)
@@ -80,9 +80,9 @@ def lost(changes: list[tuple], clients: Clients) -> Iterator[str]:
     """What was acknowledged, or seen, and is not in a node's history; what is in it twice."""
     entries = {(name, index): text or "" for name, index, text in changes}
     for kind, claims in (("lost", clients.acknowledged), ("never had", clients.seen_locally)):
-        for each in claims:
-            if each.value not in entries.get((each.name, each.index), ""):
-                yield f"{kind} {each}"
+        for claim in claims:
+            if claim.value not in entries.get((claim.name, claim.index), ""):
+                yield f"{kind} {claim}"
     values = Counter(text for _, _, text in changes if text is not None)
     # A value is unique, and set by one request.
     yield from (f"applied {text} {times} times" for text, times in values.items() if times > 1)
@@ -93,7 +93,7 @@ def problems_in_logs(cluster: FaultyCluster, excused: str) -> Iterator[str]:
     for node_id in cluster.node_ids:
         for path in sorted(cluster.cluster.node(node_id).log_folder.glob("*.log")):
             text = unread(path)
-            if any(each in text for each in (*cluster.secrets, CARD_KEY)):
+            if any(secret in text for secret in (*cluster.secrets, CARD_KEY)):
                 yield f"{node_id}: {path.name} tells a secret."
             for found in TROUBLE.finditer(text):
                 context = text[found.start() : found.start() + CONTEXT_CHARACTERS]

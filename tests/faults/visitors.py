@@ -65,19 +65,19 @@ class Visitors:
     def at_work(self) -> Iterator[None]:
         """For as long as the block lasts."""
         threads = [threading.Thread(target=self._look, args=[url]) for url in self._urls.values()]
-        for each in threads:
-            each.start()
+        for thread in threads:
+            thread.start()
         try:
             yield
         finally:
             self._ends.set()
-            for each in threads:
-                each.join()
+            for thread in threads:
+                thread.join()
 
     def more_ms(self, page: str, begin: float = 0.0, end: float = float("inf")) -> list[float]:
         """What visits of that page in that time have taken more than the plain one, sorted."""
-        found = [each for each in self.visits if each.page == page and begin <= each.at < end]
-        return sorted(1000 * each.more_seconds for each in found)
+        found = [visit for visit in self.visits if visit.page == page and begin <= visit.at < end]
+        return sorted(1000 * visit.more_seconds for visit in found)
 
     def _look(self, url: str) -> None:
         with requests.Session() as session:
@@ -89,8 +89,8 @@ class Visitors:
 
     def _compare(self, session: requests.Session, url: str, page: str) -> None:
         at, took = time.monotonic(), {}
-        for each in random.sample((PLAIN, page), 2):
-            took[each] = self._get(session, url, each)
+        for path in random.sample((PLAIN, page), 2):
+            took[path] = self._get(session, url, path)
         one, other = took[page], took[PLAIN]
         if one is not None and other is not None:
             self.visits.append(Visit(at, page, one, one - other))
@@ -103,7 +103,7 @@ class Visitors:
             self.unanswered.append(f"{url}{page}: {error!r}")
             return None
         took = time.perf_counter() - begun_at
-        is_right = any(each in response.text for each in self._shown[page])
+        is_right = any(marker in response.text for marker in self._shown[page])
         if response.status_code != requests.codes.ok or not is_right:
             self.wrong.append(f"{url}{page}: {response.status_code} {response.text[:200]}")
             return None

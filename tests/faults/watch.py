@@ -80,21 +80,21 @@ class Watch:
 
     def new_leader_after(self, instant: float) -> float | None:
         """Seconds until somebody led a higher term than any leader before; None: nobody did."""
-        before = [each for each in self.looks if each.at < instant]
-        led = max((_led(each) for each in before), default=0)
-        for each in self.looks:
-            if each.at >= instant and _led(each) > led:
-                return each.at - instant
+        before = [poll for poll in self.looks if poll.at < instant]
+        led = max((_led(poll) for poll in before), default=0)
+        for poll in self.looks:
+            if poll.at >= instant and _led(poll) > led:
+                return poll.at - instant
         return None
 
     def caught_up_after(self, instant: float) -> float | None:
         """Seconds until all nodes had applied what was committed anywhere at that instant."""
-        at_once = next((each for each in self.looks if each.at >= instant), None)
+        at_once = next((poll for poll in self.looks if poll.at >= instant), None)
         if at_once is None:
             return None
-        target = max((each.commit_index for each in at_once.states.values()), default=0)
+        target = max((state.commit_index for state in at_once.states.values()), default=0)
         for look in self.looks:
-            applied = [each.last_applied for each in look.states.values()]
+            applied = [state.last_applied for state in look.states.values()]
             is_whole = len(applied) == len(self._cluster.node_ids)
             if look.at >= instant and is_whole and min(applied) >= target:
                 return look.at - instant

@@ -81,7 +81,7 @@ class Shop:
 
     def make_bots(self):
         kinds = [{}, {"seconds": 0.005}, {"seconds": 1.0}, {"refused": 0.9}, {"failed": 1.0}]
-        return {Client(new_id(self.random), **each): 150 * self.heavy(20) for each in kinds}
+        return {Client(new_id(self.random), **traits): 150 * self.heavy(20) for traits in kinds}
 
     def heavy(self, most):
         return min(self.random.paretovariate(1.3), most)

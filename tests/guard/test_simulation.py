@@ -18,7 +18,7 @@ def both(site, change, runs):
 
 
 @pytest.mark.parametrize("site", SITES)
-@pytest.mark.parametrize("change", [each for each in CHANGES if each not in HARMLESS])
+@pytest.mark.parametrize("change", [change for change in CHANGES if change not in HARMLESS])
 def test_harmful_value_does_not_reach_everybody(site, change):
     if (site, change) == ("small", "tenfold"):  # a few hundred requests can hide it by chance
         assert both(site, change, 100)[FINISHED] <= 4

@@ -59,7 +59,7 @@ put.count = 0
 
 
 def as_tuples(changes):
-    return [(each.index, each.name, each.old, each.new) for each in changes]
+    return [(change.index, change.name, change.old, change.new) for change in changes]
 
 
 def test_history_lists_each_changed_setting_newest_first(do):
@@ -104,14 +104,19 @@ def test_history_is_filtered(several):
         ({"limit": 2}, [3, 2]),
         ({"limit": 1, "before_index": 3, "names": ["X"]}, [1]),
     ]:
-        assert [each.index for each in history.changes(**asked)] == indexes, asked
+        assert [change.index for change in history.changes(**asked)] == indexes, asked
 
 
 def test_page_does_not_end_within_an_entry(do):
     do(put({"X": "1"}), put({"X": "2", "Y": "2", "Z": "2"}), put({"X": "3"}))
     page = history.changes(limit=2)
-    assert [(each.index, each.name) for each in page] == [(3, "X"), (2, "X"), (2, "Y"), (2, "Z")]
-    assert [each.index for each in history.changes(limit=2, before_index=2)] == [1]
+    assert [(change.index, change.name) for change in page] == [
+        (3, "X"),
+        (2, "X"),
+        (2, "Y"),
+        (2, "Z"),
+    ]
+    assert [change.index for change in history.changes(limit=2, before_index=2)] == [1]
 
 
 def test_last_change_of_each_name(several, do):

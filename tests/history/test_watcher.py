@@ -86,13 +86,13 @@ def test_listeners_in_the_writing_process_are_called_before_the_write_returns(si
 
 def test_first_change_of_a_process_is_announced(signals):
     config.set("LIMIT", 20)
-    assert [(each["old_value"], each["new_value"]) for each in signals] == [(10, 20)]
+    assert [(call["old_value"], call["new_value"]) for call in signals] == [(10, 20)]
 
 
 def test_other_listeners_are_called_if_one_fails(caplog):
     watcher.listen()
     config.update({"NAME": "Bakery", "QUIET": 2})
-    assert [(each["name"], each["new_value"]) for each in HEARD] == [("NAME", "Bakery")]
+    assert [(call["name"], call["new_value"]) for call in HEARD] == [("NAME", "Bakery")]
     assert "A listener of NAME failed" in caplog.text
     assert config.NAME == "Bakery"
 
@@ -109,7 +109,7 @@ def test_list_that_a_listener_changes_is_its_own(settings):
         config.set("TAGS", ["b"])
     finally:
         config_changed.disconnect(spoil)
-    assert [(each["old_value"], each["new_value"]) for each in HEARD] == [(["a"], ["b"])]
+    assert [(call["old_value"], call["new_value"]) for call in HEARD] == [(["a"], ["b"])]
     assert (config.TAGS, tags.default) == (["b"], ["a"])
 
 
@@ -117,7 +117,7 @@ def test_reset_is_a_change_to_the_default(signals):
     config.set("LIMIT", 20)
     signals.clear()
     config.reset("LIMIT")
-    assert [(each["old_value"], each["new_value"]) for each in signals] == [(20, 10)]
+    assert [(call["old_value"], call["new_value"]) for call in signals] == [(20, 10)]
 
 
 def test_write_of_the_same_value_is_not_announced(signals):
@@ -137,7 +137,7 @@ def test_receiver_may_write_in_turn(signals):
         config.set("LIMIT", 20)
     finally:
         config_changed.disconnect(follow)
-    assert sorted(each["name"] for each in signals) == ["LIMIT", "QUIET"]
+    assert sorted(call["name"] for call in signals) == ["LIMIT", "QUIET"]
     assert config.QUIET == 20
 
 
@@ -149,7 +149,7 @@ def test_change_that_could_not_be_loaded_is_announced_with_the_next_one(signals,
         config.set("LIMIT", 20)
     assert signals == []
     config.set("QUIET", 3)
-    assert sorted(each["name"] for each in signals) == ["LIMIT", "QUIET"]
+    assert sorted(call["name"] for call in signals) == ["LIMIT", "QUIET"]
 
 
 def test_change_without_a_readable_history_is_announced_with_the_next_one(signals, monkeypatch):
@@ -162,7 +162,7 @@ def test_change_without_a_readable_history_is_announced_with_the_next_one(signal
         index = config.set("LIMIT", 20)  # which stands
     assert (index > 0, signals) == (True, [])
     config.set("QUIET", 3)
-    assert sorted(each["name"] for each in signals) == ["LIMIT", "QUIET"]
+    assert sorted(call["name"] for call in signals) == ["LIMIT", "QUIET"]
 
 
 def test_changes_before_the_process_started_are_not_announced(signals):
@@ -184,14 +184,14 @@ def test_restored_backup_is_announced(signals, later_changes):
     signals.clear()
     restore_backup(get_node(), backup)
     heard = {
-        each["name"]: (each["old_value"], each["new_value"], each["origin"]) for each in signals
+        call["name"]: (call["old_value"], call["new_value"], call["origin"]) for call in signals
     }
     assert heard == {
         "LIMIT": (29 + later_changes, 20, "restore"),
         "NAME": ("Bakery", "Shop", "restore"),
     }
     config.set("QUIET", 3)
-    assert [each["origin"] for each in signals[2:]] == ["python"]
+    assert [call["origin"] for call in signals[2:]] == ["python"]
 
 
 def test_loaded_dump_and_flush_are_announced(signals, tmp_path):
@@ -202,7 +202,7 @@ def test_loaded_dump_and_flush_are_announced(signals, tmp_path):
     call_command("loaddata", str(tmp_path / "dump.json"), verbosity=0)
     call_command("flush", interactive=False, verbosity=0)
     eventually(lambda: signals[1:])
-    assert [(each["old_value"], each["new_value"]) for each in signals] == [(30, 20), (20, 10)]
+    assert [(call["old_value"], call["new_value"]) for call in signals] == [(30, 20), (20, 10)]
 
 
 def test_receiver_reads_the_value_for_everybody_and_not_the_editors():
@@ -233,7 +233,7 @@ def test_change_of_another_process_is_announced(signals, settings):
     signals.clear()
     change_elsewhere(settings)
     eventually(lambda: signals)
-    assert [(each["name"], each["old_value"], each["new_value"]) for each in signals] == [
+    assert [(call["name"], call["old_value"], call["new_value"]) for call in signals] == [
         ("LIMIT", 10, 20)
     ]
     assert signals[0]["comment"] == "from elsewhere"
@@ -294,7 +294,7 @@ def test_change_of_a_renamed_setting_is_announced_by_its_present_name(settings, 
     signals.clear()
     config.set("MAXIMUM", 30)
     config.reset("MAXIMUM")
-    heard = [(each["name"], each["old_value"], each["new_value"]) for each in signals]
+    heard = [(call["name"], call["old_value"], call["new_value"]) for call in signals]
     assert heard == [("MAXIMUM", 20, 30), ("MAXIMUM", 30, 10)]
 
 
@@ -304,7 +304,7 @@ def test_reset_of_a_value_under_a_former_name_is_announced(settings, signals):
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": renamed}
     signals.clear()
     config.reset("MAXIMUM")
-    heard = [(each["name"], each["old_value"], each["new_value"]) for each in signals]
+    heard = [(call["name"], call["old_value"], call["new_value"]) for call in signals]
     assert heard == [("MAXIMUM", 20, 10)]
 
 
@@ -312,7 +312,7 @@ def test_listener_that_cannot_be_imported_does_not_stop_the_others(settings, sig
     broken = {"LIMIT": Setting(10, on_change="shop.missing"), "QUIET": Setting(1)}
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": broken}
     config.update({"LIMIT": 20, "QUIET": 2})
-    assert {each["name"] for each in signals} == {"LIMIT", "QUIET"}
+    assert {call["name"] for call in signals} == {"LIMIT", "QUIET"}
     assert "The on_change of LIMIT cannot be called" in caplog.text
 
 
@@ -328,7 +328,7 @@ def test_change_during_the_start_of_the_watcher_is_announced(signals, settings, 
     signals.clear()
     monkeypatch.setattr("raft_config.history.watcher.latest", load_and_be_overtaken)
     watcher.listen()
-    eventually(lambda: [each["new_value"] for each in signals] == [20])
+    eventually(lambda: [call["new_value"] for call in signals] == [20])
 
 
 @pytest.mark.filterwarnings("ignore:.*is multi-threaded, use of fork:DeprecationWarning")

@@ -36,8 +36,8 @@ def blocks(page: str, heading: str, language: str) -> list[str]:
 
 def follow(block: str, folder: Path, environment: dict[str, str]) -> None:
     """Run each command of a console block; it must print what the page shows (`...`: anything)."""
-    for each in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]:
-        command, _, expected = each.partition("\n")
+    for example in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]:
+        command, _, expected = example.partition("\n")
         ended = subprocess.run(  # noqa: S603 - our own page
             ["bash", "-c", command],  # noqa: S607
             cwd=folder,

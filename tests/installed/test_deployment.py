@@ -53,7 +53,7 @@ def test_procfile_runs_a_node(site: Site, changed: str) -> None:
     assert [*words] == ["release", "web", "node"]
     site.run(*words["release"])
     own = {"0.0.0.0:$PORT": f"{HOST}:{port}", "0.0.0.0": HOST, "$PORT": str(port)}  # noqa: S104
-    web = [own.get(each, each) for each in words["web"]]
+    web = [own.get(word, word) for word in words["web"]]
     with site.running(*web), site.running(*words["node"]):
         eventually(lambda: answers(f"http://{HOST}:{port}/"), "the web server did not start")
         ready = f"http://{HOST}:{port}/raft/health/ready"

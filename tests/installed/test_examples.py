@@ -140,7 +140,10 @@ class Kubelet:
 
     def __init__(self, engine: Engine, running: ExitStack) -> None:
         documents = yaml.safe_load_all(MANIFEST.read_text())
-        specs = {(each["kind"], each["metadata"]["name"]): each["spec"] for each in documents}
+        specs = {
+            (document["kind"], document["metadata"]["name"]): document["spec"]
+            for document in documents
+        }
         self.set = specs["StatefulSet", "shop"]
         self.service = specs["Service", self.set["serviceName"]]
         self.pod = self.set["template"]["spec"]
@@ -155,10 +158,10 @@ class Kubelet:
     def container(self, name: str, spec: dict) -> Site:
         sources = {"fieldRef": name, "secretKeyRef": SECRET}
         environment = {
-            each["name"]: each.get("value") or sources[next(iter(each["valueFrom"]))]
-            for each in spec["env"]
+            variable["name"]: variable.get("value") or sources[next(iter(variable["valueFrom"]))]
+            for variable in spec["env"]
         }
-        mounts = {each["mountPath"]: f"{each['name']}-{name}" for each in spec["volumeMounts"]}
+        mounts = {mount["mountPath"]: f"{mount['name']}-{name}" for mount in spec["volumeMounts"]}
         return self.engine.container(environment, mounts)
 
     def start(self, name: str) -> None:
@@ -166,7 +169,7 @@ class Kubelet:
         for spec in self.pod["initContainers"]:
             self.container(name, spec).run(*spec["command"][1:])
         for spec in self.pod["containers"]:
-            words = [self.engine.own(each, address) for each in spec["command"][1:]]
+            words = [self.engine.own(word, address) for word in spec["command"][1:]]
             processes.enter_context(self.container(name, spec).running(*words))
         self.pods[name] = address, processes
         self.ready()
@@ -251,7 +254,7 @@ def test_services_of_compose_are_a_healthy_cluster_without_a_driver(site: Site) 
     with ExitStack() as running:
         checks = []
         for name, service in file["services"].items():
-            mounts = {each["target"]: each["source"] for each in service["volumes"]}
+            mounts = {volume["target"]: volume["source"] for volume in service["volumes"]}
             node = engine.container(service["environment"], mounts)
             engine.publish(name, address := next(engine.addresses))
             migrate, web = engine.own(service["command"][-1], address).split(" && exec ")
@@ -261,8 +264,11 @@ def test_services_of_compose_are_a_healthy_cluster_without_a_driver(site: Site) 
             checks.append([str(node.python), "-c", code])
 
         def are_healthy():
-            ended = [subprocess.run(each, capture_output=True, check=False) for each in checks]  # noqa: S603 - ours
-            return not any(each.returncode for each in ended)
+            ended = [
+                subprocess.run(command, capture_output=True, check=False)  # noqa: S603 - ours
+                for command in checks
+            ]
+            return not any(result.returncode for result in ended)
 
         eventually(are_healthy, "a service is not healthy")
         for command in ("raft_status", "raft_doctor"):

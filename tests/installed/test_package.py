@@ -28,7 +28,7 @@ def sources() -> set[str]:
     return {
         str(path.relative_to(ROOT))
         for path in PACKAGE.rglob("*")
-        if path.is_file() and not any(each in str(path) for each in LEFT_BY_TOOLS)
+        if path.is_file() and not any(leftover in str(path) for leftover in LEFT_BY_TOOLS)
     }
 
 
@@ -95,7 +95,9 @@ def test_metadata_names_what_the_package_is_tested_with(python: Path) -> None:
     assert {"openapi", "postgres", "redis", "secrets"} <= set(
         found.metadata.get_all("Provides-Extra") or ()
     )
-    assert [each.value for each in found.entry_points] == ["raft_config.pytest_plugin"]
+    assert [entry_point.value for entry_point in found.entry_points] == [
+        "raft_config.pytest_plugin"
+    ]
 
 
 def test_readme_of_a_release_leads_to_files_of_its_tag(tmp_path: Path) -> None:
@@ -108,9 +110,9 @@ def test_readme_of_a_release_leads_to_files_of_its_tag(tmp_path: Path) -> None:
     pictures = "https://raw.githubusercontent.com/some/where/v9/"
     pages = "https://github.com/some/where/blob/v9/"
     links = re.findall(r"\]\(([^)#]+)", readme)
-    ours = [each for each in links if each.startswith((pictures, pages))]
-    assert [each for each in links if not each.startswith("https://")] == []
-    assert [each for each in ours if not (ROOT / each.partition("/v9/")[2]).exists()] == []
-    assert {each.startswith(pictures) for each in ours if each.endswith(".png")} == {True}
+    ours = [link for link in links if link.startswith((pictures, pages))]
+    assert [link for link in links if not link.startswith("https://")] == []
+    assert [link for link in ours if not (ROOT / link.partition("/v9/")[2]).exists()] == []
+    assert {link.startswith(pictures) for link in ours if link.endswith(".png")} == {True}
     assert ("pip install raft-config" in readme, "path/to/" in readme) == (True, False)
     assert "Source, https://github.com/some/where" in found.metadata.get_all("Project-URL")

@@ -117,7 +117,7 @@ class Machine:
     def running(self) -> Iterator[None]:
         """nginx, and the units as systemd starts them."""
         places = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
-        temporary = "\n".join(f"{each}_temp_path {self.root}/{each};" for each in places)
+        temporary = "\n".join(f"{place}_temp_path {self.root}/{place};" for place in places)
         (self.root / "nginx.conf").write_text(NGINX % {"root": self.root, "temporary": temporary})
         with ExitStack() as running:
             log = running.enter_context((self.root / "nginx.log").open("ab"))

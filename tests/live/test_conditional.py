@@ -356,7 +356,7 @@ def test_preview_of_an_import_names_an_unknown_attribute():
 def test_history_is_searched_in_values_and_conditions_but_not_in_their_stored_form():
     config.BANNER = Conditional("Welcome", {"staff": "Hoi"})
     words = ("welcome", "staff", "hoi", "type", "text", "value")
-    found = [each for each in words if history.changes(text=each, searched_values=["BANNER"])]
+    found = [word for word in words if history.changes(text=word, searched_values=["BANNER"])]
     assert found == ["welcome", "staff", "hoi"]
 
 

@@ -176,7 +176,7 @@ def test_changes_are_sent_as_events(heard):
 
 def test_provider_is_stale_while_its_node_knows_no_leader(client, heard, settings, monkeypatch):
     """No signal is sent here: another process of the node has noticed the loss."""
-    peers = {each: f"http://127.0.0.1:1/{each}" for each in "abc"}
+    peers = {node_id: f"http://127.0.0.1:1/{node_id}" for node_id in "abc"}
     settings.RAFT_CONFIG = settings.RAFT_CONFIG | {
         "NODE_ID": "a",
         "PEERS": peers,

@@ -64,7 +64,7 @@ def test_a_setting_is_temporary_scheduled_switched_off_and_renamed_at_once(deplo
     assert (state.stored_name, state.is_off, state.in_force) == ("FEE", True, 0)
     assert state.conditional == Conditional(0, {"staff": 2})
     assert (state.end.at, state.lasting.given) == (end.timestamp(), Conditional(6, {"staff": 2}))
-    assert [(each.at, each.sets.value) for each in state.planned] == [(later.timestamp(), 7)]
+    assert [(plan.at, plan.sets.value) for plan in state.planned] == [(later.timestamp(), 7)]
 
 
 def test_an_end_is_gone_once_the_value_is_replaced():
@@ -83,7 +83,7 @@ def test_all_settings_with_their_requests_take_one_query(django_assert_num_queri
     with django_assert_num_queries(1):
         states = current_states()
 
-    assert [each.number for each in states["TAX"].requests] == [waiting.value.number]
+    assert [request.number for request in states["TAX"].requests] == [waiting.value.number]
     assert (states["TAX"].planned, states["FEE"].requests) == ((), ())
 
 
@@ -128,9 +128,9 @@ UNWRAPPING = {
 def test_only_known_modules_take_a_stored_text_apart():
     package = Path(raft_config.__file__).parent
     sources = {
-        each.relative_to(package).as_posix(): each.read_text(encoding="utf-8")
-        for each in package.rglob("*.py")
-        if each.parent.name != "state_machine"
+        path.relative_to(package).as_posix(): path.read_text(encoding="utf-8")
+        for path in package.rglob("*.py")
+        if path.parent.name != "state_machine"
     }
 
     def users(pattern):

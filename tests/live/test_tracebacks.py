@@ -38,13 +38,13 @@ def configured(settings):
 def showing(exc_info):
     """The functions that show it in a variable. Those of the caller are its own concern."""
     frames = ExceptionReporter(None, *exc_info).get_traceback_data()["frames"]
-    first = next(at for at, each in enumerate(frames) if "/raft_config/" in each["filename"])
-    callers = {each["filename"] for each in frames[:first]}
+    first = next(at for at, frame in enumerate(frames) if "/raft_config/" in frame["filename"])
+    callers = {frame["filename"] for frame in frames[:first]}
     return [
-        each["function"]
-        for each in frames
-        if SECRET in str(each.get("vars"))
-        and (each["filename"] not in callers or each["function"] == "fail")
+        frame["function"]
+        for frame in frames
+        if SECRET in str(frame.get("vars"))
+        and (frame["filename"] not in callers or frame["function"] == "fail")
     ]
 
 

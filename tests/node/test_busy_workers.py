@@ -70,7 +70,7 @@ def keep_busy(nodes, tasks_per_node):
             begun[-1].unlink(missing_ok=True)
             name = "tests.node.busy_site.celery.long_task"
             app.send_task(name, (number, BUSY_SECONDS), queue=f"raft.{node.node_id}")
-    wait_for(lambda: all(each.exists() for each in begun))
+    wait_for(lambda: all(marker.exists() for marker in begun))
 
 
 @pytest.mark.parametrize("name", WORKERS)
@@ -78,7 +78,7 @@ def test_busy_worker_costs_no_leadership(nodes, name):
     if "gevent" in name and not find_spec("gevent"):
         pytest.skip("gevent is not installed")
     options = WORKERS[name]
-    wait_for(lambda: len({str(each) for each in terms(nodes).values()}) == 1)
+    wait_for(lambda: len({str(term) for term in terms(nodes).values()}) == 1)
     before = terms(nodes)
     drive_by_celery(nodes, options)
     keep_busy(nodes, int(options[3]))
@@ -91,16 +91,18 @@ def test_nodes_whose_workers_have_stopped_elect_a_leader(nodes):
     """All workers stop, as for an upgrade of the broker; then the leader's machine fails."""
     drive_by_celery(nodes, WORKERS["prefork, one child"])
     wait_for_ticks(nodes)
-    children = [each for node_id in "abc" for each in nodes.children[node_id]]
-    workers = [each.process for each in children if each.kind == processes.RAFT and each.running]
-    for each in workers:
+    children = [child for node_id in "abc" for child in nodes.children[node_id]]
+    workers = [
+        child.process for child in children if child.kind == processes.RAFT and child.running
+    ]
+    for worker in workers:
         # Not its children as well: Celery waits 10 s for the task of a child that was ended.
-        each.terminate()
-    for each in workers:
-        each.wait(60)
+        worker.terminate()
+    for worker in workers:
+        worker.wait(60)
     leader = nodes.wait_for_leader()
     nodes.kill(leader)
-    survivor = next(each for each in "abc" if each != leader)
+    survivor = next(node_id for node_id in "abc" if node_id != leader)
     assert "error" not in nodes.agents[survivor].ask(set="after an election", timeout=60)
     nodes.start(leader)  # the other tests need all three
     wait_for(nodes.are_level)

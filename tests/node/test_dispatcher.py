@@ -98,7 +98,7 @@ def test_peer_that_hangs_does_not_hold_up_another(dispatcher, network, stepped):
         dispatcher.post(append("b", index), "http://b")
     dispatcher.post(append("c"), "http://c")
     eventually(lambda: stepped)
-    assert [each.sender for each in stepped] == ["c"]
+    assert [envelope.sender for envelope in stepped] == ["c"]
 
 
 def test_message_to_a_peer_that_hangs_is_dropped_when_too_many_are_under_way(
@@ -164,7 +164,7 @@ def test_what_has_come_before_the_end_is_stepped(network):
     let_go.set()
     closing.join(WAIT_SECONDS)
     assert not closing.is_alive()
-    assert [each.sender for each in stepped] == ["b", "c"]
+    assert [envelope.sender for envelope in stepped] == ["b", "c"]
 
 
 def test_reply_that_cannot_be_stepped_is_logged_and_takes_no_other_with_it(network, caplog):
@@ -204,7 +204,7 @@ def test_database_that_fails_is_a_line_and_a_fault_of_ours_a_traceback(
     dispatcher.post(heartbeat("b"), "")
     eventually(lambda: "could not be stepped" in caplog.text)
     dispatcher.close()
-    (logged,) = [each for each in caplog.records if "stepped" in each.getMessage()]
+    (logged,) = [record for record in caplog.records if "stepped" in record.getMessage()]
     assert (logged.levelname == "ERROR", bool(logged.exc_info)) == (has_traceback, has_traceback)
 
 
@@ -294,7 +294,7 @@ def test_message_that_comes_as_the_process_ends_is_no_news(dispatcher, monkeypat
     monkeypatch.setattr("concurrent.futures.ThreadPoolExecutor.submit", refuse)
     caplog.set_level(logging.DEBUG, "raft_config")
     dispatcher.post(append(), "http://b")
-    assert [each.levelname for each in caplog.records] == ["DEBUG"]
+    assert [record.levelname for record in caplog.records] == ["DEBUG"]
 
 
 def test_messages_do_not_queue_up_while_no_thread_is_to_be_had(
@@ -312,8 +312,8 @@ def test_messages_do_not_queue_up_while_no_thread_is_to_be_had(
             dispatcher.post(append("c", index), "http://c")
     dispatcher.post(append("c", 1000), "http://c")
     eventually(lambda: len(stepped) == 2)
-    assert [each.prev_log_index for each in network.messages] == [0, 1000]
-    assert [each.levelname for each in caplog.records] == ["WARNING"]
+    assert [message.prev_log_index for message in network.messages] == [0, 1000]
+    assert [record.levelname for record in caplog.records] == ["WARNING"]
 
 
 def test_fault_of_the_thread_that_steps_ends_it_and_the_next_message_starts_another(
@@ -363,7 +363,7 @@ def test_message_that_tells_less_lets_the_one_before_go_first(dispatcher, networ
     dispatcher.post(heartbeat(commit=3, index=3), "", may_wait=True)
     dispatcher.post(later, "")
     eventually(lambda: len(stepped) == 2)
-    assert sorted(network.messages, key=lambda each: len(each.entries)) == [
+    assert sorted(network.messages, key=lambda message: len(message.entries)) == [
         heartbeat(commit=3, index=3).message,
         later.message,
     ]
@@ -414,7 +414,7 @@ def test_reply_that_somebody_waits_for_brings_the_others_along(network, stepped)
     dispatcher.post(append("c"), "")
     eventually(lambda: len(stepped) == 2)
     dispatcher.close()
-    assert [each.sender for each in stepped] == ["b", "c"]
+    assert [envelope.sender for envelope in stepped] == ["b", "c"]
 
 
 @pytest.mark.usefixtures("patient")
@@ -431,7 +431,7 @@ def test_held_message_does_not_inherit_the_deadline_of_one_that_was_replaced(
     for count in (2, 3):  # the stepper looks at the deadline after each reply
         dispatcher.post(append("c"), "")
         eventually(lambda count=count: len(stepped) >= count)
-    assert all(each.entries for each in network.messages)
+    assert all(message.entries for message in network.messages)
 
 
 def test_proposals_that_replace_nothing_do_not_hold_a_heartbeat_for_ever(dispatcher, network):

@@ -40,7 +40,7 @@ class Leader:
     """Node b. Its majority needs the follower, so it commits only what that has acknowledged."""
 
     def __init__(self, node, version=FETCH_VERSION):
-        members = tuple(Member(each, url, version=version) for each, url in URLS.items())
+        members = tuple(Member(node_id, url, version=version) for node_id, url in URLS.items())
         configuration = replace(node.state.configuration, members=members, index=1)
         self.log, self.commit = [Entry(1, 1, configuration=configuration)], 1
         self.node, self.proposals = node, []
@@ -168,7 +168,7 @@ def test_leader_frees_its_worker_and_commits_by_the_reply_that_is_brought(node):
     entry = node.propose_briefly([put("NAME", "1")])
     assert not entry.is_committed
     fetched = node.next_message_for("b", [])
-    assert [each.index for each in fetched.message.entries] == [entry.index]
+    assert [entry.index for entry in fetched.message.entries] == [entry.index]
     answer = reply_to(fetched, consent(fetched.message))
     assert node.next_message_for("b", [answer]).message.leader_commit == entry.index
 

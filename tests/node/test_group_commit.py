@@ -99,7 +99,7 @@ def test_one_that_is_too_large_takes_no_other_with_it():
     log = Log(too_large=[b"c"])
     found = proposed(log, (b"a",), (b"b",), (b"c",), (b"d",))
     assert log.appends == [(b"a",), (b"b", b"c", b"d"), (b"b",), (b"c",), (b"d",)]
-    assert [type(found[each,]) for each in (b"a", b"b", b"c", b"d")] == [
+    assert [type(found[command,]) for command in (b"a", b"b", b"c", b"d")] == [
         *(Accepted, Accepted, Refused, Accepted)
     ]
 

@@ -51,7 +51,7 @@ def test_what_another_process_has_published_is_loaded_once_for_all_threads(store
         waiting = [pool.submit(stored.wait, poll_seconds=FOR_LONG) for _ in range(5)]
         eventually(lambda: stored.latest._waiting == 5)
         stored.applied = stored.published = 1
-        assert all(each.result() for each in waiting)
+        assert all(future.result() for future in waiting)
     assert stored.loads == 2
 
 

@@ -31,32 +31,32 @@ def lines(nodes, node_id):
 def new_lines(nodes, node_ids, begun):
     """What the nodes have written since then, once there is time for much more."""
     time.sleep(SECONDS)
-    return {each: lines(nodes, each)[begun[each] :] for each in node_ids}
+    return {node_id: lines(nodes, node_id)[begun[node_id] :] for node_id in node_ids}
 
 
 def test_wiped_node_is_one_line_in_the_log_of_the_leader(nodes):
     leader = nodes.wait_for_leader()
-    wiped, other = (each for each in "abc" if each != leader)
+    wiped, other = (node_id for node_id in "abc" if node_id != leader)
     nodes.agents.pop(wiped).close()
     nodes.kill(wiped)
     node = nodes.cluster.node(wiped)
     for path in node.folder.glob("db.sqlite3*"):
         path.unlink()
-    begun = {each: len(lines(nodes, each)) for each in "abc"}
+    begun = {node_id: len(lines(nodes, node_id)) for node_id in "abc"}
     processes.prepare(SimpleNamespace(nodes=[node], environment=nodes.cluster.environment))
     nodes.start(wiped)
-    wait_for(lambda: any("members do not know" in each for each in lines(nodes, leader)))
+    wait_for(lambda: any("members do not know" in line for line in lines(nodes, leader)))
     found = new_lines(nodes, (leader, other), begun)
-    assert sum("members do not know" in each for each in found[leader]) <= 2  # one for each process
+    assert sum("members do not know" in line for line in found[leader]) <= 2  # one for each process
     assert len(found[leader]) + len(found[other]) <= 4
 
 
 def test_removed_node_is_one_line_in_each_log(nodes):
     leader = nodes.wait_for_leader()
-    removed, other = (each for each in "abc" if each != leader)
+    removed, other = (node_id for node_id in "abc" if node_id != leader)
     assert "error" not in nodes.agents[leader].ask(set="a change before the removal")
     wait_for(nodes.are_level)
-    begun = {each: len(lines(nodes, each)) for each in "abc"}
+    begun = {node_id: len(lines(nodes, node_id)) for node_id in "abc"}
     subprocess.run(  # noqa: S603 - our own command
         [
             sys.executable,
@@ -71,9 +71,9 @@ def test_removed_node_is_one_line_in_each_log(nodes):
         capture_output=True,
         timeout=60,
     )
-    wait_for(lambda: any("was removed" in each for each in lines(nodes, removed)))
+    wait_for(lambda: any("was removed" in line for line in lines(nodes, removed)))
     found = new_lines(nodes, "abc", begun)
-    for each in (leader, other):
-        (line,) = found[each]
+    for node_id in (leader, other):
+        (line,) = found[node_id]
         assert f"the members are {', '.join(sorted((leader, other)))}" in line
-    assert sum("was removed" in each for each in found[removed]) <= 2  # one for each process
+    assert sum("was removed" in line for line in found[removed]) <= 2  # one for each process

@@ -142,7 +142,7 @@ def in_thread(function):
 def test_first_state_knows_the_members_and_waits_for_a_leader(node):
     state = node.state
     assert (state.role.name, state.current_term) == ("follower", 0)
-    assert {each.node_id: each.address for each in state.configuration.members} == URLS
+    assert {member.node_id: member.address for member in state.configuration.members} == URLS
     assert node.clock() < state.role.election_deadline <= node.clock() + 2 * 0.8
 
 
@@ -220,7 +220,7 @@ def test_snapshot_of_a_newer_release_halts_the_node_and_is_logged_once(node, cap
         with pytest.raises(UnknownCommandError, match="Upgrade this node"):
             node.receive(from_peer(node, newer_snapshot()))
     assert "snapshot format 99" in node.storage.halted_by()
-    recorded = [each for each in caplog.records if each.levelno >= logging.ERROR]
+    recorded = [record for record in caplog.records if record.levelno >= logging.ERROR]
     assert len(recorded) == 1
     assert (node.state.last_log_index, node.state.snapshot_index) == (0, 0)
 
@@ -257,7 +257,7 @@ def test_run_for_ticks_when_something_is_due_and_ends_in_time(leader, peers):
     begun_at = time.monotonic()
     leader.run_for(0.7)
     assert time.monotonic() - begun_at >= 0.6
-    heartbeats = [each for each, _ in peers.sent if each.recipient == "b"]
+    heartbeats = [envelope for envelope, _ in peers.sent if envelope.recipient == "b"]
     assert 2 <= len(heartbeats) <= 6
 
 
@@ -269,11 +269,11 @@ def test_driver_whose_processes_take_turns_is_not_late(leader, make):
         leader.clock.skipped += seconds
 
     leader.rest = other.rest = skip
-    for each in (leader, other, leader):
-        each.run_for(2.0)
+    for driver in (leader, other, leader):
+        driver.run_for(2.0)
     leader.clock.skipped += 60.0
     leader.journal.sample(leader.storage.load)
-    assert max(each.lateness_seconds for each in Sample.objects.all()) < 1.0
+    assert max(sample.lateness_seconds for sample in Sample.objects.all()) < 1.0
 
 
 # -- proposals
@@ -289,7 +289,7 @@ def test_change_is_made_within_a_loop_over_rows_too(leader):
 
 def test_proposal_returns_once_it_is_applied_here(leader):
     accepted = leader.propose([put("X", "1"), put("Y", "2")], timeout_seconds=20)
-    assert {name: each.text for name, each in leader.storage.values().items()} == {
+    assert {name: value.text for name, value in leader.storage.values().items()} == {
         "X": "1",
         "Y": "2",
     }
@@ -662,7 +662,9 @@ def test_question_that_was_lost_is_asked_again(leader, peers):
 
 def questions(peers):
     """What reads have asked the peers."""
-    return [each for each, _ in peers.sent if isinstance(each.message, messages.RequestTerm)]
+    return [
+        envelope for envelope, _ in peers.sent if isinstance(envelope.message, messages.RequestTerm)
+    ]
 
 
 def test_read_without_a_majority_is_unavailable(leader, peers):
@@ -691,7 +693,7 @@ def test_next_round_begins_when_the_last_one_is_over(leader, peers):
     """A peer takes few messages at a time, and readers must leave room for the leader's own."""
 
     def rounds():
-        return len({each.message.read_id for each in questions(peers)})
+        return len({envelope.message.read_id for envelope in questions(peers)})
 
     leader._reads._retry_seconds = 60  # so long it would wait at the most
     peers.answering.clear()
@@ -703,7 +705,7 @@ def test_next_round_begins_when_the_last_one_is_over(leader, peers):
         assert rounds() == 1
         time.sleep(0.002)
     peers.answering.set()
-    assert {each() for each in (first, *others)} == {leader.state.last_log_index}
+    assert {result() for result in (first, *others)} == {leader.state.last_log_index}
 
 
 class Queue:
@@ -744,7 +746,7 @@ def test_readers_that_come_while_one_begins_share_the_next_round(leader, reads):
     others = [in_thread(lambda: leader.read_index(timeout_seconds=20)) for _ in range(5)]
     eventually(lambda: reads.queue.came == 6)
     reads.let_go.set()
-    assert {each() for each in (first, *others)} == {leader.state.last_log_index}
+    assert {result() for result in (first, *others)} == {leader.state.last_log_index}
     assert reads.begun == 2
 
 
@@ -769,7 +771,7 @@ def test_reader_that_comes_later_begins_a_round_of_its_own(leader, reads):
 def test_readers_that_come_together_to_a_follower_are_each_refused(node):
     node.receive(from_peer(node, append(1)))
     others = [in_thread(lambda: node.read_index(timeout_seconds=5)) for _ in range(3)]
-    assert [type(each()) for each in others] == [NotLeaderError] * 3
+    assert [type(result()) for result in others] == [NotLeaderError] * 3
 
 
 def test_read_on_a_follower_names_the_leader(node):
@@ -786,7 +788,7 @@ def framed_by(call):
     stop_periodic_check()
     with patch.object(Rings, "note"), statements() as found:
         call()
-    is_relaxed = any("NORMAL" in each or "OFF" in each for each in found.frame)
+    is_relaxed = any("NORMAL" in statement or "OFF" in statement for statement in found.frame)
     return list(found), not is_relaxed
 
 
@@ -864,7 +866,7 @@ def with_waiting_reply(leader, monkeypatch, match_index):
 
     def note(*events, **more):
         if threading.current_thread() is proposing:
-            performed.append([type(each) for each in events])
+            performed.append([type(event) for event in events])
         return perform(*events, **more)
 
     monkeypatch.setattr(leader.storage, "perform", note)
@@ -904,7 +906,7 @@ def test_thread_that_steps_replies_closes_its_connection_at_its_end(node):
     finally:
         connection_created.disconnect(note)
     node.close()
-    assert [each.connection for name, each in opened if name == "raft-step"] == [None]
+    assert [wrapper.connection for name, wrapper in opened if name == "raft-step"] == [None]
 
 
 def test_thread_that_steps_replies_gets_a_new_connection_after_a_failure(leader):
@@ -975,7 +977,8 @@ def test_listener_that_is_slow_does_not_delay_what_the_new_leader_sends(node, pe
         if role == "leader":
             eventually(
                 lambda: any(
-                    isinstance(each.message, messages.AppendEntries) for each, _ in peers.sent
+                    isinstance(envelope.message, messages.AppendEntries)
+                    for envelope, _ in peers.sent
                 )
             )
             heard.append(role)
@@ -1056,7 +1059,7 @@ def test_peer_that_begins_to_refuse_is_an_event_with_the_reason(make):
 
     def refused():
         node.run_for(0.01)
-        return {each.subject: each.detail for each in Event.objects.filter(kind="refused")}
+        return {event.subject: event.detail for event in Event.objects.filter(kind="refused")}
 
     eventually(lambda: len(refused()) == 2)
     assert refused() == dict.fromkeys("bc", "Compare SECRETS of both nodes.")
@@ -1065,6 +1068,6 @@ def test_peer_that_begins_to_refuse_is_an_event_with_the_reason(make):
 def test_driver_leaves_a_sample_and_an_election_its_events(leader):
     leader.run_for(0.01)
     assert Sample.objects.get().term == 1
-    recorded = [(each.kind, each.subject, each.term) for each in Event.objects.order_by("id")]
+    recorded = [(event.kind, event.subject, event.term) for event in Event.objects.order_by("id")]
     assert ("election", "a", 1) in recorded
     assert recorded.index(("election", "a", 1)) < recorded.index(("leader", "a", 1))

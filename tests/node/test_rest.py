@@ -51,7 +51,7 @@ def let_leader_rest(node):
 
     def has_answers():
         progress = node.state.role.progress.values()
-        return all(each.contact_at >= sent_at for each in progress)
+        return all(peer.contact_at >= sent_at for peer in progress)
 
     while node.due_in(node.state) < INTERVAL / 2:
         node.clock.skipped += 0.3
@@ -69,7 +69,11 @@ def let_follower_rest(node):
 
 
 def woken_peers(node):
-    return {each.recipient for each, _ in node.transport.sent if isinstance(each.message, WakeUp)}
+    return {
+        envelope.recipient
+        for envelope, _ in node.transport.sent
+        if isinstance(envelope.message, WakeUp)
+    }
 
 
 @pytest.mark.parametrize("let_rest", [let_leader_rest, let_follower_rest])
@@ -78,7 +82,7 @@ def test_resting_node_is_healthy_and_monitoring_does_not_wake_it(node, let_rest)
     node.tick()
     here = status.read()
     assert health.check().is_ready
-    assert here.hears_leader or all(each.is_up for each in here.members)
+    assert here.hears_leader or all(member.is_up for member in here.members)
     assert node.state.is_resting
 
 

@@ -81,7 +81,7 @@ def send():
 
 
 def codes():
-    return [each.code for each in overview.read().findings]
+    return [finding.code for finding in overview.read().findings]
 
 
 def finish(sender=None):

@@ -53,7 +53,7 @@ class Hook(ThreadingHTTPServer):
 
     @property
     def values(self):
-        return [change["new"] for each in self.taken for change in each["data"]["changes"]]
+        return [change["new"] for message in self.taken for change in message["data"]["changes"]]
 
 
 @contextmanager

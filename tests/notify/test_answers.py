@@ -88,7 +88,7 @@ def test_webhook_that_finds_a_body_too_large_gets_it_without_the_large_value(hoo
     (first, whole), (headers, body) = hook.attempts
     assert json.loads(whole)["data"]["changes"][1]["new"] == "x" * 200_000
     data = Webhook(SECRET).verify(body, headers)["data"]
-    assert ([each.get("new") for each in data["changes"]], data["is_shortened"]) == (
+    assert ([change.get("new") for change in data["changes"]], data["is_shortened"]) == (
         [2, None],
         True,
     )
@@ -101,7 +101,7 @@ def test_words_that_a_chat_refuses_do_not_hold_up_a_switch_off(hook, configure):
     config.set("NOTE", "forbidden")
     config.switch_off("NEW_CART")
     send()
-    first, second = (each["text"] for each in hook.taken)
+    first, second = (message["text"] for message in hook.taken)
     assert first.startswith("[shop] Changed: NOTE\nThe chat has refused the rest of this message.")
     assert second.startswith("[shop] Switched off: NEW_CART")
 
@@ -113,7 +113,7 @@ def test_webhook_can_have_a_password_and_headers(hook, configure):
     ((headers, _body),) = hook.attempts
     basic = b64encode(f"ada:p@ss{TOKEN}".encode()).decode()
     assert (headers["Authorization"], headers["X-Route"]) == (f"Basic {basic}", TOKEN)
-    assert not any(each in repr(node.config) for each in (TOKEN, basic))
+    assert not any(secret in repr(node.config) for secret in (TOKEN, basic))
 
 
 # -- mail
@@ -186,4 +186,4 @@ def test_backend_without_smtp_gets_one_mail_for_all(configure, settings):
     configure(TEAM)
     config.set("LIMIT", 1)
     assert run("notify", "--send").code == 0
-    assert [len(each.to) for each in mail.outbox] == [2]
+    assert [len(email.to) for email in mail.outbox] == [2]

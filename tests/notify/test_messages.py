@@ -43,11 +43,11 @@ async def record_later(message):
 def summary(hook):
     return [
         (
-            each["type"],
-            each["data"]["origin"],
-            *((one["name"], one.get("old"), one.get("new")) for one in each["data"]["changes"]),
+            message["type"],
+            message["data"]["origin"],
+            *((one["name"], one.get("old"), one.get("new")) for one in message["data"]["changes"]),
         )
-        for each in hook.taken
+        for message in hook.taken
     ]
 
 
@@ -83,12 +83,12 @@ def test_webhook_says_who_changed_what_and_why(hook):
 
 
 def test_standard_library_verifies_a_webhook_with_each_of_its_secrets(hook, configure):
-    newer, other = (b64encode(each * 32).decode() for each in (b"n", b"o"))
+    newer, other = (b64encode(letter * 32).decode() for letter in (b"n", b"o"))
     configure({**hook.target, "SECRET": [newer, SECRET]})
     config.set("NOTE", "Grüße")
     send()
     ((headers, body),) = hook.attempts
-    assert [Webhook(each).verify(body, headers) for each in (SECRET, newer)] == 2 * hook.taken
+    assert [Webhook(secret).verify(body, headers) for secret in (SECRET, newer)] == 2 * hook.taken
     with pytest.raises(WebhookVerificationError):
         Webhook(other).verify(body, headers)
 
@@ -111,7 +111,7 @@ def test_schedule_is_reported_when_it_is_made_begins_ends_and_is_cancelled(hook)
         ("setting.changed", "schedule", ("LIMIT", 20, 30)),
         ("setting.changed", "expiry", ("LIMIT", 30, 20)),
     ]
-    texts = [each["data"]["text"] for each in hook.taken]
+    texts = [message["data"]["text"] for message in hook.taken]
     assert "Begins: 2100-01-01 13:00:00 UTC\nEnds: 2100-01-01 14:00:00 UTC" in texts[0]
     assert hook.taken[3]["data"]["expires_at"] == "2100-01-01T13:00:00+00:00"
 
@@ -137,7 +137,9 @@ def test_each_step_and_the_end_of_a_rollout_are_one_message(hook):
     visit("NEW_CART", range(100), fails=bool)
     supervisor.look()
     send()
-    said = [(each["type"], each["data"]["comment"].partition(":")[0]) for each in hook.taken]
+    said = [
+        (message["type"], message["data"]["comment"].partition(":")[0]) for message in hook.taken
+    ]
     assert said == [
         ("setting.changed", "Roll-out"),
         ("rollout.advanced", "Step 2 of 2"),
@@ -161,8 +163,8 @@ def test_step_that_waits_and_step_that_is_held_are_one_message_each(hook):
         visit("NEW_CART", range(100), fails=bool, status=404)
         supervisor.look()
     send()
-    assert [each["type"] for each in hook.taken[1:]] == ["rollout.waiting"] * 2
-    waits, held = (each["data"]["text"] for each in hook.taken[1:])
+    assert [message["type"] for message in hook.taken[1:]] == ["rollout.waiting"] * 2
+    waits, held = (message["data"]["text"] for message in hook.taken[1:])
     assert "Roll-out waits: NEW_CART" in waits
     assert "Step 1 of 1: 50 %. No request has been counted in this step." in waits
     assert "the step will never pass. Try the new value yourself" in waits
@@ -174,7 +176,7 @@ def test_step_that_waits_and_step_that_is_held_are_one_message_each(hook):
 @pytest.fixture
 def ask(hook, configure, django_user_model):
     """Files a request as ada, and returns its number. Bob may answer."""
-    guarded = {name: replace(each, approval=True) for name, each in SETTINGS.items()}
+    guarded = {name: replace(setting, approval=True) for name, setting in SETTINGS.items()}
     configure(hook.target, declared=guarded)
     for name in ("ada", "bob"):
         django_user_model.objects.create_superuser(name)
@@ -197,7 +199,7 @@ def test_request_and_each_answer_are_one_message_with_both_people(hook, ask):
         clock.shift(8 * 24 * HOUR)
         get_node().tick()
         send()
-    assert [(each[0], *each[2:]) for each in summary(hook)] == [
+    assert [(row[0], *row[2:]) for row in summary(hook)] == [
         ("request.open", ("FEE", None, 2)),
         ("request.approved", ("FEE", 1, 2)),
         ("request.open", ("KEY", None, "********")),
@@ -207,11 +209,16 @@ def test_request_and_each_answer_are_one_message_with_both_people(hook, ask):
         ("request.open", ("FEE", None, 4)),
         ("request.expired", ("FEE", None, 4)),
     ]
-    opened, approved = (each["data"]["text"].splitlines() for each in hook.taken[:2])
+    opened, approved = (message["data"]["text"].splitlines() for message in hook.taken[:2])
     asked = f"Request: {number}, ada: Contract"
     assert opened[:4] == ["[shop] Approval requested: FEE", "FEE: 2", asked, "Who: ada"]
     assert approved[1:5] == ["FEE: 1 (default) → 2", asked, "Who: bob", "Why: Fine"]
-    assert [each["data"]["user"] for each in hook.taken[2:]] == ["ada", "bob", *3 * ["ada"], ""]
+    assert [message["data"]["user"] for message in hook.taken[2:]] == [
+        "ada",
+        "bob",
+        *3 * ["ada"],
+        "",
+    ]
 
 
 def test_request_says_if_it_schedules_cancels_or_resumes(hook, ask):
@@ -221,7 +228,7 @@ def test_request_says_if_it_schedules_cancels_or_resumes(hook, ask):
     config.switch_off("NEW_CART")
     ask(config.resume, "NEW_CART")
     send()
-    opened, approved, cancel, _off, resume = (each["data"] for each in hook.taken)
+    opened, approved, cancel, _off, resume = (message["data"] for message in hook.taken)
     assert opened["apply_at"] == approved["apply_at"] == NOON.isoformat()
     assert "old" not in approved["changes"][0]
     assert f"To cancel: the scheduled change {planned.schedule_id}" in cancel["text"]
@@ -231,7 +238,7 @@ def test_request_says_if_it_schedules_cancels_or_resumes(hook, ask):
 def test_request_for_a_rollout_has_its_steps_and_its_value(hook, ask):
     ask(rollouts.start, "FEE", 2, [("10 %", "1d"), ("50 %", "2d")])
     send()
-    (opened,) = (each["data"] for each in hook.taken)
+    (opened,) = (message["data"] for message in hook.taken)
     (steps,) = opened["request"]["consequences"]
     assert "(1d), 50 % (2d). Then everybody gets 2. To pass, step 2 needs" in steps["text"]
     assert steps["text"] in opened["text"].splitlines()
@@ -329,7 +336,7 @@ def test_one_command_sends_a_test_message_to_each_target(hook, configure):
     ended = run("notify", "--test")
     assert (ended.code, ended.lines) == (1, ["hook: delivered", "audit: failed (KeyError)"])
     assert run("notify", "--test", "hook").code == 0
-    assert [each["type"] for each in hook.taken] == ["test", "test"]
+    assert [message["type"] for message in hook.taken] == ["test", "test"]
     assert "Did you mean 'hook'?" in run("notify", "--test", "hok").error
 
 
@@ -345,9 +352,11 @@ def test_url_is_neither_stored_nor_shown(hook, configure, caplog):
     node = configure({"SLACK": hook.url}, {"WEBHOOK": nobody, "SECRET": SECRET})
     hook.status = 404
     config.set("LIMIT", 30)
-    said = [run("notify", each) for each in ("--send", "--send", "--send", "--json", "--test")]
-    said += [run(command=each) for each in ("raft_status", "raft_doctor")]
-    assert all("HTTP 404" in each.out and "ConnectionRefusedError" in each.out for each in said)
+    said = [run("notify", option) for option in ("--send", "--send", "--send", "--json", "--test")]
+    said += [run(command=name) for name in ("raft_status", "raft_doctor")]
+    assert all(
+        "HTTP 404" in result.out and "ConnectionRefusedError" in result.out for result in said
+    )
     error_page = SafeExceptionReporterFilter().get_safe_settings()
     everything = [said, caplog.text, node.storage.snapshot(), node.config.notify, error_page]
     assert TOKEN not in repr(everything)

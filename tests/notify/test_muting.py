@@ -147,7 +147,7 @@ def test_answer_to_each_change_says_that_the_node_is_muted(hook, configure, sett
     asked = run("set", "FEE=2", "--user=bob", "--comment=Contract", "--json").json
     written = browser.put("/api/settings/LIMIT/", {"value": 4}, "application/json").json()
     for answer in (asked, written):
-        assert [each["kind"] for each in answer["consequences"]] == ["muted"]
+        assert [consequence["kind"] for consequence in answer["consequences"]] == ["muted"]
     assert "This node is muted" in run("switch-off", "NEW_CART").out
     page = f"/admin/raft_config/storedvalue/requests/{asked['change_request']}/"
     form = read_form(browser.get(page).content.decode())
@@ -172,7 +172,7 @@ def test_record_of_the_sites_reveals_no_key_and_no_url(hook, settings):
     config.set("LIMIT", 1)
     (site,) = json.loads(StoredValue.objects.get(name=muting.SITES).text)
     assert site["domains"] == ["shop.example.com"]
-    assert not any(each in repr(site) for each in (settings.SECRET_KEY, hook.url))
+    assert not any(secret in repr(site) for secret in (settings.SECRET_KEY, hook.url))
 
 
 def test_database_of_an_earlier_release_learns_its_place_with_the_first_target(hook):
@@ -213,8 +213,8 @@ def test_restore_in_place_is_reported_and_later_changes_have_new_ids(hook, backu
     look()
     repeated, restored, later = hook.taken
     assert (repeated, restored["type"], hook.values) == (before[1], "cluster.restored", [2, 9])
-    assert later["data"]["index"] in [each["data"]["index"] for each in before]
-    assert later["id"] not in [each["id"] for each in before]
+    assert later["data"]["index"] in [message["data"]["index"] for message in before]
+    assert later["id"] not in [message["id"] for message in before]
 
 
 def test_backup_that_production_restores_on_a_new_machine_keeps_sending(

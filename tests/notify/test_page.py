@@ -48,4 +48,4 @@ def test_page_runs_from_top_to_bottom(hook, configure, mailbox, monkeypatch):
 
 def test_page_names_every_type():
     text = (DOCS / "notifications.md").read_text()
-    assert [each for each in TITLES if f"`{each}`" not in text] == []
+    assert [title for title in TITLES if f"`{title}`" not in text] == []

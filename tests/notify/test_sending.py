@@ -34,7 +34,7 @@ def test_changes_arrive_in_order_and_once_and_add_nothing_to_the_history(hook):
     look()
     look()
     assert hook.values == [*range(25)]
-    assert len({each["id"] for each in hook.taken}) == Change.objects.count() == 25
+    assert len({message["id"] for message in hook.taken}) == Change.objects.count() == 25
     assert run("stale").code == 0
 
 
@@ -78,7 +78,7 @@ def test_receiver_that_is_down_for_an_hour_misses_nothing_and_is_a_finding(hook)
             assert minute != 1 or codes() == []
             clock.shift(60)
         found = overview.read()
-        assert [each.text for each in found.findings] == [
+        assert [finding.text for finding in found.findings] == [
             "Notifications to hook have failed 17 times in a row (HTTP 503)."
         ]
         assert found.health is overview.Health.HEALTHY  # a deploy does not wait for a receiver
@@ -208,7 +208,10 @@ def test_target_is_told_if_the_history_has_forgotten_its_messages(hook, monkeypa
     for value in range(6):
         config.set("LIMIT", value)
     send()
-    assert [each["type"] for each in hook.taken] == ["messages.lost", *3 * ["setting.changed"]]
+    assert [message["type"] for message in hook.taken] == [
+        "messages.lost",
+        *3 * ["setting.changed"],
+    ]
     assert hook.values == [3, 4, 5]
 
 

@@ -80,7 +80,7 @@ def test_mistake_is_logged_once_although_a_filter_reads_the_configuration(settin
 def test_password_or_name_in_an_address_makes_no_new_target(settings):
     def names(url, mail):
         settings.RAFT_CONFIG = {"NOTIFY": [{"SLACK": url}, {"MAIL": mail}]}
-        return [each.name for each in get_config().notify]
+        return [target.name for target in get_config().notify]
 
     plain = names("https://example.com/a", "ops@example.com")
     assert names("https://ada:secret@example.com/a", "Ops <ops@example.com>") == plain

@@ -69,9 +69,11 @@ def test_chat_gets_2000_characters_at_most_and_who_made_the_change(hook, configu
     configure({"SLACK": hook.url}, declared={name: Setting("") for name in names})
     config.update(dict.fromkeys(names, letter * 500), user="ada", comment=letter * 1000)
     send()
-    (text,) = (each["text"] for each in hook.taken)
+    (text,) = (message["text"] for message in hook.taken)
     assert 500 < len(text.encode("utf-16-le")) // 2 <= 2000
-    assert all(f"\n{each}" in text for each in ("TEXT_0: ", "More settings: ", "Who: ada", "When"))
+    assert all(
+        f"\n{start}" in text for start in ("TEXT_0: ", "More settings: ", "Who: ada", "When")
+    )
 
 
 @pytest.mark.parametrize(("count", "kept"), [(3, [1]), (1000, [])])
@@ -83,7 +85,7 @@ def test_body_that_is_too_large_loses_its_largest_values_and_says_so(settings, c
     body = message.as_json(20_000)
     data = json.loads(body)["data"]
     assert (len(body) <= 20_000, data["is_shortened"], data["user"]) == (True, True, "ada")
-    assert [each["new"] for each in data["changes"] if "new" in each] == kept
+    assert [change["new"] for change in data["changes"] if "new" in change] == kept
     assert data["changes"][1] == {"name": "TEXT_0", "group": "", "is_reset": True}
 
 
@@ -95,7 +97,7 @@ def test_message_about_a_request_links_to_it_if_the_address_is_known(hook, confi
     page = f"/admin/raft_config/storedvalue/requests/{raised.value.number}/"
     settings.ALLOWED_HOSTS = ["localhost", "10.0.0.7", "shop.example.com"]
     send()
-    (data,) = (each["data"] for each in hook.taken)
+    (data,) = (message["data"] for message in hook.taken)
     assert data["request"]["url"] == data["text"].split()[-1] == f"https://shop.example.com{page}"
 
     def url():

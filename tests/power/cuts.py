@@ -104,7 +104,7 @@ class Judge:
         self.verdict = Verdict()
         self._taken = 0
         diary = str(options.folder / "promises")
-        self._diary = next(each.inode for each in self.records if each.path == diary)
+        self._diary = next(record.inode for record in self.records if record.path == diary)
         run = Promises()
         for line in filter(None, map(self._line, self.records)):
             run.take(line)
@@ -129,7 +129,7 @@ class Judge:
 
     def _points(self) -> list[int]:
         """Half of them right after a promise, the others anywhere."""
-        said = [(at, self._line(each)) for at, each in enumerate(self.records)]
+        said = [(at, self._line(record)) for at, record in enumerate(self.records)]
         promises = [at for at, line in said if line and not line.startswith('{"event"')]
         half = self.options.cuts // 2
         points = self.dice.choices(promises, k=half)
@@ -149,7 +149,7 @@ class Judge:
         except (DatabaseError, AssertionError) as error:
             problems = [f"{type(error).__name__}: {error}"]
         where = f"cut {self.verdict.cuts} at {cut.now}, {cut.kind}, torn at {cut.torn_at}"
-        self.verdict.problems += [f"{where}: {each}" for each in problems]
+        self.verdict.problems += [f"{where}: {problem}" for problem in problems]
 
     def _write(self, files: Mapping[str, bytes]) -> None:
         """SQLite's index of its WAL was in memory only; a PostgreSQL that died has no pid."""
@@ -174,7 +174,7 @@ class Judge:
             if self.promises.rests_on >= 0:
                 yield "the node has no row"
             return
-        yield from (each.text for each in check(found) if each.level is Level.ERROR)
+        yield from (finding.text for finding in check(found) if finding.level is Level.ERROR)
         yield from self._broken(found.state)
         yield from self._not_in_the_log(found)
         yield from self._neither_before_nor_after(found)
@@ -190,7 +190,7 @@ class Judge:
 
     def _not_in_the_log(self, found: Examined) -> Iterator[str]:
         """In the same term, no entry that was acknowledged may be missing (Raft §5.3)."""
-        terms = {each.index: each.term for each in found.entries}
+        terms = {entry.index: entry.term for entry in found.entries}
         for promised_in, index, term in self.promises.stored:
             counts = promised_in == found.state.current_term and index > found.base[0]
             if counts and terms.get(index) != term:
@@ -218,12 +218,12 @@ class Judge:
         for name, number in self.promises.written.items():
             if name not in values or int(values[name].text) < number:
                 yield f"{name} = {number} was acknowledged, and is {values.get(name)}"
-        yield from (each.text for each in check(look()) if each.level is Level.ERROR)
+        yield from (finding.text for finding in check(look()) if finding.level is Level.ERROR)
 
 
 def _files(folder: str, names: list[str]) -> list[str]:
     """Copy folders, not what is in them."""
-    return [each for each in names if (Path(folder) / each).is_file()]
+    return [name for name in names if (Path(folder) / name).is_file()]
 
 
 def main(arguments: Iterable[str] | None = None) -> None:

@@ -31,7 +31,7 @@ class Desk:
             self._node.tick()
         posted = list(self._posted)
         self._posted.clear()
-        replies = [reply_to(each, consent(each.message)) for each in posted]
+        replies = [reply_to(envelope, consent(envelope.message)) for envelope in posted]
         if replies:
             self._node._step_replies(replies)
 

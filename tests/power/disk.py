@@ -275,21 +275,21 @@ class Disk:
         touched: set[str] = set()
         flushed = []
         # From the last one on: what became of a name before is over with what became of it later.
-        for each in reversed(self._pending):
-            is_flushed = each.at <= record.seen and each.is_flushed_with(folder, file)
-            if is_flushed or touched & each.names.keys():
-                touched |= each.names.keys()
-                flushed.append(each)
+        for operation in reversed(self._pending):
+            is_flushed = operation.at <= record.seen and operation.is_flushed_with(folder, file)
+            if is_flushed or touched & operation.names.keys():
+                touched |= operation.names.keys()
+                flushed.append(operation)
             else:
-                kept.append(each)
+                kept.append(operation)
         self._pending = kept[::-1]
-        for each in reversed(flushed):
-            each.apply(self._certain)
+        for operation in reversed(flushed):
+            operation.apply(self._certain)
 
     def after_cut(self, cut: Cut) -> Mapping[str, bytes]:
         """Every file that may be found afterwards, with what is in it."""
         names = dict(self._certain)
-        for each in self._pending:
-            if cut.keeps(each.at):
-                each.apply(names)
+        for operation in self._pending:
+            if cut.keeps(operation.at):
+                operation.apply(names)
         return {path: file.after_cut(cut) for path, file in names.items()}

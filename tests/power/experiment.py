@@ -115,4 +115,4 @@ def recording(folder: Path) -> Iterator[Recording]:
 
 
 def _sockets(folder: str, names: list[str]) -> list[str]:
-    return [each for each in names if each.startswith((".s.PGSQL", "postmaster.", "server.log"))]
+    return [name for name in names if name.startswith((".s.PGSQL", "postmaster.", "server.log"))]

@@ -38,12 +38,12 @@ def send_before_the_commit(node: Node) -> None:
 
     def perform_and_send(storage, event, **options):
         effects = perform(storage, event, **options)
-        for each in effects:
-            if isinstance(each, Send):
-                node.dispatcher.post(each.envelope, "")
-            elif isinstance(each, Reply) and isinstance(event, Receive):
-                node.storage.diary.replied(event.envelope.message, each.envelope)
-        return [each for each in effects if not isinstance(each, Send)]
+        for effect in effects:
+            if isinstance(effect, Send):
+                node.dispatcher.post(effect.envelope, "")
+            elif isinstance(effect, Reply) and isinstance(event, Receive):
+                node.storage.diary.replied(event.envelope.message, effect.envelope)
+        return [effect for effect in effects if not isinstance(effect, Send)]
 
     plant(database, "pipeline", mock.Mock(perform=perform_and_send))
 
@@ -74,8 +74,8 @@ def trust_every_flush(_node: Node) -> None:
 
 
 MUTANTS: Mapping[str, Callable[[Node], None]] = {
-    each.__name__: each
-    for each in (
+    mutant.__name__: mutant
+    for mutant in (
         relax_the_database,
         send_before_the_commit,
         forget_what_must_be_durable,

@@ -82,7 +82,7 @@ class Postgres:
     def running(self, *options: str, **environment: str) -> Iterator[None]:
         """Served, until it is stopped as by a crash."""
         self._own()
-        settings = [f"-c{each}" for each in (*SMALL, *options)]
+        settings = [f"-c{option}" for option in (*SMALL, *options)]
         command = [*as_owner(), BIN / "postgres", "-D", self.data, "-k", self.folder, *settings]
         with (self.folder / "server.log").open("ab") as log:
             server = subprocess.Popen(  # noqa: S603 - our own command

@@ -10,7 +10,7 @@ USE_TZ = True
 RAFT_CONFIG = {
     "NODE_ID": "a",
     "CLUSTER_ID": "power",
-    "PEERS": {each: f"http://{each}.test/raft" for each in "abc"},
+    "PEERS": {node_id: f"http://{node_id}.test/raft" for node_id in "abc"},
     "SECRETS": ["for the tests only, and long enough for that"],
     "VERSION_FILE": os.environ["POWER_VERSION_FILE"],
     # So that snapshots are taken, and the log is compacted, within a short run.

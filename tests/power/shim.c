@@ -196,9 +196,9 @@ ssize_t write(int fd, const void *data, size_t size) {
 }
 
 static void note_parts(int fd, const struct iovec *parts, int count, uint64_t offset, ssize_t left) {
-    for (int each = 0; inode_of(fd) && each < count && left > 0; each++) {
-        size_t part = (size_t)left < parts[each].iov_len ? (size_t)left : parts[each].iov_len;
-        note(WRITE, inode_of(fd), NULL, offset, parts[each].iov_base, part, 0);
+    for (int at = 0; inode_of(fd) && at < count && left > 0; at++) {
+        size_t part = (size_t)left < parts[at].iov_len ? (size_t)left : parts[at].iov_len;
+        note(WRITE, inode_of(fd), NULL, offset, parts[at].iov_base, part, 0);
         offset += part;
         left -= part;
     }

@@ -37,7 +37,7 @@ def test_what_was_flushed_is_there_and_of_the_rest_any_sector_may_be(tmp_path):
     journal = Journal(tmp_path, f=b"a" * 2 * SECTOR)
     journal.say("O", name="f")
     journal.say("W", data=b"b" * 2 * SECTOR)
-    a, b, c = (bytes([each]) * SECTOR for each in b"abc")
+    a, b, c = (bytes([byte]) * SECTOR for byte in b"abc")
     assert journal.found("f") == {a + a, a + b, b + a, b + b}
     journal.say("S")
     assert journal.found("f") == {b + b}

@@ -127,7 +127,7 @@ class Worker:
             self.diary.write(fault=[which, fault.calls])
         close_old_connections()  # as after each request
         self.node.dispatcher.forget()
-        wrong = [each.text for each in check(look()) if each.level is Level.ERROR]
+        wrong = [finding.text for finding in check(look()) if finding.level is Level.ERROR]
         assert not wrong, wrong
 
     def _try(self, act: Callable[[], None]) -> None:
@@ -207,8 +207,8 @@ class Worker:
         self.number += count
         first = self.number - count + 1
         return tuple(
-            Entry(index + each, term, put(self.dice.choice(NAMES), first + each))
-            for each in range(count)
+            Entry(index + offset, term, put(self.dice.choice(NAMES), first + offset))
+            for offset in range(count)
         )
 
     def follow(self) -> None:

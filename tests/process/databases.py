@@ -175,12 +175,12 @@ class Network:
             while data := source.recv(65536):
                 self.passes.wait()
                 target.sendall(data)
-        for each in (source, target):
-            _shut(each)
+        for end in (source, target):
+            _shut(end)
 
     def cut(self):
-        for each in [*self.lines]:
-            _shut(each)
+        for end in [*self.lines]:
+            _shut(end)
 
     def close(self):
         _shut(self._listening)

@@ -20,7 +20,7 @@ CANNOT_ASK, HAS_AGAIN = "cannot ask its database", "has the current settings aga
 
 
 def sales(container):
-    return {each["sale"] for each in container.probes()}
+    return {probe["sale"] for probe in container.probes()}
 
 
 def long_idle_time(site, container):
@@ -78,9 +78,9 @@ def silent_database(site, container):
 def require_last_values(container):
     """Return whether all reads know that these are no longer confirmed."""
     probes = container.probes()
-    assert {each["sale"] for each in probes} == {True}
+    assert {probe["sale"] for probe in probes} == {True}
     warned = container.said("log", CANNOT_ASK)
-    return all(each["age"] > PROMISED_SECONDS and each["pid"] in warned for each in probes)
+    return all(probe["age"] > PROMISED_SECONDS and probe["pid"] in warned for probe in probes)
 
 
 def still_failing(container):
@@ -155,8 +155,8 @@ def check_promises(site, kind, fault):
 
     time.sleep(PROMISED_SECONDS)
     probes = container.probes()
-    assert {each["sale"] for each in probes} == {False}, container.log()
-    assert not any(each["has_used_site_connection"] for each in probes)
+    assert {probe["sale"] for probe in probes} == {False}, container.log()
+    assert not any(probe["has_used_site_connection"] for probe in probes)
     if container.listens:
         processes = container.workers + container.others
         eventually(lambda: len(container.said("heard", "SALE=False")) == processes)
@@ -179,7 +179,7 @@ def is_heard_by_all(site, container):
 
 def cases(table):
     return pytest.mark.parametrize(
-        ("kind", "fault", "driver"), table, ids=lambda each: getattr(each, "__name__", each)
+        ("kind", "fault", "driver"), table, ids=lambda value: getattr(value, "__name__", value)
     )
 
 
@@ -194,4 +194,4 @@ def test_other_combination_keeps_the_promises(site, kind, fault):
 
 
 def test_shorter_table_has_each_process_and_each_fault():
-    assert ({each[0] for each in SOME}, {each[1] for each in SOME}) == ({*KINDS}, {*FAULTS})
+    assert ({case[0] for case in SOME}, {case[1] for case in SOME}) == ({*KINDS}, {*FAULTS})

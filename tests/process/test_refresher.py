@@ -40,8 +40,8 @@ def test_all_threads_wait_for_one_poll(database):
     threads = [start_thread("reader", lambda: found.append(config.LIMIT)) for _ in range(8)]
     eventually(lambda: database.used)
     database.answers.set()
-    for each in threads:
-        each.join()
+    for thread in threads:
+        thread.join()
     assert (found, len(database.used)) == ([30] * 8, 2)  # a poll and a load
 
 

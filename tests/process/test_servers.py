@@ -119,7 +119,7 @@ spans, looks = [], threading.Semaphore(0)
 
 class Kept(sentry_sdk.transport.Transport):
     def capture_envelope(self, envelope):
-        batches = [each.payload.json["items"] for each in envelope.items if each.type == "span"]
+        batches = [item.payload.json["items"] for item in envelope.items if item.type == "span"]
         spans.extend(span for batch in batches for span in batch)
 
 def count(alias, look=queries.poll_node):
@@ -137,7 +137,7 @@ while looks.acquire(blocking=False):
     pass
 assert all(looks.acquire(timeout=60) for _ in range(3)), "nothing looks"
 sentry_sdk.flush()
-assert not spans, [each["name"] for each in spans]
+assert not spans, [span["name"] for span in spans]
 """
 
 

@@ -16,7 +16,7 @@ class PatientOperator(Operator):
     """Ignores `driver-late`: each restart causes it for half a minute, and a busy machine too."""
 
     def wrong(self, node_id: str) -> list[dict[str, str]]:
-        return [each for each in super().wrong(node_id) if each["code"] != "driver-late"]
+        return [finding for finding in super().wrong(node_id) if finding["code"] != "driver-late"]
 
 
 def summary(nodes: Cluster, node_id: str) -> dict[str, str]:
@@ -29,8 +29,10 @@ def await_remedy(nodes: Cluster, node_id: str, code: str, words: str = "") -> st
     operator = Operator(nodes)
 
     def remedy() -> str | None:
-        found = [each["remedy"] for each in operator.wrong(node_id) if each["code"] == code]
-        return next((each for each in found if words in each), None)
+        found = [
+            finding["remedy"] for finding in operator.wrong(node_id) if finding["code"] == code
+        ]
+        return next((remedy for remedy in found if words in remedy), None)
 
     try:
         return wait_for(remedy, PATIENCE_SECONDS)
@@ -54,7 +56,7 @@ def await_health(nodes: Cluster, value: str) -> None:
     try:
         wait_for(operator.is_healthy, PATIENCE_SECONDS)
     except TimeoutError:
-        pytest.fail(str({each: operator.wrong(each) for each in nodes.agents}))
+        pytest.fail(str({node_id: operator.wrong(node_id) for node_id in nodes.agents}))
     wait_for(lambda: {agent.ask()["value"] for agent in nodes.agents.values()} == {value})
 
 

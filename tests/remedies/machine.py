@@ -60,10 +60,10 @@ def check_healthy(nodes: Cluster, value: str) -> None:
     try:
         wait_for(operator.is_healthy)
     except TimeoutError:
-        pytest.fail(str({each: operator.wrong(each) for each in nodes.agents}))
-    for each in nodes.agents:
-        wait_for(lambda each=each: page(nodes, each, "raft/health/ready").ok)
-        wait_for(lambda each=each: nodes.agents[each].ask()["value"] == value)
+        pytest.fail(str({node_id: operator.wrong(node_id) for node_id in nodes.agents}))
+    for node_id in nodes.agents:
+        wait_for(lambda node_id=node_id: page(nodes, node_id, "raft/health/ready").ok)
+        wait_for(lambda node_id=node_id: nodes.agents[node_id].ask()["value"] == value)
     check(nodes, operator, value)
 
 

@@ -31,7 +31,7 @@ def install(nodes: Cluster, node_id: str, **keys: object) -> None:
 
 def members(nodes: Cluster, node_id: str) -> dict[str, dict[str, object]]:
     found = json.loads(nodes.do(node_id, "raft_members", "list", "--json"))["members"]
-    return {each["node_id"]: each for each in found}
+    return {member["node_id"]: member for member in found}
 
 
 def join(nodes: Cluster, node_id: str, member_id: str) -> None:
@@ -43,7 +43,9 @@ def await_one_cluster(nodes: Cluster, value: str) -> None:
     """The running nodes have this value, are the voters, and all receive the next change."""
     await_value(nodes, value)
     last, voters = max(nodes.agents), dict.fromkeys(nodes.agents, True)
-    wait_for(lambda: {name: each["voter"] for name, each in members(nodes, last).items()} == voters)
-    for each in ("next", value):
-        change(nodes, last, each)
-        await_value(nodes, each)
+    wait_for(
+        lambda: {name: member["voter"] for name, member in members(nodes, last).items()} == voters
+    )
+    for new_value in ("next", value):
+        change(nodes, last, new_value)
+        await_value(nodes, new_value)

@@ -98,7 +98,7 @@ class Servers(Cluster):
 
     def _write_settings(self, node_id: str, source: str) -> None:
         own = self.proxies[node_id]
-        peers = {each: proxy.url for each, proxy in self.proxies.items()}
+        peers = {peer: proxy.url for peer, proxy in self.proxies.items()}
         (own.node.folder / "local_settings.py").write_text(
             f"import os\nos.environ['SSL_CERT_FILE'] = {str(own.certificate)!r}\n"
             f"RAFT_CONFIG |= {{'URL': '', 'PEERS': {peers!r}}}\n{source}"
@@ -130,8 +130,10 @@ def see(nodes: Cluster, node_id: str, code: str, *words: str) -> str:
 
     def look() -> str | None:
         found[:] = Operator(nodes).wrong(node_id)
-        texts = (f"{each['text']} {each['remedy']}" for each in found if each["code"] == code)
-        return next((text for text in texts if all(each in text for each in words)), None)
+        texts = (
+            f"{finding['text']} {finding['remedy']}" for finding in found if finding["code"] == code
+        )
+        return next((text for text in texts if all(word in text for word in words)), None)
 
     try:
         return wait_for(look)
@@ -142,9 +144,11 @@ def see(nodes: Cluster, node_id: str, code: str, *words: str) -> str:
 @contextmanager
 def logging(nodes: Cluster, node_ids: str, words: str) -> Iterator[None]:
     """After the block, wait for a new line with these words in the log of one of these nodes."""
-    before = {each: nodes.events(each).count(words) for each in node_ids}
+    before = {node_id: nodes.events(node_id).count(words) for node_id in node_ids}
     yield
-    wait_for(lambda: any(nodes.events(each).count(words) > before[each] for each in node_ids))
+    wait_for(
+        lambda: any(nodes.events(node_id).count(words) > before[node_id] for node_id in node_ids)
+    )
 
 
 def change(nodes: Cluster, node_id: str = "a", length: int = 0) -> str:
@@ -162,7 +166,7 @@ def await_health(nodes: Cluster, value: str) -> None:
 
     def faults(node_id: str) -> list[dict[str, str]]:
         # A driver is late after each restart, and on a busy machine.
-        return [each for each in operator.wrong(node_id) if each["code"] != "driver-late"]
+        return [finding for finding in operator.wrong(node_id) if finding["code"] != "driver-late"]
 
     for node_id in nodes.agents:
         try:
@@ -177,8 +181,8 @@ def led_by(nodes: Cluster, leader: str) -> Iterator[None]:
     """Let only this node lead."""
 
     def drain(*options: str) -> None:
-        for each in sorted(nodes.agents.keys() - {leader}):
-            type_until_done(nodes, each, "raft_drain", each, "--yes", *options)
+        for node_id in sorted(nodes.agents.keys() - {leader}):
+            type_until_done(nodes, node_id, "raft_drain", node_id, "--yes", *options)
 
     drain()
     wait_for(lambda: nodes.leader() == leader)

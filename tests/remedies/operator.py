@@ -37,7 +37,7 @@ class Operator:
             try:
                 found = wait_for(lambda node_id=node_id: self.is_healthy() or self.advice(node_id))
             except TimeoutError:
-                left = [str(self.wrong(each)) for each in self.nodes.agents]
+                left = [str(self.wrong(node_id)) for node_id in self.nodes.agents]
                 pytest.fail("No finding says what to do:\n" + "\n".join([*self.did, *left]))
             if found is True:
                 return
@@ -56,14 +56,18 @@ class Operator:
     def wrong(self, node_id: str) -> list[dict[str, str]]:
         found = self.nodes.agents[node_id].ask(doctor=True)["findings"]
         # W036: the demo does not add the nodes that have JOIN to the others' PEERS.
-        return [each for each in found if each["level"] != "ok" and "W036" not in each["code"]]
+        return [
+            finding
+            for finding in found
+            if finding["level"] != "ok" and "W036" not in finding["code"]
+        ]
 
     def advice(self, first: str) -> tuple[str, dict[str, str]] | None:
         """The worst finding that says what to type or where to look, if need be of another node."""
-        for node_id in sorted(self.nodes.agents, key=lambda each: each != first):
-            for each in self.wrong(node_id):
-                if COMMAND.search(each["remedy"]) or OTHER_NODE.search(each["remedy"]):
-                    return node_id, each
+        for node_id in sorted(self.nodes.agents, key=lambda node_id: node_id != first):
+            for finding in self.wrong(node_id):
+                if COMMAND.search(finding["remedy"]) or OTHER_NODE.search(finding["remedy"]):
+                    return node_id, finding
         return None
 
     def type(self, node_id: str, command: str) -> None:
@@ -80,7 +84,9 @@ def await_finding(nodes: Cluster, node_id: str, code: str) -> dict[str, str]:
     """The finding, once this node has it."""
     operator = Operator(nodes)
     return wait_for(
-        lambda: next((each for each in operator.wrong(node_id) if each["code"] == code), None)
+        lambda: next(
+            (finding for finding in operator.wrong(node_id) if finding["code"] == code), None
+        )
     )
 
 
@@ -102,13 +108,13 @@ def file_of(nodes: Cluster, node_id: str) -> Path:
 
 
 def stop(nodes: Cluster, *node_ids: str) -> None:
-    for each in node_ids:
-        nodes.forget(each)
+    for node_id in node_ids:
+        nodes.forget(node_id)
 
 
 def start(nodes: Cluster, *node_ids: str) -> None:
-    for each in node_ids:
-        nodes.come_back(each)
+    for node_id in node_ids:
+        nodes.come_back(node_id)
 
 
 def check(nodes: Cluster, operator: Operator, value: str) -> None:
@@ -128,4 +134,4 @@ def await_log(nodes: Cluster, node_id: str, text: str) -> None:
 
 
 def await_value(nodes: Cluster, value: str) -> None:
-    wait_for(lambda: {each.ask().get("value") for each in nodes.agents.values()} == {value})
+    wait_for(lambda: {agent.ask().get("value") for agent in nodes.agents.values()} == {value})

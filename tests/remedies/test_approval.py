@@ -28,12 +28,14 @@ def request(nodes: Cluster, value: int) -> str:
 
 @pytest.mark.follows("other-approvals", "The setting needs an", "The request cannot be approved")
 def test_request_is_filed_on_one_node_and_approved_on_another(nodes: Cluster) -> None:
-    for each in "ab":
-        nodes.do(each, "shell", "-c", USERS)
+    for node_id in "ab":
+        nodes.do(node_id, "shell", "-c", USERS)
     deploy(nodes, "a", declaring(FEE="5, approval=True"))
     await_finding(nodes, "a", "other-approvals")
     deploy(nodes, "bc", declaring(FEE="5, approval=True"))
-    wait_for(lambda: all(each["code"] != "other-approvals" for each in Operator(nodes).wrong("a")))
+    wait_for(
+        lambda: all(finding["code"] != "other-approvals" for finding in Operator(nodes).wrong("a"))
+    )
 
     assert "needs the approval of a second person" in refused(nodes, "set", "FEE=6")
     first = request(nodes, 6)

@@ -117,13 +117,21 @@ def test_ticks_behind_a_long_task_are_taken_by_the_worker_that_the_doctor_names(
 
 @pytest.mark.follows("no-beat")
 def test_one_beat_drives_the_nodes_whose_ids_it_is_given(nodes: Cluster) -> None:
-    for each in "ab":
-        nodes.kill(each, processes.RAFT)
-        run(nodes, each, "worker", f"celery -A PROJECT worker -Q raft.{each} -n {each}@%h -c 2")
+    for node_id in "ab":
+        nodes.kill(node_id, processes.RAFT)
+        run(
+            nodes,
+            node_id,
+            "worker",
+            f"celery -A PROJECT worker -Q raft.{node_id} -n {node_id}@%h -c 2",
+        )
     assert "Start celery beat" in await_finding(nodes, "a", "no-beat")["remedy"]
     run(nodes, "a", "beat", "celery -A PROJECT beat")
     wait_for(
-        lambda: "queue" in [each["code"] for each in nodes.agents["a"].ask(doctor=True)["findings"]]
+        lambda: (
+            "queue"
+            in [finding["code"] for finding in nodes.agents["a"].ask(doctor=True)["findings"]]
+        )
     )
     assert "`beat_schedule('a', 'b')`" in await_finding(nodes, "b", "no-beat")["remedy"]
     nodes.kill("a", "beat")

@@ -41,7 +41,7 @@ def await_page(nodes: Cluster, node_id: str, *sentences: str) -> str:
 
         def read() -> str | None:
             text = " ".join(html.unescape(strip_tags(browser.get(url, timeout=60).text)).split())
-            return text if all(each in text for each in sentences) else None
+            return text if all(sentence in text for sentence in sentences) else None
 
         return wait_for(read)
 
@@ -49,7 +49,7 @@ def await_page(nodes: Cluster, node_id: str, *sentences: str) -> str:
 @contextmanager
 def paused(nodes: Cluster, node_id: str) -> Iterator[None]:
     """As on a machine that is overloaded for a while."""
-    running = [each for each in nodes.children[node_id] if each.running]
+    running = [child for child in nodes.children[node_id] if child.running]
     try:
         for child in running:
             child.signal_group(signal.SIGSTOP)
@@ -131,8 +131,8 @@ def test_pauses_cause_no_election_with_a_longer_timeout(nodes: Cluster) -> None:
     wait_for(pause_elects)
     leader = nodes.wait_for_leader()
     await_page(nodes, leader, f"Node {leader} campaigned in term")
-    for each in "abc":
-        edit_settings(nodes, each, LONGER_TIMEOUTS)
-        nodes.deploy(each)
+    for node_id in "abc":
+        edit_settings(nodes, node_id, LONGER_TIMEOUTS)
+        nodes.deploy(node_id)
     await_health(nodes, "after a pause")
     assert not pause_elects()

@@ -76,8 +76,8 @@ def test_node_that_has_moved_catches_up_after_set_url(servers: Servers) -> None:
     see(servers, "b", "no-way-back", old, "raft_members set-url")
     value = change(servers)
     type_until_done(servers, "a", "raft_members", "set-url", "b", proxy.url, "--yes")
-    for each in "ac":
-        servers.configure(each)  # PEERS
+    for node_id in "ac":
+        servers.configure(node_id)  # PEERS
     await_health(servers, value)
 
 
@@ -96,7 +96,7 @@ def test_node_catches_up_once_its_packets_are_no_longer_dropped(servers: Servers
 @pytest.mark.follows("node-silent", "A firewall drops the packets")
 def test_overloaded_node_catches_up_once_it_has_time(servers: Servers) -> None:
     """The load is SIGSTOP: the web server gets no time at all."""
-    *_, web = (each for each in servers.children["c"] if each.kind == processes.WEB)
+    *_, web = (child for child in servers.children["c"] if child.kind == processes.WEB)
     web.signal_group(signal.SIGSTOP)
     see(servers, "a", "node-silent", "Node c", "does not answer in time")
     see(servers, "c", "own-url-fails", "does not answer in time")
@@ -158,8 +158,8 @@ def test_certificate_that_expires_within_two_weeks_is_reported_until_it_is_renew
     said = servers.manage("a", "raft_doctor").stdout
     assert "The certificate of node c expires soon" in said
     assert "The certificate of node b is valid until" in said
-    for each in (own, proxy):
-        each.certificate.write_text(common)
+    for server in (own, proxy):
+        server.certificate.write_text(common)
     proxy.reload()
     await_health(servers, change(servers))
 

@@ -113,17 +113,19 @@ def test_node_that_was_changed_by_hand_is_found_and_joins_again(nodes: Cluster, 
     execute(nodes, wrong, BY_HAND)
     change(nodes, sound, "new")
     await_finding(nodes, sound, "disagreement")
-    wait_for(lambda: any("has applied different changes" in nodes.events(each) for each in "abc"))
-    for each in (wrong, sound):
-        nodes.do(each, "raft_backup", "--local", "before.backup")
+    wait_for(
+        lambda: any("has applied different changes" in nodes.events(node_id) for node_id in "abc")
+    )
+    for node_id in (wrong, sound):
+        nodes.do(node_id, "raft_backup", "--local", "before.backup")
     assert "on this one `raft_recover --join`" in refusal(nodes, wrong, "raft_verify")
     said = nodes.manage(sound, "raft_verify").stdout
     assert "raft_recover" not in said
     nodes.do(sound, "raft_verify", "--local")
     join_again(nodes, wrong, sound)
     check_healthy(nodes, "new")
-    for each in (wrong, sound):
-        nodes.do(each, "raft_verify")
+    for node_id in (wrong, sound):
+        nodes.do(node_id, "raft_verify")
 
 
 @pytest.mark.follows("`raft_verify` found that")

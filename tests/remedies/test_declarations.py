@@ -106,7 +106,7 @@ def test_secret_is_read_with_the_same_keys_or_set_again(nodes: Cluster) -> None:
     assert "skipped, set it again" in change(nodes, "reencrypt")
     assert piped(nodes, "second", *words)[0] == 0
     await_stored(nodes, SHOP_NAME="old", CARD_KEY=stored(nodes)["CARD_KEY"])
-    wait_for(lambda: {read(nodes, "CARD_KEY", on=each) for each in "abc"} == {"second"})
+    wait_for(lambda: {read(nodes, "CARD_KEY", on=node_id) for node_id in "abc"} == {"second"})
 
 
 @pytest.mark.follows("A [secret]", "The file to import is not in a")

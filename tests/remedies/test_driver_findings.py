@@ -56,7 +56,7 @@ def spawn(nodes: Cluster, node_id: str, kind: str, *words: str) -> None:
 
 
 def codes(nodes: Cluster, node_id: str) -> set[str]:
-    return {each["code"] for each in Operator(nodes).wrong(node_id)}
+    return {finding["code"] for finding in Operator(nodes).wrong(node_id)}
 
 
 @pytest.mark.follows("schedule-needs-driver", "change-overdue", "Nothing keeps time")

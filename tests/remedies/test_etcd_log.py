@@ -43,13 +43,13 @@ def applied(nodes: Cluster, node_id: str) -> int:
 
 def copy_back(nodes: Cluster, etcd: Etcd) -> None:
     """The steps of "When etcd was restored or emptied"."""
-    first, *others = sorted(nodes.agents, key=lambda each: -applied(nodes, each))
+    first, *others = sorted(nodes.agents, key=lambda node_id: -applied(nodes, node_id))
     etcdctl(etcd, "del", "--prefix", f"{PREFIX}/")
     assert "etcd has lost the settings" in refusal(nodes, first, *TO_ETCD)
     nodes.do(first, *TO_ETCD, "--confirm", "bring back what this node has")
-    for each in others:
-        await_log(nodes, each, "are not those that this node follows")
-        nodes.do(each, *TO_ETCD)
+    for node_id in others:
+        await_log(nodes, node_id, "are not those that this node follows")
+        nodes.do(node_id, *TO_ETCD)
 
 
 def lose_data(etcd: Etcd) -> None:

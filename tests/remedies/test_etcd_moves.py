@@ -35,15 +35,15 @@ def test_move_to_etcd_is_completed_after_steps_in_the_wrong_order(tmp_path: Path
     with site(tmp_path, 3, "raft") as (nodes, _):
         nodes.do("a", *TO_ETCD)
         wait_for(lambda: "moving to another engine" in refusal(nodes, "b", *CHANGE))
-        for each in "ab":
-            codes = {found["code"] for found in Operator(nodes).wrong(each)}
+        for node_id in "ab":
+            codes = {found["code"] for found in Operator(nodes).wrong(node_id)}
             assert codes - {"raft_config.E029"} == {"move-unfinished"}
         assert "were already moved" in refusal(nodes, "b", "raft_config", "move", "--cancel")
         configure(nodes, "c", ENGINE="etcd")
         assert "Move it first" in refusal(nodes, "c", "raft_doctor")
         configure(nodes, "c", ENGINE="raft")
-        for each in "abc":
-            nodes.do(each, *TO_ETCD)
+        for node_id in "abc":
+            nodes.do(node_id, *TO_ETCD)
         configure(nodes, *"abc", ENGINE="etcd")
         check_repaired(nodes)
 
@@ -110,8 +110,8 @@ def test_node_on_raft_forgets_its_settings_to_follow_those_in_etcd(tmp_path: Pat
         nodes.name_in_peers(2)
         edit_settings(nodes, "b", "RAFT_CONFIG.update(ENGINE='raft', PEERS={})")
         start(nodes, "b")
-        for each in range(5):
-            assert "error" not in nodes.agents["b"].ask(set=f"its own {each}")
+        for number in range(5):
+            assert "error" not in nodes.agents["b"].ask(set=f"its own {number}")
         forget_own_settings(nodes, "b")
         check_repaired(nodes)
 

@@ -33,10 +33,12 @@ def test_nodes_continue_once_etcd_is_started(tmp_path: Path) -> None:
         etcd.kill()
         nodes.name_in_peers(2)
         start(nodes, "b")  # it has never reached etcd
-        for each in "ab":
-            assert "etcd does not answer" in refusal(nodes, each, *CHANGE)
-            await_log(nodes, each, "cannot read from etcd")
-            assert "etcd does not answer" in await_finding(nodes, each, "etcd-lag-unknown")["text"]
+        for node_id in "ab":
+            assert "etcd does not answer" in refusal(nodes, node_id, *CHANGE)
+            await_log(nodes, node_id, "cannot read from etcd")
+            assert (
+                "etcd does not answer" in await_finding(nodes, node_id, "etcd-lag-unknown")["text"]
+            )
         assert "`etcdctl endpoint health`" in await_finding(nodes, "a", "etcd-down")["remedy"]
         assert "is unhealthy" in etcdctl(etcd, "endpoint", "health", check=False)
         assert nodes.agents["a"].ask()["value"] == "old"
@@ -191,7 +193,7 @@ def test_distant_node_can_write_once_a_script_stops_writing_in_a_loop(tmp_path: 
 def test_new_node_needs_only_etcd(tmp_path: Path) -> None:
     with site(tmp_path) as (nodes, _):
         nodes.name_in_peers(2)
-        a, b = (each.raft_url for each in nodes.cluster.nodes)
+        a, b = (node.raft_url for node in nodes.cluster.nodes)
         assert "it only has to reach etcd" in refusal(nodes, "a", "raft_members", "add", "b", b)
         edit_settings(nodes, "b", "for key in ('PEERS', 'URL', 'SECRETS'): del RAFT_CONFIG[key]")
         assert "needs ETCD alone" in refusal(nodes, "b", "raft_recover", "--join", a)

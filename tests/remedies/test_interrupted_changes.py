@@ -133,7 +133,7 @@ def answers_lost(nodes: Cluster) -> Iterator[None]:
 
 
 def history(nodes: Cluster) -> list[str]:
-    return [each["new"] for each in json.loads(show(nodes, "history", "--json"))]
+    return [row["new"] for row in json.loads(show(nodes, "history", "--json"))]
 
 
 def repeat_with_its_id(nodes: Cluster, *words: str) -> str:

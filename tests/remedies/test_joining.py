@@ -30,7 +30,9 @@ pytestmark = REAL_NODES
 def start_web_server(nodes: Cluster, node_id: str) -> None:
     nodes.start_one(node_id, processes.WEB)
     agent = nodes.agents[node_id] = Agent(nodes.cluster, nodes.cluster.node(node_id))
-    wait_for(lambda: "own-url" in {each["code"] for each in agent.ask(doctor=True)["findings"]})
+    wait_for(
+        lambda: "own-url" in {finding["code"] for finding in agent.ask(doctor=True)["findings"]}
+    )
 
 
 def test_node_with_join_and_only_a_web_server_is_added_by_hand(alone: Cluster) -> None:
@@ -50,7 +52,10 @@ def test_node_without_join_cannot_be_added_by_hand_but_can_join(alone: Cluster) 
     start_web_server(alone, "b")
     said = refusal(alone, "a", "raft_members", "add", "b", url_of(alone, "b"), "--yes")
     assert "already has a log of its own" in said
-    assert ['"old"' in alone.do(each, "raft_config", "export") for each in "ab"] == [True, False]
+    assert ['"old"' in alone.do(node_id, "raft_config", "export") for node_id in "ab"] == [
+        True,
+        False,
+    ]
     join(alone, "b", "a")
     await_one_cluster(alone, "old")
 
@@ -79,7 +84,9 @@ def test_renamed_single_node_adds_another_once_it_has_its_first_id_again(alone: 
     alone.deploy("a")
     alone.grow_by(1)
     await_log(alone, "b", "Set RAFT_CONFIG['NODE_ID']")
-    wait_for(lambda: "own-url-fails" not in {each["code"] for each in Operator(alone).wrong("a")})
+    wait_for(
+        lambda: "own-url-fails" not in {finding["code"] for finding in Operator(alone).wrong("a")}
+    )
     configure(alone, "a", PEERS={}, NODE_ID="a")
     alone.deploy("a")
     await_one_cluster(alone, "old")

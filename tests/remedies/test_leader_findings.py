@@ -81,13 +81,15 @@ def test_changes_work_again_once_the_named_nodes_are_started(shared: Cluster) ->
 
 @pytest.mark.follows("no-leader", "drained")
 def test_drained_survivors_elect_a_leader_once_the_drain_ends(shared: Cluster) -> None:
-    for each in "bc":
-        wait_for(lambda each=each: shared.manage(each, "raft_drain", "--yes").returncode == 0)
+    for node_id in "bc":
+        wait_for(
+            lambda node_id=node_id: shared.manage(node_id, "raft_drain", "--yes").returncode == 0
+        )
     stop(shared, "a")
     await_remedy(shared, "b", "no-leader", "not all of them are drained")
     await_remedy(shared, "b", "drained", "`manage.py raft_drain c --off`")
-    for each in "cb":
-        shared.do("b", "raft_drain", each, "--off", "--yes")
+    for node_id in "cb":
+        shared.do("b", "raft_drain", node_id, "--off", "--yes")
         change(shared, "b", "led again")
     start(shared, "a")
     await_health(shared, "led again")

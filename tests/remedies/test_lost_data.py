@@ -34,8 +34,8 @@ connection_created.connect(found_at_once)
 
 def backup(nodes: Cluster, *node_ids: str) -> None:
     """Copy the databases aside."""
-    for each in node_ids:
-        database = file_of(nodes, each)
+    for node_id in node_ids:
+        database = file_of(nodes, node_id)
         copy = database.with_name("yesterday")
         with closing(sqlite3.connect(database)) as old, closing(sqlite3.connect(copy)) as new:
             old.backup(new)
@@ -43,8 +43,8 @@ def backup(nodes: Cluster, *node_ids: str) -> None:
 
 def restore(nodes: Cluster, *node_ids: str, whole_disk: bool = True) -> None:
     """With the whole disk, the file is lost by which a node itself recognises an older copy."""
-    for each in node_ids:
-        database = file_of(nodes, each)
+    for node_id in node_ids:
+        database = file_of(nodes, node_id)
         for path in database.parent.glob("db.sqlite3-*"):
             if whole_disk or not path.name.endswith("-saves"):
                 path.unlink()
@@ -56,8 +56,8 @@ def restore(nodes: Cluster, *node_ids: str, whole_disk: bool = True) -> None:
 @pytest.mark.parametrize("wiped", ["c", "bc"])
 def test_wiped_databases_lose_no_setting(nodes: Cluster, wiped: str, first: str) -> None:
     stop(nodes, *"abc")
-    for each in wiped:
-        nodes.wipe(each)
+    for node_id in wiped:
+        nodes.wipe(node_id)
     start(nodes, *"abc")
     if wiped == "c":
         await_remedy(nodes, first, "database-replaced", "raft_members remove c`. Then on node c")
@@ -132,16 +132,16 @@ def test_only_copy_survives_a_wiped_majority_that_has_elected_a_leader(nodes: Cl
         change(nodes, "a", f"change {number}")
     wait_for(nodes.are_level)
     stop(nodes, *"abc")
-    for each in "bc":
-        nodes.wipe(each)
-        edit_settings(nodes, each, FOUNDS_AT_ONCE)
+    for node_id in "bc":
+        nodes.wipe(node_id)
+        edit_settings(nodes, node_id, FOUNDS_AT_ONCE)
     start(nodes, *"bc")
     wait_for(nodes.leader, 120)
     start(nodes, "a")
     await_remedy(nodes, "b", "unknown-changes", "Run `raft_doctor` on it")
     run_commands(nodes, await_remedy(nodes, "a", "no-quorum", "have lost their databases"))
-    for each in "bc":
-        run_commands(nodes, await_remedy(nodes, each, "other-cluster", "It backs up what"))
+    for node_id in "bc":
+        run_commands(nodes, await_remedy(nodes, node_id, "other-cluster", "It backs up what"))
     await_health(nodes, "change 9")
 
 
@@ -152,15 +152,15 @@ def test_backup_brings_the_settings_back_if_no_node_has_them(
     file = str(tmp_path / "settings.backup")
     nodes.do("a", "raft_backup", file)
     stop(nodes, *"abc")
-    for each in "abc":
-        nodes.wipe(each)
+    for node_id in "abc":
+        nodes.wipe(node_id)
     start(nodes, "a")
     await_remedy(nodes, "a", "waits-for-peers", "restore a backup with `raft_restore`")
     said = nodes.do("a", "raft_restore", file, "--yes")
     (command,) = re.findall(r"On each other node: (.+)", said)
-    for each in "bc":
-        run_commands(nodes, f"On node {each}: `{command}`")
-        start(nodes, each)
+    for node_id in "bc":
+        run_commands(nodes, f"On node {node_id}: `{command}`")
+        start(nodes, node_id)
     await_health(nodes, "old")
 
 

@@ -125,8 +125,8 @@ def test_warning_about_secrets_ends_when_all_have_the_same_list(shared: Cluster)
     shared.give_secrets("c", *both)
     see(shared, "a", "other-secrets", "node c")
     value = change(shared, "c")
-    for each in "ab":
-        shared.give_secrets(each, *both)
+    for node_id in "ab":
+        shared.give_secrets(node_id, *both)
     await_health(shared, value)
 
 
@@ -135,18 +135,20 @@ def test_warning_about_secrets_ends_when_all_have_the_same_list(shared: Cluster)
 def test_node_whose_term_is_far_from_the_leaders_joins_again(shared: Cluster, ahead: str) -> None:
     """The terms are raised within the nodes' own processes: no false message is sent."""
     with logging(shared, "abc", "have terms that no election explains"):
-        for each in "abc":
-            shared.kill(each)
-        for each in ahead:
-            sender = "a" if each == "c" else "c"
+        for node_id in "abc":
+            shared.kill(node_id)
+        for node_id in ahead:
+            sender = "a" if node_id == "c" else "c"
             call = "tests.remedies.mishaps.raise_term"
-            assert "error" not in shared.agents[each].ask(call=call, arguments={"sender": sender})
-        for each in "abc":
-            shared.start(each)
+            assert "error" not in shared.agents[node_id].ask(
+                call=call, arguments={"sender": sender}
+            )
+        for node_id in "abc":
+            shared.start(node_id)
     value = change(shared)
 
-    for each in "abc":
-        shared.give_secrets(each, f"{NEW_SECRET} {ahead}")
+    for node_id in "abc":
+        shared.give_secrets(node_id, f"{NEW_SECRET} {ahead}")
     assert value in shared.do("a", "raft_config", "history")
     see(shared, "a", "node-not-heard", "Node c")  # the new secret alone does not bring it back
     type_until_done(shared, "a", "raft_members", "remove", "c", "--yes")
@@ -174,8 +176,8 @@ def test_clock_can_be_corrected_while_the_node_runs(shared: Cluster) -> None:
         (-3600, "node-refuses", "Synchronise both with NTP"),
     ]:
         set_clock(seconds)
-        for each in "ac":
-            see(shared, each, code, words)
+        for node_id in "ac":
+            see(shared, node_id, code, words)
         value = change(shared)
         set_clock(0)
         await_health(shared, value)

@@ -54,7 +54,7 @@ def test_nothing_is_lost_with_a_receiver_that_is_down_and_a_leader_that_dies(nod
     hook.status = 503
     change(nodes, "a", "waits")
     leader = nodes.wait_for_leader()
-    other = next(each for each in "abc" if each != leader)
+    other = next(node_id for node_id in "abc" if node_id != leader)
     assert "HTTP 503" in await_finding(nodes, other, "notify-fails")["text"]
     stop(nodes, leader)
     change(nodes, other, "after")
@@ -105,7 +105,7 @@ def test_copy_is_silent_and_a_moved_database_sends(alone, hook, tmp_path):
     alone.do("a", "raft_config", "notify", "hook", "--unmute")
     await_sent(alone, "a")
     assert hook.values == ["first", "moved", "with a new key"]
-    assert not any("notify" in each["code"] for each in Operator(alone).wrong("a"))
+    assert not any("notify" in finding["code"] for finding in Operator(alone).wrong("a"))
 
 
 @pytest.mark.follows("notify-wrong", "notify-gone", "An entry of [`NOTIFY`]")

@@ -56,15 +56,15 @@ def test_large_change_arrives_once_the_proxy_accepts_it(servers: Servers) -> Non
         with logging(servers, "a", "status 413"):
             value = change(servers, length=20_000)
         assert servers.agents["c"].ask()["value"] != value
-        for each in "abc":
-            see(servers, each, "node-stuck", "Node c", "the log of node a")
+        for node_id in "abc":
+            see(servers, node_id, "node-stuck", "Node c", "the log of node a")
         proxy.reload()
     await_health(servers, value)
 
 
 @pytest.mark.follows("A URL leads to the wrong node")
 def test_node_catches_up_once_its_url_leads_to_it(servers: Servers) -> None:
-    b, c = (servers.cluster.node(each).port for each in "bc")
+    b, c = (servers.cluster.node(node_id).port for node_id in "bc")
     servers.proxies["c"].reload((f":{c};", f":{b};"))
     see(servers, "a", "node-refuses", "Node 'b' answered at the URL of node 'c'")
     correct_the_proxy(servers)

@@ -74,8 +74,8 @@ def test_change_above_a_limit_is_accepted_when_it_is_smaller(shared: Cluster) ->
 def test_values_are_accepted_as_the_table_of_types_writes_them(shared: Cluster) -> None:
     before = stored(shared)
     message = refused(shared, "set", "SALE=maybe", "ACCENT_COLOUR=green", "GOODS_SHOWN=1'500")
-    for each in ("Enter true or false.", "Enter a colour like", "Enter a whole number."):
-        assert each in message
+    for sentence in ("Enter true or false.", "Enter a colour like", "Enter a whole number."):
+        assert sentence in message
     assert stored(shared) == before
     change(shared, "set", "SALE=yes", "ACCENT_COLOUR=#1f6f50", "GOODS_SHOWN=1500")
     await_stored(shared, SALE=True, ACCENT_COLOUR="#1f6f50", GOODS_SHOWN=1500)

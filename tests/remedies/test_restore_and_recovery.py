@@ -84,7 +84,7 @@ def test_either_cluster_can_be_kept_after_a_restore(
 def test_backup_is_restored_when_copied_again_and_an_export_is_imported(
     alone: Cluster, tmp_path: Path
 ) -> None:
-    backup, copy, export = (tmp_path / each for each in ("backup", "copy", "export.json"))
+    backup, copy, export = (tmp_path / name for name in ("backup", "copy", "export.json"))
     alone.do("a", "raft_backup", str(backup))
     change(alone, "a", "new")
     alone.do("a", "raft_config", "export", "--output", str(export))

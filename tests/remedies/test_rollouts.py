@@ -29,10 +29,10 @@ def status(nodes: Cluster, node_id: str) -> dict:
 def failures(nodes: Cluster, node_id: str, article: int, visitors: int = 50) -> int:
     page = f"{nodes.cluster.node(node_id).site_url}goods/{article}/"
     answers = (
-        requests.get(page, cookies={VISITOR_COOKIE: str(each)}, timeout=30)
-        for each in range(visitors)
+        requests.get(page, cookies={VISITOR_COOKIE: str(visitor)}, timeout=30)
+        for visitor in range(visitors)
     )
-    return sum(each.status_code != HTTPStatus.OK for each in answers)
+    return sum(answer.status_code != HTTPStatus.OK for answer in answers)
 
 
 @pytest.mark.follows("rollout-waits", "rollout-not-taken-back")
@@ -53,7 +53,7 @@ def test_rollout_waits_for_a_lost_node_and_is_taken_back_once_there_is_a_majorit
     wait_for(lambda: status(nodes, "c")["state"] == "taken back")
     assert failures(nodes, "b", EGGS) == 0
     changes = json.loads(nodes.do("c", "raft_config", "history", "PRICE_PER_KILO", "--json"))
-    assert [each["origin"] for each in changes] == ["guard", "cli", "rollout", "cli"]
+    assert [change["origin"] for change in changes] == ["guard", "cli", "rollout", "cli"]
 
 
 @pytest.mark.follows("A [roll-out](rollouts.md) cannot be started")

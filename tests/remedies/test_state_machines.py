@@ -22,17 +22,17 @@ GIFTS = 'RAFT_CONFIG["STATE_MACHINES"] = {"stock": "tests.remedies.faulty_stock.
 
 
 def await_stock(nodes: Cluster, left: int) -> None:
-    wait_for(lambda: all(stock(nodes, each) == {BREAD: left} for each in "abc"))
+    wait_for(lambda: all(stock(nodes, node_id) == {BREAD: left} for node_id in "abc"))
 
 
 @pytest.mark.follows("With `halted`")
 def test_command_that_stops_every_node_is_skipped(nodes: Cluster) -> None:
-    for each in "abc":
-        deploy(nodes, each, GIFTS)
+    for node_id in "abc":
+        deploy(nodes, node_id, GIFTS)
     sell(nodes, "a")
     wait_for(lambda: nodes.agents["a"].ask(**sale("Gift")).get("error"))
     (index,) = wait_for(lambda: re.findall(r"raft_skip (\d+)", summary(nodes, "b")["remedy"]))
-    wait_for(lambda: all("This node does not lead" in nodes.events(each) for each in "abc"))
+    wait_for(lambda: all("This node does not lead" in nodes.events(node_id) for node_id in "abc"))
     nodes.do("b", "raft_skip", index, "--yes", "--comment", "No gift wrap yet.")
     change(nodes, "c", "new")
     sell(nodes, "c")
@@ -57,11 +57,11 @@ def test_node_whose_stock_was_edited_is_named_and_joins_again(nodes: Cluster) ->
 def test_nodes_with_three_stocks_are_restored_from_the_right_one(nodes: Cluster) -> None:
     sell(nodes, "a")
     await_stock(nodes, AT_FIRST - 1)
-    for left, each in enumerate("abc"):
-        execute(nodes, each, f'UPDATE demo_site_stockitem SET "left" = {left}')  # noqa: S608
+    for left, node_id in enumerate("abc"):
+        execute(nodes, node_id, f'UPDATE demo_site_stockitem SET "left" = {left}')  # noqa: S608
     assert "raft_backup --local" in refusal(nodes, "a", "raft_verify")
     nodes.do("b", "raft_backup", "--local", "right.backup")
     nodes.do("b", "raft_restore", "right.backup", "--replace", "--confirm", "replace b")
-    for each in "ac":
-        join(nodes, each, "b")
+    for node_id in "ac":
+        join(nodes, node_id, "b")
     await_stock(nodes, 1)

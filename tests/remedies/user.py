@@ -48,7 +48,9 @@ def stored(nodes: Cluster, node_id: str = "a") -> dict[str, Any]:
 
 
 def await_stored(nodes: Cluster, **values: object) -> None:
-    wait_for(lambda: all(values.items() <= stored(nodes, each).items() for each in nodes.agents))
+    wait_for(
+        lambda: all(values.items() <= stored(nodes, node_id).items() for node_id in nodes.agents)
+    )
 
 
 def value_of(name: str) -> object:
@@ -64,10 +66,10 @@ def read(nodes: Cluster, name: str, on: str = "a") -> object:
 
 
 def deploy(nodes: Cluster, node_ids: str, source: str) -> None:
-    for each in node_ids:
-        edit_settings(nodes, each, source)
-        nodes.deploy(each)
-        nodes.agents[each].ask()  # it has read the settings, so they may be edited again
+    for node_id in node_ids:
+        edit_settings(nodes, node_id, source)
+        nodes.deploy(node_id)
+        nodes.agents[node_id].ask()  # it has read the settings, so they may be edited again
 
 
 def _start(

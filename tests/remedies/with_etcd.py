@@ -58,8 +58,8 @@ def etcdctl(etcd: Etcd, *words: str, check: bool = True) -> str:
 def configure(nodes: Cluster, *node_ids: str, **keys: object) -> None:
     """Restart these nodes with these keys in RAFT_CONFIG, instead of earlier edits."""
     stop(nodes, *node_ids)
-    for each in node_ids:
-        edit_settings(nodes, each, f"RAFT_CONFIG.update({keys!r})")
+    for node_id in node_ids:
+        edit_settings(nodes, node_id, f"RAFT_CONFIG.update({keys!r})")
     start(nodes, *node_ids)
 
 
@@ -83,7 +83,7 @@ def change(nodes: Cluster, value: str) -> None:
 def is_healthy(nodes: Cluster) -> bool:
     """On a busy machine, drivers are late without any fault."""
     found = map(Operator(nodes).wrong, nodes.agents)
-    return all(each["code"] == "driver-late" for wrong in found for each in wrong)
+    return all(finding["code"] == "driver-late" for wrong in found for finding in wrong)
 
 
 def check_repaired(nodes: Cluster, value: str = "old") -> None:

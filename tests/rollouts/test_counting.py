@@ -162,7 +162,7 @@ def test_requests_of_a_killed_process_stop_the_step_and_then_take_it_back(superv
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(counting.Visit, "answer", lambda *_: None)
         reads = visit("CART", range(150))
-    running = [each for each in counting.running if each.draws[0].is_new]
+    running = [counted for counted in counting.running if counted.draws[0].is_new]
     assert len(running) == reads.count(True)
     counting.running.intersection_update(running)
     clock.now += 2
@@ -246,7 +246,7 @@ def test_step_stays_held_until_a_person_moves_it_on():
     ],
 )
 def test_each_visitor_is_counted_with_a_chance_of_their_own(steps, chances):
-    rollouts.start("CART", True, [(each, "1h") for each in steps])
+    rollouts.start("CART", True, [(condition, "1h") for condition in steps])
     rollouts.next_step("CART")
     found = set()
     for plan in ("pro", "free"):
@@ -255,5 +255,7 @@ def test_each_visitor_is_counted_with_a_chance_of_their_own(steps, chances):
             request.COOKIES["plan"] = plan
             counting.ended.clear()
             answer(HttpResponse, request)
-            found |= {(plan, draw.chance) for each, *_ in counting.ended for draw in each.draws}
+            found |= {
+                (plan, draw.chance) for counted, *_ in counting.ended for draw in counted.draws
+            }
     assert found == chances.items()

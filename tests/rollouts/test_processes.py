@@ -56,8 +56,10 @@ class Site:
             url = f"http://127.0.0.1:{server.getsockname()[1]}"
 
             def visit(status, visitors):
-                for each in range(visitors):
-                    requests.get(f"{url}/{status}", cookies={VISITOR_COOKIE: str(each)}, timeout=60)
+                for visitor in range(visitors):
+                    requests.get(
+                        f"{url}/{status}", cookies={VISITOR_COOKIE: str(visitor)}, timeout=60
+                    )
 
             command = [sys.executable, "-m", "gunicorn", "guard_site:application()", *options]
             command += ["--bind", f"fd://{server.fileno()}", "--no-control-socket"]
@@ -97,7 +99,7 @@ def test_process_of_the_release_before_passes_no_step_but_still_takes_back(site,
         visit_old(200, 1)
         wait_for(lambda: NEWER_RELEASE in found().get("missing", ()))
         visit_old(404, 40)
-        wait_for(lambda: sum(found()["total"][each]["requests"] for each in ("new", "old")) == 41)
+        wait_for(lambda: sum(found()["total"][side]["requests"] for side in ("new", "old")) == 41)
         looks = len(found()["points"])
         wait_for(lambda: len(found()["points"]) > looks)
         assert site.rollout()["state"] == "running"

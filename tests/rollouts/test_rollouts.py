@@ -66,7 +66,9 @@ def supervisor():
 
 
 def comments(name="CHECKOUT"):
-    return [(each.note.origin, each.note.comment) for each in reversed(records.recent(name, 50))]
+    return [
+        (record.note.origin, record.note.comment) for record in reversed(records.recent(name, 50))
+    ]
 
 
 def conditions(name="CHECKOUT"):
@@ -164,7 +166,7 @@ def test_counting_makes_no_query_no_entry_and_no_history(supervisor, monkeypatch
     before = LogEntry.objects.count(), Change.objects.count()
     with CaptureQueriesContext(connection) as queries:
         visit("CHECKOUT", range(20))
-    assert [each for each in queries if "last_applied" not in each["sql"]] == []
+    assert [query for query in queries if "last_applied" not in query["sql"]] == []
     for _ in range(12):
         supervisor.look()
     assert (LogEntry.objects.count(), Change.objects.count()) == before
@@ -360,7 +362,10 @@ def test_step_that_waits_is_logged_once(supervisor, caplog):
     with time_machine.travel(time.time() + 3 * HOUR):
         for _ in range(3):
             supervisor.look()
-    assert len([each for each in caplog.messages if "The roll-out of LIMIT waits" in each]) == 1
+    assert (
+        len([message for message in caplog.messages if "The roll-out of LIMIT waits" in message])
+        == 1
+    )
 
 
 def test_export_has_the_conditions_but_not_the_rollout_and_importing_it_changes_nothing():
@@ -384,7 +389,7 @@ def test_export_has_the_conditions_but_not_the_rollout_and_importing_it_changes_
 )
 def test_steps_add_to_the_conditions_that_are_there(before, steps, expected):
     config.CHECKOUT = Conditional(False, before)
-    rollouts.start("CHECKOUT", True, [(each, "1h") for each in steps])
+    rollouts.start("CHECKOUT", True, [(condition, "1h") for condition in steps])
     for _step in steps[1:]:
         rollouts.next_step("CHECKOUT")
     assert [text for text, _value in conditions()] == expected
@@ -420,17 +425,19 @@ def test_mistake_is_refused_at_the_start(name, value, steps, problem):
 def test_a_number_in_a_program_is_the_seconds_of_a_step():
     rollouts.start("LIMIT", 50, [("staff", 3600), ("10 %", "60"), ("50 %", "24:00:00")])
     steps = rollouts.status("LIMIT").rollout.steps
-    assert [each.duration for each in steps] == ["1h", "1m", "1d"]
+    assert [step.duration for step in steps] == ["1h", "1m", "1d"]
 
 
 def test_visitor_in_two_shares_keeps_the_value_when_a_larger_one_follows():
-    rollouts.start("CHECKOUT", True, [(each, "1h") for each in ("staff and 40 %", "30 %", "40 %")])
+    rollouts.start(
+        "CHECKOUT", True, [(condition, "1h") for condition in ("staff and 40 %", "30 %", "40 %")]
+    )
     staff = [config.context(user=User(username=f"u{n}", is_staff=True)) for n in range(60)]
     rollouts.next_step("CHECKOUT")
-    having = [each for each in staff if each.CHECKOUT]
+    having = [context for context in staff if context.CHECKOUT]
     rollouts.next_step("CHECKOUT")
     assert len(having) > 30
-    assert all(each.CHECKOUT for each in having)
+    assert all(context.CHECKOUT for context in having)
 
 
 def test_second_rollout_is_refused_until_the_first_has_ended():

@@ -14,7 +14,7 @@ from raft_config.schema.conditions.conditional import parse_condition
 
 def unwatched(steps, before=(), **options):
     text = json.dumps({"type": "int", "value": 0, "if": [*before, [steps[0], 1]]})
-    rollout = Rollout("id", "", None, tuple(Step(each, 60) for each in steps), **options)
+    rollout = Rollout("id", "", None, tuple(Step(condition, 60) for condition in steps), **options)
     return unwatched_steps(rollout, text)
 
 
@@ -29,7 +29,7 @@ def unwatched(steps, before=(), **options):
     ],
 )
 def test_steps_without_two_groups_are_named(before, steps, numbers):
-    found = [each.partition(". ")[0] for each in unwatched(steps, before)]
+    found = [warning.partition(". ")[0] for warning in unwatched(steps, before)]
     assert found == [f"Nothing watches the visitors of step {n} ({steps[n - 1]})" for n in numbers]
 
 
@@ -40,5 +40,7 @@ def test_rollout_without_a_guard_says_so_once():
 
 @pytest.mark.parametrize(("language", "chance"), [("de", 0.5), ("en", 0.25)])
 def test_earlier_share_changes_the_chance_only_of_those_for_whom_it_is_meant(language, chance):
-    earlier = [parse_condition(each) for each in ("language is de and 50 %", "20 % of tenant")]
+    earlier = [
+        parse_condition(condition) for condition in ("language is de and 50 %", "20 % of tenant")
+    ]
     assert chance_of(Visitor(language=language), parse_condition("25 %"), earlier) == chance

@@ -156,7 +156,7 @@ def test_visitors_with_a_higher_chance_do_not_make_the_new_value_look_like_them(
 @pytest.mark.parametrize("chance", [0.01, 0.5])
 def test_visitors_are_estimated_from_their_buckets(chance):
     draws = (Draw(("id", 0), str(n), n < 10_000 * chance, chance) for n in range(10_000))
-    found = rates.sizes(tallies_of((each, Counts()) for each in draws)["id", 0])
+    found = rates.sizes(tallies_of((draw, Counts()) for draw in draws)["id", 0])
     assert found.new == pytest.approx(10_000 * chance, rel=0.4)
     assert found.new + found.old == pytest.approx(10_000, rel=0.15)
     assert found.evidence < guard.DOUBT
@@ -165,7 +165,13 @@ def test_visitors_are_estimated_from_their_buckets(chance):
 def test_figures_show_all_that_was_measured_and_which_one_decides():
     tally = Tally(new=new(50, microseconds=900_000), old=old(50, microseconds=4_500))
     found = guard.figures(tally, guard.judge(tally, ROLLOUT))
-    assert [each.key for each in found] == ["visitors", "failed", "refused", "redirected", "time"]
-    assert [each for each in found if each.decides] == [
+    assert [figure.key for figure in found] == [
+        "visitors",
+        "failed",
+        "refused",
+        "redirected",
+        "time",
+    ]
+    assert [figure for figure in found if figure.decides] == [
         ("time", "Time for an answer", "900 ms", "4.5 ms", True)
     ]

@@ -22,8 +22,10 @@ Plan = Enum("Plan", {"PRO": "pro", "SEATS": 5, "NONE": 0})
 def values(when, salt="X", count=3000, **known):
     """What each of many visitors gets."""
     conditional = Conditional(None, when)
-    visitors = (SimpleNamespace(visitor_id=str(each), attribute=known.get) for each in range(count))
-    return [conditional.case_for(each, salt)[1] for each in visitors]
+    visitors = (
+        SimpleNamespace(visitor_id=str(number), attribute=known.get) for number in range(count)
+    )
+    return [conditional.case_for(visitor, salt)[1] for visitor in visitors]
 
 
 @pytest.mark.parametrize(
@@ -111,7 +113,10 @@ def test_any_text_can_be_an_operand(operator, operands):
 @pytest.mark.parametrize(
     ("texts", "problem"),
     [
-        *(([each], "cannot be read") for each in ("", "staff and", "country is", "country = CH")),
+        *(
+            ([condition], "cannot be read")
+            for condition in ("", "staff and", "country is", "country = CH")
+        ),
         ([r'user is "corp\ada"'], "cannot be read"),
         (["not name starts with A"], "cannot be read"),
         (["plan is pro or team"], "two conditions"),

@@ -59,7 +59,7 @@ class Numbers(forms.CharField):
 
     def clean(self, value):
         found = json.loads(value) if isinstance(value, str) else value
-        return [self.base_field.clean(each) for each in found]
+        return [self.base_field.clean(part) for part in found]
 
 
 class Handle(forms.URLField):
@@ -79,7 +79,7 @@ class Plan(forms.ChoiceField):
 
 
 def only_codes(value):
-    if not all(len(each) == 3 and each.isupper() for each in value.split(",")):
+    if not all(len(code) == 3 and code.isupper() for code in value.split(",")):
         raise ValidationError("Enter codes of three letters.")
 
 
@@ -313,7 +313,7 @@ def test_default_is_taken_even_if_its_form_field_would_refuse_it():
         },
     }
     with override_settings(RAFT_CONFIG=declarations):
-        assert [each.default for each in declared().values()] == ["None", 0]
+        assert [setting.default for setting in declared().values()] == ["None", 0]
         with pytest.raises(ValidationError):
             declared()["MODEL"].parse("None")
 

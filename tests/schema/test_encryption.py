@@ -81,8 +81,8 @@ def test_without_keys_a_secret_is_neither_written_nor_read():
 def test_missing_cryptography_is_reported_with_the_package_to_install(monkeypatch):
     text = PASSWORD.encode("hunter2")
     monkeypatch.setattr(encryption, "find_spec", lambda _: None)
-    for each in [name for name in sys.modules if name.startswith("cryptography")]:
-        monkeypatch.setitem(sys.modules, each, None)
+    for module in [name for name in sys.modules if name.startswith("cryptography")]:
+        monkeypatch.setitem(sys.modules, module, None)
     for use in (lambda: PASSWORD.encode("x"), lambda: PASSWORD.decode(text)):
         with pytest.raises(SchemaError, match=r"pip install 'raft_config\[secrets\]'"):
             use()

@@ -300,7 +300,7 @@ def test_text_has_the_same_meaning_at_every_door(site, setting, text, expected):
         found["default"] = as_default(setting, text)
     if text in IN_ADMIN:
         assert agrees(found.pop("through_admin"), IN_ADMIN[text])
-    assert {door: each for door, each in found.items() if not agrees(each, expected)} == {}
+    assert {door: result for door, result in found.items() if not agrees(result, expected)} == {}
 
 
 @pytest.mark.parametrize(
@@ -314,7 +314,9 @@ def test_text_has_the_same_meaning_at_every_door(site, setting, text, expected):
 def test_duration_with_two_meanings_is_refused_unless_it_is_deployed(site, text, advice, earlier):
     site(DURATION)
     found = {door.__name__: result(door, text) for door in doors_for(DURATION, text)}
-    assert {door: each for door, each in found.items() if not agrees(each, Refused(advice))} == {}
+    assert {
+        door: result for door, result in found.items() if not agrees(result, Refused(advice))
+    } == {}
     assert in_environment(text) == as_default(DURATION, text) == earlier
 
 
@@ -327,7 +329,7 @@ def test_json_value_is_read_as_its_author_meant_it(site, setting, value, expecte
 
 ONCE_EACH = {(id(setting), repr(value)): (setting, value) for setting, _text, value in EXAMPLES}
 VALUES = [
-    *(each for each in ONCE_EACH.values() if not isinstance(each[1], Refused)),
+    *(case for case in ONCE_EACH.values() if not isinstance(case[1], Refused)),
     (MAYBE, None),
     (INT_OR_NONE, None),
     (FLOAT, 48.137),
@@ -364,6 +366,6 @@ def test_a_form_that_is_saved_untouched_stores_nothing(site, setting, value):
     index = len(history.changes())
     client = signed_in()
     sent = read_form(client.get(page).content.decode())
-    client.post(page, {name: re.sub("\r?\n", "\r\n", each) for name, each in sent.items()})
+    client.post(page, {name: re.sub("\r?\n", "\r\n", text) for name, text in sent.items()})
     assert len(history.changes()) == index
     assert value == config.VALUE

@@ -172,7 +172,7 @@ def test_a_value_is_checked_by_the_choices_of_now(as_field):
     known = ["a"]
 
     def choices():
-        return [(each, each.upper()) for each in known]
+        return [(name, name.upper()) for name in known]
 
     if as_field:  # whose choices are fixed as it is made
         setting = Setting("a", type=lambda: forms.ChoiceField(choices=choices()))

@@ -143,7 +143,7 @@ def test_a_former_name_must_not_be_declared_any_more(former):
 
 def test_listeners_are_callables_or_dotted_paths_to_them():
     with declare(A=Setting(5, on_change=(print, "os.path.join"))):
-        assert [each.__name__ for each in listeners("A")] == ["print", "join"]
+        assert [listener.__name__ for listener in listeners("A")] == ["print", "join"]
 
 
 @pytest.mark.parametrize("path", ["no.such.module", "os.path.no_such", "os.sep", "print"])

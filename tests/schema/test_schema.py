@@ -117,7 +117,9 @@ def test_default_decides_the_type_and_the_stored_text_names_it(default, kind, te
 )
 def test_every_value_of_a_type_comes_back_the_same(kind, values):
     choices = A_OR_B if kind == "choices" else ()
-    both = [Setting(None, type=kind, secret=each, choices=choices) for each in (False, True)]
+    both = [
+        Setting(None, type=kind, secret=is_secret, choices=choices) for is_secret in (False, True)
+    ]
 
     @given(values)
     def check(value):

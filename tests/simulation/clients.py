@@ -297,13 +297,15 @@ class Clients:
         """After a step of a node: answer those that waited there for it."""
         waiting = self._waiting(sim)
         if waiting.writes:
-            waiting.writes = [each for each in waiting.writes if not self._settle(sim.node, each)]
+            waiting.writes = [
+                write for write in waiting.writes if not self._settle(sim.node, write)
+            ]
         if waiting.reads:
             applied = sim.node.state.last_applied
-            ready = [each for each in waiting.reads if each.index <= applied]
-            waiting.reads = [each for each in waiting.reads if each.index > applied]
-            for each in ready:
-                self._answer_read(sim.node, each)
+            ready = [read for read in waiting.reads if read.index <= applied]
+            waiting.reads = [read for read in waiting.reads if read.index > applied]
+            for read in ready:
+                self._answer_read(sim.node, read)
 
     def _settle(self, node: MemoryNode, waiter: Waiter) -> bool:
         storage = node.storage

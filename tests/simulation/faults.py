@@ -130,7 +130,7 @@ class Faults:
         voters = leader.node.state.configuration.voters
         if sim.node_id not in voters or 2 * (len(self.wiped) + 1) >= len(voters):
             return ""
-        if not all(_knows(each, sim) for each in world.nodes.values() if each is not sim):
+        if not all(_knows(other, sim) for other in world.nodes.values() if other is not sim):
             return ""
         self.wiped.add(sim.node_id)
         self._empty(sim)
@@ -162,10 +162,11 @@ class Faults:
         if not is_intact or 2 * (len(self.wiped) + 1) >= len(voters):
             return
         incarnation, saves = copy.state.incarnation, copy.state.durable_saves
-        others = [each for each in world.nodes.values() if each is not sim]
+        others = [other for other in world.nodes.values() if other is not sim]
         if all(
-            _knows(each, sim) and each.storage.durable_state.peer_saves.get(incarnation, 0) > saves
-            for each in others
+            _knows(other, sim)
+            and other.storage.durable_state.peer_saves.get(incarnation, 0) > saves
+            for other in others
         ):
             self.wiped.add(sim.node_id)
             world.roll_back(sim, copy, terms)
@@ -270,7 +271,7 @@ class Faults:
         if leader is None:
             return ""
         configuration = leader.node.state.configuration
-        absent = [each for each in self.world.nodes if each not in configuration.by_id]
+        absent = [node_id for node_id in self.world.nodes if node_id not in configuration.by_id]
         if absent:
             node_id = self.world.rng.choice(absent)
         elif len(self.world.nodes) < MAX_NODES:

@@ -175,7 +175,11 @@ class Invariants:
         timeout, now = node.settings.election_timeout_seconds, node.network.now
         if before.is_resting or abs(now - (before.rest_changed_at or 0.0)) < timeout:
             progress = after.role.progress
-            silent = {each for each in progress if abs(now - progress[each].contact_at) >= timeout}
+            silent = {
+                node_id
+                for node_id in progress
+                if abs(now - progress[node_id].contact_at) >= timeout
+            }
             voters = _voters(before.configuration)
             require(2 * len(voters - silent) > len(voters), "Appended without a majority", after)
 

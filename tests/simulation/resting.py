@@ -27,14 +27,16 @@ def check_rest(world: World) -> None:
     configuration = leader.node.state.configuration
     # A node that was added and has never answered may have an earlier release.
     unknown = [
-        each for each in configuration.members if each.incarnation and each.version < REST_VERSION
+        member
+        for member in configuration.members
+        if member.incarnation and member.version < REST_VERSION
     ]
-    is_up = {each.node_id for each in followers}
-    if not followers or any(each.node_id not in is_up for each in unknown):
+    is_up = {peer.node_id for peer in followers}
+    if not followers or any(member.node_id not in is_up for member in unknown):
         return
     _check_quiet(world, leader, followers)
-    voters = [each for each in followers if each.node_id in configuration.voters]
-    if not configuration.is_majority([each.node_id for each in voters]):
+    voters = [peer for peer in followers if peer.node_id in configuration.voters]
+    if not configuration.is_majority([peer.node_id for peer in voters]):
         return
     if world.rest_rng.random() < 0.5:
         _check_cut_off_follower(world, leader, world.rest_rng.choice(voters))
@@ -60,7 +62,7 @@ def _check_quiet(world: World, leader: SimNode, followers: list[SimNode]) -> Non
     """Each peer gets one heartbeat in an interval, and answers it; also if a member is down."""
     interval = world.knobs.settings.rest_interval_seconds
     nodes = [leader, *followers]
-    require(all(each.node.state.is_resting for each in nodes), "An idle node is awake", world.now)
+    require(all(peer.node.state.is_resting for peer in nodes), "An idle node is awake", world.now)
     before, rounds = world.counts["messages"], 4
     _run_for(world, rounds * interval)
     sent, peers = world.counts["messages"] - before, len(leader.node.state.configuration.by_id) - 1
@@ -88,12 +90,12 @@ def _check_failover(world: World, leader: SimNode, voters: list[SimNode]) -> Non
         _run_for(world, 2 * world.knobs.delay_seconds)  # its last heartbeat may be on its way
         world.handle(world.rest_rng.choice(voters), Wake())
         _run_for(world, 2 * world.knobs.delay_seconds)
-        require(not any(each.node.state.is_resting for each in voters), "Not woken", world.now)
+        require(not any(peer.node.state.is_resting for peer in voters), "Not woken", world.now)
     else:
         longest += settings.rest_interval_seconds + settings.election_timeout_seconds
 
     def is_given_up() -> bool:
-        return all(each.node.state.leader_id != leader.node_id for each in voters)
+        return all(peer.node.state.leader_id != leader.node_id for peer in voters)
 
     _run_until(world, is_given_up, longest, "A dead leader is still followed")
     _run_until(world, lambda: world.leader() is not None, 10, "No new leader after a rest")

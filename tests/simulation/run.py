@@ -77,7 +77,8 @@ def run_seed(
     except Exception as error:
         raise FailedSeedError(world, nodes, steps, error) from error
     world.counts["reads checked"] = sum(
-        each.kind == "read" and each.returned_at is not None for each in clients.history
+        operation.kind == "read" and operation.returned_at is not None
+        for operation in clients.history
     )
     world.counts["commits"] = world.invariants.last_committed
     return Report(seed, world.steps, world.trace_hash, world.counts)
@@ -119,7 +120,9 @@ def _minority(world: World, faults: Faults) -> set[str]:
     # A change of members may not be committed yet: those who have not heard of it count too.
     configurations = [sim.node.state.configuration for sim in world.nodes.values()]
     is_survivable = all(
-        each.is_majority(each.voters - down) for each in configurations if each.members
+        configuration.is_majority(configuration.voters - down)
+        for configuration in configurations
+        if configuration.members
     )
     return down if is_survivable else set()
 

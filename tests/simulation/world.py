@@ -118,7 +118,7 @@ class SimNode:
 
     def _due_times(self, limit: int) -> list[tuple[float, int]]:
         scheduled = self.node.storage.machine.scheduled.values()  # type: ignore[attr-defined]
-        return sorted((each.apply_at, each.schedule_id) for each in scheduled)[:limit]
+        return sorted((schedule.apply_at, schedule.schedule_id) for schedule in scheduled)[:limit]
 
     @property
     def overdue(self) -> bool:
@@ -295,9 +295,9 @@ class World:
         sim.use(copy)
         sim.boots = self.steps
         self._queue = [
-            each
-            for each in self._queue
-            if each[2] != self._deliver or each[3].recipient != sim.node_id
+            event
+            for event in self._queue
+            if event[2] != self._deliver or event[3].recipient != sim.node_id
         ]
         heapq.heapify(self._queue)
 

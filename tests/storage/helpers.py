@@ -340,13 +340,13 @@ class Chaos:
 
     def step(self):
         node = self.dice.choice(list(self.nodes.values()))
-        leading = [each for each in self.nodes.values() if each.is_leader] or [node]
+        leading = [node for node in self.nodes.values() if node.is_leader] or [node]
         if self.under_way and self.dice.random() < 0.75:
             self.deliver()
         elif self.dice.random() < 0.6:
             self.now += self.dice.choice([0.01, 0.05, 0.1])
-            for each in list(self.nodes.values()):
-                each.handle(Tick())
+            for member in list(self.nodes.values()):
+                member.handle(Tick())
         else:
             self.dice.choice(leading).handle(self._demand(leading[0].storage.machine.scheduled))
         if self.dice.random() < 0.004:
@@ -357,7 +357,7 @@ class Chaos:
         other = self.dice.choice("abc")
         command = random_command(self.dice, self.counter, pending)
         several = tuple(
-            encode_command(each) for each in [command, Command(f"s{self.counter}", {"X": '"ü"'})]
+            encode_command(sent) for sent in [command, Command(f"s{self.counter}", {"X": '"ü"'})]
         )
         return self.dice.choices(
             [
@@ -375,4 +375,4 @@ class Chaos:
 
 
 def sent(effects):
-    return [each.envelope for each in effects if isinstance(each, (Send, Reply))]
+    return [effect.envelope for effect in effects if isinstance(effect, (Send, Reply))]

@@ -42,7 +42,7 @@ def test_process_killed_at_any_statement_leaves_the_node_before_or_after_its_eve
         nonlocal kills
         arguments = {"settings": node.settings, "now": now, "jitter": jitter}
         shape = (
-            tuple(sorted({type(each).__name__ for each in effects})),
+            tuple(sorted({type(effect).__name__ for effect in effects})),
             must_be_durable(before, node.state, effects),
             node.state == before,
         )

@@ -127,7 +127,7 @@ def test_what_lies_beside_the_database_is_found_where_a_link_leads_to_it(
     monkeypatch.setitem(connection.settings_dict, "NAME", link)
     assert wal_path("default").samefile(wal)
     rollback_detector_of(get_config()).record("i", 1)
-    assert [each.name for each in tmp_path.iterdir()] == ["db.sqlite3"]
+    assert [path.name for path in tmp_path.iterdir()] == ["db.sqlite3"]
 
 
 def test_open_result_is_distinguished_from_other_failures(storage):
@@ -198,9 +198,9 @@ def test_what_failed_before_a_process_could_know_is_written_again(
 def test_descriptor_is_closed_with_the_storage():
     def count():
         return sum(
-            str(each.readlink()).endswith("-wal")
-            for each in Path("/proc/self/fd").iterdir()
-            if each.is_symlink()
+            str(path.readlink()).endswith("-wal")
+            for path in Path("/proc/self/fd").iterdir()
+            if path.is_symlink()
         )
 
     storage_of(state_of())._flushes.ensure_flushed()
@@ -236,8 +236,8 @@ def test_system_tells_of_what_cannot_be_asked():
     reading, writing = os.pipe()
     with pytest.raises(OSError, match="has failed"):
         durability._how_to_ask()(reading)
-    for each in (reading, writing):
-        os.close(each)
+    for descriptor in (reading, writing):
+        os.close(descriptor)
 
 
 def test_system_without_that_call_is_asked_by_a_flush(monkeypatch):

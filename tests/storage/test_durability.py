@@ -142,7 +142,7 @@ def test_entry_without_options_gets_the_lock_first_and_every_flush(storage, monk
         assert (first, after) == (3, 2)
         with transaction.atomic():  # the site's own
             pass
-        *ours, sites = (each["sql"] for each in queries if each["sql"].startswith("BEGIN"))
+        *ours, sites = (query["sql"] for query in queries if query["sql"].startswith("BEGIN"))
     assert (set(ours) - {"BEGIN IMMEDIATE"}, sites) == ({"BEGIN EXCLUSIVE"}, "BEGIN")
 
 

@@ -15,7 +15,7 @@ def part(digest, offset, data):
 
 
 def contents():
-    return {each.digest: bytes(each.content) for each in FileContent.objects.all()}
+    return {row.digest: bytes(row.content) for row in FileContent.objects.all()}
 
 
 def test_part_that_comes_twice_counts_once():

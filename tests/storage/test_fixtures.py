@@ -50,10 +50,10 @@ def test_dump_replaces_values_and_history_as_a_whole(node, dump):
 
     assert other_process.token() != seen
     assert config.LIMIT == 20
-    assert [each.name for each in StoredValue.objects.all()] == ["LIMIT"]
-    assert [each.comment for each in Change.objects.all()] == ["in the dump"]
+    assert [row.name for row in StoredValue.objects.all()] == ["LIMIT"]
+    assert [change.comment for change in Change.objects.all()] == ["in the dump"]
     config.set("LIMIT", 60)
-    assert {each.level for each in verify(node, ask_peers=False)} == {Level.OK}
+    assert {finding.level for finding in verify(node, ask_peers=False)} == {Level.OK}
 
 
 def test_node_that_a_dump_was_made_of_may_go_on_beside_the_one_that_loaded_it(node, dump):

@@ -18,12 +18,14 @@ def rings():
 
 
 def test_events_come_newest_first_and_the_oldest_are_forgotten(rings):
-    Event.objects.bulk_create(Event(at=float(each), kind="leader") for each in range(KEPT_EVENTS))
+    Event.objects.bulk_create(
+        Event(at=float(second), kind="leader") for second in range(KEPT_EVENTS)
+    )
     rings.note(9000.0, "election", term=7, subject="a" * 300, detail="b" * 2000, user="ada")
     newest, *others = rings.events(KEPT_EVENTS + 5)
     assert (newest.kind, newest.term, newest.user) == ("election", 7, "ada")
     assert (len(newest.subject), len(newest.detail)) == (255, 1000)
-    assert [each.at for each in others[-1:]] == [1.0]
+    assert [event.at for event in others[-1:]] == [1.0]
     assert len(others) == KEPT_EVENTS - 1
 
 
@@ -50,7 +52,7 @@ def test_slot_is_written_over_an_hour_later_so_that_the_table_never_grows(rings)
     for at in (100.0, 110.0, 100.0 + HOUR):
         rings.measure((at, Measured(writes=1)))
     assert Sample.objects.count() == 2
-    assert [(each.at, each.writes) for each in rings.samples(105.0 + HOUR)] == [
+    assert [(sample.at, sample.writes) for sample in rings.samples(105.0 + HOUR)] == [
         (110.0, 1),
         (100.0 + HOUR, 1),
     ]
@@ -59,7 +61,7 @@ def test_slot_is_written_over_an_hour_later_so_that_the_table_never_grows(rings)
 def test_samples_older_than_an_hour_or_from_the_future_are_left_out(rings):
     for at in (100.0, 110.0, 120.0):
         rings.measure((at, Measured(writes=1)))
-    assert [each.at for each in rings.samples(119.0)] == [100.0, 110.0]
+    assert [sample.at for sample in rings.samples(119.0)] == [100.0, 110.0]
     assert rings.samples(200.0 + HOUR) == []
 
 
@@ -105,4 +107,4 @@ def test_last_contact_is_that_with_the_leader_which_was_lost_last(rings):
 def test_only_events_of_that_kind_and_time_have_happened_since(rings):
     rings.note(5.0, "election")
     asked = [("election", 5.0), ("election", 5.1), ("leader", 0.0)]
-    assert [rings.happened_since(*each) for each in asked] == [True, False, False]
+    assert [rings.happened_since(*arguments) for arguments in asked] == [True, False, False]

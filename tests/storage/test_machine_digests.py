@@ -42,7 +42,7 @@ def _machine(settings, monkeypatch):
 
 
 def stored():
-    return {each.index: each.digest for each in digests.stored_digests("default", "a")}
+    return {stored.index: stored.digest for stored in digests.stored_digests("default", "a")}
 
 
 def digest_of(data):
@@ -55,7 +55,7 @@ def digest_of(data):
 def go_on_to(index):
     replicate("given", 0)
     numbers = range(get_node().state.last_applied, index)
-    commands = [encode_command(MachineCommand(f"r{each}", "given", "0")) for each in numbers]
+    commands = [encode_command(MachineCommand(f"r{number}", "given", "0")) for number in numbers]
     get_node().propose(commands, timeout_seconds=30)
 
 

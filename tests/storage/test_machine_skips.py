@@ -76,7 +76,7 @@ def skip_of(index):
 
 
 def errors(node):
-    return [each.text for each in verify(node) if each.level is not Level.OK]
+    return [finding.text for finding in verify(node) if finding.level is not Level.OK]
 
 
 def test_operator_skips_the_command_and_all_that_waits_is_applied(node, halted_at):

@@ -40,7 +40,9 @@ def in_one_batch(*commands):
     ids = [f"batch-{number}" for number in range(len(commands))]
     made = map(MachineCommand, ids, "m" * len(ids), map(json.dumps, commands))
     get_node().propose([*map(encode_command, made)], timeout_seconds=30)
-    return [json.loads(get_node().storage.answer(each).result or "null") for each in ids]
+    return [
+        json.loads(get_node().storage.answer(request_id).result or "null") for request_id in ids
+    ]
 
 
 def names():
@@ -194,8 +196,8 @@ class Teams:
 
     def run(self, *statements):
         with connection.cursor() as cursor:
-            for each in statements:
-                cursor.execute(each)
+            for statement in statements:
+                cursor.execute(statement)
 
     def attempt(self, statement):
         try:

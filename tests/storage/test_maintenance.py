@@ -51,12 +51,16 @@ def after(commands, *, in_one_batch=False):
     """The machine in memory, once the tables are known to hold the same."""
     memory, tables = MemoryStateMachine(), DatabaseMachine("default")
     entries = [
-        Entry(index, 1, encode_command(replace(each, request_id=each.request_id or f"r{index}")))
-        for index, each in (commands.items() if type(commands) is dict else enumerate(commands, 1))
+        Entry(
+            index, 1, encode_command(replace(command, request_id=command.request_id or f"r{index}"))
+        )
+        for index, command in (
+            commands.items() if type(commands) is dict else enumerate(commands, 1)
+        )
     ]
     for entry in entries:
         memory.apply(entry.index, entry.command)
-    for batch in [entries] if in_one_batch else [[each] for each in entries]:
+    for batch in [entries] if in_one_batch else [[entry] for entry in entries]:
         assert tables.apply(batch).problem is None
     assert tables.snapshot() == memory.snapshot()
     tables.restore(memory.snapshot())
@@ -89,14 +93,14 @@ def test_text_is_replaced_wherever_its_setting_has_it():
     rewrite = Rewrite("", texts={text_key("X", "1"): "one"})
     machine = after([put(X="1", Y="1"), put(X="1", expires_at=9), put(X="1", apply_at=5), rewrite])
     assert machine.values == {"X": Value("one", 2), "Y": Value("1", 1)}
-    assert [each.values for each in machine.scheduled.values()] == [{"X": "one"}] * 2
+    assert [schedule.values for schedule in machine.scheduled.values()] == [{"X": "one"}] * 2
 
 
 def test_removed_name_leaves_the_schedule_too():
     removal = Rewrite("", removed={"X": 1})
     machine = after([put(X="1"), put(X="2", apply_at=5), put(X="3", Y="3", apply_at=5), removal])
     assert machine.values == {}
-    assert [each.values for each in machine.scheduled.values()] == [{"Y": "3"}]
+    assert [schedule.values for schedule in machine.scheduled.values()] == [{"Y": "3"}]
 
 
 def test_name_that_was_set_again_is_not_removed():
@@ -106,7 +110,7 @@ def test_name_that_was_set_again_is_not_removed():
 
 def test_what_earlier_releases_cannot_apply_is_of_a_new_kind_and_version():
     salted = put(X='{"hash_salt":"X","if":[["5 %",true]],"type":"bool","value":false}')
-    assert [version_needed(each) for each in (RENAME, salted)] == [3, 3]
+    assert [version_needed(command) for command in (RENAME, salted)] == [3, 3]
     assert json.loads(encode_command(salted))["kind"] == "salted update"
 
 
@@ -174,7 +178,7 @@ def test_corrections_come_once_in_a_term_and_before_each_scheduled_change():
 def test_plans_and_cancellations_are_kept_but_not_the_parts_of_a_large_change():
     part = replace(put(X="3", apply_at=7.0), note=Note(origin=Origin.PART))
     commands = [put(X="1", apply_at=5.0, expires_at=6.0), put(X="2", expires_at=9.0), part]
-    machine = after([*commands, *(CancelSchedule("", each) for each in (1, 2, 3))])
+    machine = after([*commands, *(CancelSchedule("", schedule_id) for schedule_id in (1, 2, 3))])
     assert machine.state.plans == [
         Plan(1, 1, {"X": "1"}, 5.0, 6.0, is_cancelled=False, note=Note()),
         Plan(2, 2, {"X": "2"}, None, 9.0, is_cancelled=False, note=Note()),
@@ -189,14 +193,14 @@ def test_history_is_trimmed_alike_in_any_batches(monkeypatch, in_one_batch):
         monkeypatch.setattr(f"raft_config.{module}.HISTORY_ENTRIES", 2)
     indexes = [1, 2, TRIMMED_EVERY, TRIMMED_EVERY + 1]
     machine = after(dict.fromkeys(indexes, put(X="1", expires_at=9.0)), in_one_batch=in_one_batch)
-    assert [each.index for each in machine.history] == indexes[1:]
-    assert [each.index for each in machine.state.plans] == indexes[1:]
+    assert [record.index for record in machine.history] == indexes[1:]
+    assert [plan.index for plan in machine.state.plans] == indexes[1:]
 
 
 def test_nodes_compare_only_what_an_earlier_release_keeps_too():
     last = REMEMBERED_ENTRIES + 1
     machine = after({1: put(X="1", expires_at=9.0), 2: put(X="2"), last: put(X="3")})
-    assert [each.index for each in machine.history] == [1, 2, last]
+    assert [record.index for record in machine.history] == [1, 2, last]
     compared = json.loads(machine.snapshot(only_settings=True))
     assert sorted(compared) == ["answered", "format", "history", "scheduled", "values"]
-    assert [each[0] for each in compared["history"]] == [2, last]
+    assert [record[0] for record in compared["history"]] == [2, last]

@@ -181,7 +181,7 @@ def test_deadlock_is_no_answer_although_it_ends_the_whole_transaction(monkeypatc
     monkeypatch.setattr(Groups, "also", staticmethod(int))
     assert not Group.objects.exists()
     replicate("groups", "red", request_id="once")
-    assert [each.name for each in Group.objects.all()] == ["red"]
+    assert [group.name for group in Group.objects.all()] == ["red"]
 
 
 def test_place_is_the_same_in_any_time_zone_and_another_for_a_copy(entry):
@@ -195,7 +195,7 @@ def test_place_is_the_same_in_any_time_zone_and_another_for_a_copy(entry):
 
 
 def found_by_checks():
-    return [each.id for each in run_checks(tags=["raft_config"], databases=["default"])]
+    return [message.id for message in run_checks(tags=["raft_config"], databases=["default"])]
 
 
 @pytest.mark.parametrize(

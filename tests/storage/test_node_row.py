@@ -201,7 +201,7 @@ ROLE_TEXTS = [
 ]
 
 
-@pytest.mark.parametrize(("role", "text"), ROLE_TEXTS, ids=[each.name for each, _ in ROLE_TEXTS])
+@pytest.mark.parametrize(("role", "text"), ROLE_TEXTS, ids=[role.name for role, _ in ROLE_TEXTS])
 def test_state_is_stored_in_the_texts_of_the_first_release(role, text):
     state = NodeState("a", role, configuration=META.configuration, peer_saves={"i": 3})
     state = replace(state, incoming=IncomingSnapshot(META, 4))

@@ -41,7 +41,11 @@ def orders_in_memory(state, stored, events, arguments):
     for order in itertools.permutations(range(len(events))):
         memory = memory_of(state, stored)
         effects = {place: perform(memory, events[place], **arguments) for place in order}
-        yield memory.state, log_content(memory.log), [effects[each] for each in range(len(events))]
+        yield (
+            memory.state,
+            log_content(memory.log),
+            [effects[position] for position in range(len(events))],
+        )
 
 
 def race(children, state, stored, events, arguments=AT, *, check=len):
@@ -59,8 +63,8 @@ def race(children, state, stored, events, arguments=AT, *, check=len):
             likely = bool((round_number >> number) & 1)
             process.begin(Job(event, {**arguments, "likely_durable": likely}, begin_at))
         outcomes = [process.outcome() for process in processes]
-        assert not [each.error for each in outcomes if each.error]
-        found = storage.load(), log_content(storage.log), [each.effects for each in outcomes]
+        assert not [outcome.error for outcome in outcomes if outcome.error]
+        found = storage.load(), log_content(storage.log), [outcome.effects for outcome in outcomes]
         assert found in expected, f"round {round_number}: no order of the events gives this"
         seen.add(expected.index(found))
         check(outcomes)
@@ -80,17 +84,17 @@ def received(sender, message):
 
 def test_two_candidates_of_one_term_get_exactly_one_vote(children):
     def check(outcomes):
-        votes = [message.message for each in outcomes for message in sent(each.effects)]
+        votes = [message.message for outcome in outcomes for message in sent(outcome.effects)]
         assert sorted(vote.vote_granted for vote in votes) == [False, True]
         assert {type(vote) for vote in votes} == {RequestVoteResponse}
 
-    events = [received(each, RequestVote(2, 0, 0)) for each in "bc"]
+    events = [received(node_id, RequestVote(2, 0, 0)) for node_id in "bc"]
     race(children, state_of(), (), events, check=check)
 
 
 @pytest.mark.long
 def test_four_candidates_get_one_vote_in_each_term(children):
-    events = [received(each, RequestVote(term, 0, 0)) for term in (2, 3) for each in "bc"]
+    events = [received(node_id, RequestVote(term, 0, 0)) for term in (2, 3) for node_id in "bc"]
     race(children, state_of(), (), events)
 
 
@@ -125,8 +129,10 @@ def test_proposals_at_once_each_get_a_place_of_their_own(children):
     state = state_of(current_term=1, voted_for="a", role=role, last_log_index=1, last_log_term=1)
 
     def check(outcomes):
-        accepted = [each for one in outcomes for each in one.effects if isinstance(each, Accepted)]
-        assert sorted(each.index for each in accepted) == [2, 3]
+        accepted = [
+            effect for one in outcomes for effect in one.effects if isinstance(effect, Accepted)
+        ]
+        assert sorted(effect.index for effect in accepted) == [2, 3]
 
     events = [Propose((put("X"),)), Propose((put("Y"),))]
     race(children, state, entries([1]), events, check=check)
@@ -142,7 +148,7 @@ def test_commands_committed_by_a_heartbeat_are_applied_once(children):
     ]
 
     def check(outcomes):
-        assert any(isinstance(each, Apply) for one in outcomes for each in one.effects)
+        assert any(isinstance(effect, Apply) for one in outcomes for effect in one.effects)
         assert list(AnsweredRequest.objects.values_list("index", flat=True)) == [1, 2]
         assert StoredValue.objects.get(name="X").index == 2
         AnsweredRequest.objects.all().delete()
@@ -160,6 +166,6 @@ def test_processes_that_create_the_row_at_once_agree_on_one_incarnation(children
         for process in processes:
             process.begin(Job(Tick(), {**AT, "now": 0.0, "likely_durable": False}, begin_at))
         outcomes = [process.outcome() for process in processes]
-        assert not [each.error for each in outcomes if each.error]
-        assert len({each.after.incarnation for each in outcomes}) == 1
+        assert not [outcome.error for outcome in outcomes if outcome.error]
+        assert len({outcome.after.incarnation for outcome in outcomes}) == 1
         assert Node.objects.count() == 1

@@ -29,7 +29,7 @@ REFUSED_SOMEWHERE = {
     "broken JSON": lambda rows: rows.update(notes=Cast(Value("{"), models.JSONField())),
     "huge limit": lambda rows: list(rows.all()[: 10**30]),
     "many alternatives": lambda rows: rows.filter(
-        Q(*[("pk", each) for each in range(1100)], _connector=Q.OR)
+        Q(*[("pk", number) for number in range(1100)], _connector=Q.OR)
     ).count(),
 }
 

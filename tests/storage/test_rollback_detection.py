@@ -42,7 +42,7 @@ def node(one_of_three):
 
 def copied():
     """What a copy of the database keeps."""
-    return NodeRow.objects.values().get(), {each: list(each.objects.all()) for each in TABLES}
+    return NodeRow.objects.values().get(), {model: list(model.objects.all()) for model in TABLES}
 
 
 def restore(copy):
@@ -194,9 +194,9 @@ def test_older_copy_is_seen_as_such_from_its_own_page(node):
     restore(copy)
     let_b_lead(node)
     found = overview.read()
-    (own,) = (each for each in found.nodes if each.member.is_self)
+    (own,) = (member for member in found.nodes if member.member.is_self)
     assert (own.is_up, own.is_rolled_back) == (False, True)
-    about_it = [each for each in found.warnings if "node a" in each.lower()]
+    about_it = [warning for warning in found.warnings if "node a" in warning.lower()]
     assert len(about_it) == 1
     assert "raft_members remove a" in about_it[0]
 
@@ -220,7 +220,7 @@ def test_node_that_was_always_alone_goes_on_from_a_restored_copy(lone_node):
     lone_node.propose([put("X", "2")], timeout_seconds=20)
     assert lone_node.state.incarnation != before
     assert lone_node.storage.values(["X"])["X"].text == "2"
-    assert {each.level for each in verify(lone_node, ask_peers=False)} == {Level.OK}
+    assert {finding.level for finding in verify(lone_node, ask_peers=False)} == {Level.OK}
 
 
 def test_copy_of_a_single_node_on_a_server_does_not_count_in_the_originals_file(
@@ -280,7 +280,7 @@ def test_file_that_cannot_be_used_is_logged_once_and_stops_nothing(tmp_path, cap
     found.record("life", 5)
     found._check_at = 0.0  # as after a second
     assert found.saves("life") == 5  # as far as this process knows
-    assert [each.levelname for each in caplog.records] == ["WARNING"]
+    assert [record.levelname for record in caplog.records] == ["WARNING"]
 
 
 def test_user_who_may_not_use_the_file_has_one_of_his_own(tmp_path, monkeypatch):
@@ -294,7 +294,7 @@ def test_user_who_may_not_use_the_file_has_one_of_his_own(tmp_path, monkeypatch)
     monkeypatch.setattr(rollback_detection, "map_words", refuse)
     detector_of(path).record("life", 5)
     assert detector_of(path).saves("life") == 5
-    assert [each.name for each in tmp_path.iterdir()] == [f"saves.{os.geteuid()}"]
+    assert [path.name for path in tmp_path.iterdir()] == [f"saves.{os.geteuid()}"]
 
 
 def test_file_is_mapped_once_while_nothing_replaces_it(tmp_path, monkeypatch):

@@ -66,7 +66,7 @@ def test_entry_for_a_file_is_durable_and_takes_the_lock_first(tmp_path):
         "from raft_config.storage import sqlite_database;"
         "settings.configure(DATABASES={'default': sqlite_database(sys.argv[1])});"
         "django.setup(); from django.db import connection as c; k = c.cursor();"
-        "print(*(k.execute('PRAGMA ' + each).fetchone()[0] for each in"
+        "print(*(k.execute('PRAGMA ' + name).fetchone()[0] for name in"
         " ('journal_mode', 'synchronous', 'busy_timeout')))"
     )
     found = subprocess.run(  # noqa: S603 - our own interpreter and script

@@ -57,12 +57,13 @@ def test_same_history_gives_the_same_snapshot_as_in_memory(seed):
             command = random_command(dice, index, memory.scheduled, "UVWXYZ")
             batch.append(Entry(index, 1, encode_command(command)))
         apply(database, *batch)
-        for each in batch:
+        for entry in batch:
             pending = len(memory.scheduled)
-            memory.apply(each.index, each.command)
+            memory.apply(entry.index, entry.command)
             fired += len(memory.scheduled) < pending
         assert database.scheduled() == sorted(
-            memory.scheduled.values(), key=lambda each: (each.apply_at, each.schedule_id)
+            memory.scheduled.values(),
+            key=lambda schedule: (schedule.apply_at, schedule.schedule_id),
         )
     assert index > REMEMBERED_ENTRIES, "nothing was forgotten"
     assert fired > 10, "nothing was scheduled"
@@ -201,7 +202,10 @@ def test_command_that_every_database_can_store_passes_and_is_stored(command):
 def test_next_changes_are_listed_and_no_more_than_asked_for():
     storage = storage_of(state_of())
     planned = [put("X", str(at), apply_at=float(at)) for at in (30, 10, 20)]
-    apply(DatabaseMachine("default"), *(Entry(at, 1, each) for at, each in enumerate(planned, 1)))
+    apply(
+        DatabaseMachine("default"),
+        *(Entry(at, 1, command) for at, command in enumerate(planned, 1)),
+    )
     assert storage.due_times(2) == [(10.0, 2), (20.0, 3)]
 
 
@@ -311,7 +315,7 @@ def test_hash_of_the_values_is_that_of_the_table_after_any_history_and_after_a_r
     """Nodes compare it: a wrong one is a false alarm."""
     dice, machine, kept = random.Random(3), DatabaseMachine("default"), 0
     for index in range(1, 60):
-        pending = [each.schedule_id for each in machine.scheduled()]
+        pending = [schedule.schedule_id for schedule in machine.scheduled()]
         command = encode_command(random_command(dice, index, pending))
         kept += machine.apply([Entry(index, 1, command)]).hash_change
         assert kept == hash_of(machine.values())
@@ -321,8 +325,8 @@ def test_hash_of_the_values_is_that_of_the_table_after_any_history_and_after_a_r
 
 def test_hash_tells_values_names_and_indexes_apart():
     hashes = [
-        hash_of(each)
-        for each in (
+        hash_of(values)
+        for values in (
             {},
             {"X": Value("1", 1)},
             {"X": Value("1", 2)},

@@ -177,7 +177,9 @@ def test_application_of_many_updates_takes_as_many_statements_as_of_one():
     assert storage.values()["X"].text == "4"
 
 
-SCHEDULE = [each for each in COMMITTED if each not in ("INSERT storedvalue", "INSERT change")]
+SCHEDULE = [
+    statement for statement in COMMITTED if statement not in ("INSERT storedvalue", "INSERT change")
+]
 SCHEDULE[-2:-2] = ["INSERT scheduledchange", "INSERT planrecord"]
 
 
@@ -217,9 +219,12 @@ def test_schedule_is_touched_by_those_commands_alone_that_are_about_it(command, 
 
 
 def test_making_many_scheduled_changes_takes_as_many_statements_as_one():
-    planned = [put("X", str(each), apply_at=5.0) for each in range(3)]
-    fired = [encode_command(FireSchedule.of(each, 5.0)) for each in (2, 3, 4)]
-    log = [Entry(1, 1), *(Entry(at, 1, each) for at, each in enumerate([*planned, *fired], 2))]
+    planned = [put("X", str(number), apply_at=5.0) for number in range(3)]
+    fired = [encode_command(FireSchedule.of(schedule_id, 5.0)) for schedule_id in (2, 3, 4)]
+    log = [
+        Entry(1, 1),
+        *(Entry(at, 1, command) for at, command in enumerate([*planned, *fired], 2)),
+    ]
     storage = leader(tuple(log))
     for last in (4, 7):
         found = taken_by(storage, acknowledged(last))
@@ -275,7 +280,9 @@ def test_process_that_applied_a_command_tells_its_answer_without_a_statement():
 def test_process_that_has_kept_many_answers_asks_for_the_old_ones(monkeypatch):
     monkeypatch.setattr("raft_config.storage.recent_applies.MAX_ANSWERS", 0)
     commands = [put("X", request_id=request_id) for request_id in ("one", "two")]
-    storage = leader((Entry(1, 1), *(Entry(at, 1, each) for at, each in enumerate(commands, 2))))
+    storage = leader(
+        (Entry(1, 1), *(Entry(at, 1, command) for at, command in enumerate(commands, 2)))
+    )
     for last in (2, 3):
         taken_by(storage, acknowledged(last))
     assert answer_and_queries(storage, "two", 3) == (Answer(3), 0)

@@ -59,7 +59,7 @@ def test_processes_add_up_and_a_bucket_keeps_its_lowest_mark(tallies):
     tallies.add(tally(bucket(1), bucket(2, mark=7, failed=1)), NOW)
     tallies.add(tally(bucket(2, failed=2)), NOW)
     assert tallies.own("id").new == Group(30, 3, (bucket(1), (HALF, 2, 7, 20, 3, 0, 0, 200)))
-    assert [each.lowest_mark for each in tallies.own("id").new.buckets] == [50, 7]
+    assert [bucket.lowest_mark for bucket in tallies.own("id").new.buckets] == [50, 7]
 
 
 def test_each_step_begins_with_nothing(tallies):
@@ -69,8 +69,8 @@ def test_each_step_begins_with_nothing(tallies):
 
 
 def test_buckets_are_in_proportion_to_the_chance_and_only_so_many_are_kept():
-    assert [bucket_count(each) for each in (100_000, 900_000)] == [51, 461]
-    assert [bucket_count(each) for each in (10_000, 990_000)] == [32, 3168]
+    assert [bucket_count(chance) for chance in (100_000, 900_000)] == [51, 461]
+    assert [bucket_count(chance) for chance in (10_000, 990_000)] == [32, 3168]
     assert Group.of([bucket(1), bucket(BUCKETS, failed=1)]) == Group(20, 1, (bucket(1),))
 
 

@@ -33,23 +33,23 @@ def applied(*commands):
 
 
 def test_names_and_request_ids_differ_by_case_accent_and_a_space_at_the_end():
-    machine = applied(*(Command(each, {each: f'"{each}"'}, note=Note(user=each)) for each in ALIKE))
-    assert [machine.answer(each).index for each in ALIKE] == [1, 2, 3, 4, 5, 6]
-    assert [machine.values([each])[each].text for each in ALIKE] == [f'"{each}"' for each in ALIKE]
+    machine = applied(*(Command(name, {name: f'"{name}"'}, note=Note(user=name)) for name in ALIKE))
+    assert [machine.answer(name).index for name in ALIKE] == [1, 2, 3, 4, 5, 6]
+    assert [machine.values([name])[name].text for name in ALIKE] == [f'"{name}"' for name in ALIKE]
 
 
 @pytest.mark.parametrize("watching", [nullcontext, lambda: CaptureQueriesContext(connection)])
 def test_what_looks_like_a_placeholder_stays_text_whether_queries_are_logged_or_not(watching):
-    values = {each: f'"{each}"' for each in ("%s", "%(index)s", "?", ":index", "100 %%")}
+    values = {name: f'"{name}"' for name in ("%s", "%(index)s", "?", ":index", "100 %%")}
     with watching():
         machine = applied(Command("%s", values))
-        assert {name: each.text for name, each in machine.values(values).items()} == values
+        assert {name: value.text for name, value in machine.values(values).items()} == values
 
 
 def test_project_that_logs_its_queries_sees_those_of_the_node():
     with CaptureQueriesContext(connection) as queries:
         DatabaseMachine("default").values(["LIMIT"])
-    assert ["('LIMIT')" in each["sql"] for each in queries] == [True]
+    assert ["('LIMIT')" in query["sql"] for query in queries] == [True]
 
 
 @pytest.mark.parametrize("is_logged", [False, True])
@@ -70,7 +70,7 @@ def sizes_of_statements():
 
     def note(execute, statement, parameters, *more):
         values = parameters.values() if isinstance(parameters, dict) else parameters or ()
-        found.append(sum(len(each) for each in values if isinstance(each, (str, bytes))))
+        found.append(sum(len(value) for value in values if isinstance(value, (str, bytes))))
         return execute(statement, parameters, *more)
 
     with connection.execute_wrapper(note):
@@ -90,7 +90,7 @@ def test_large_values_of_one_batch_are_stored_in_small_statements():
     with sizes_of_statements() as sizes:
         machine = applied(Command("now", values))
     assert max(sizes) <= 512 * 1024
-    assert {name: each.text for name, each in machine.values().items()} == values
+    assert {name: value.text for name, value in machine.values().items()} == values
 
 
 @pytest.mark.parametrize(("system", "expected"), [("darwin", 1), ("linux", 0)])
@@ -100,8 +100,8 @@ def test_entry_for_sqlite_asks_for_a_full_flush_on_macos(monkeypatch, system, ex
 
 
 def test_table_that_is_not_prepared_is_a_fault(monkeypatch):
-    for each in (Vendor, MySQL):
-        monkeypatch.setattr(each, "unprepared_tables", lambda _self: ["raft_config_node"])
+    for vendor_class in (Vendor, MySQL):
+        monkeypatch.setattr(vendor_class, "unprepared_tables", lambda _self: ["raft_config_node"])
     assert find_fault("default")[0] is WriteFault.NO_TABLES
 
 
@@ -111,8 +111,8 @@ def test_reader_is_told_of_a_lock_but_not_of_a_missing_table(monkeypatch, code, 
         raise OperationalError(code, "")
 
     monkeypatch.setattr(SQLite, "is_file", False)
-    for each in (SQLite, PostgreSQL, MySQL):
-        monkeypatch.setattr(each, "waiting_at_most", fail)
+    for vendor_class in (SQLite, PostgreSQL, MySQL):
+        monkeypatch.setattr(vendor_class, "waiting_at_most", fail)
     with pytest.raises(OperationalError) if is_raised else nullcontext():
         require_readable("default")
 
@@ -219,7 +219,7 @@ def test_mysql_is_told_the_level_and_shorter_limits(limits, changes):
     cursor = Cursor(limits)
     with mysql(cursor).transaction(durable=False, flush=True):
         assert cursor[-1] == "SET TRANSACTION ISOLATION LEVEL READ COMMITTED"
-    assert sum("lock_wait_timeout" in each for each in cursor) == changes
+    assert sum("lock_wait_timeout" in statement for statement in cursor) == changes
 
 
 @pytest.mark.parametrize(
@@ -230,7 +230,9 @@ def test_mysql_and_mariadb_have_their_own_words(is_mariadb, new, collation):
     vendor = mysql(cursor := Cursor(("t",)), is_mariadb=is_mariadb)
     assert vendor.on_conflict('"a"', ['"b"']).endswith(f'UPDATE "b" = {new}')
     vendor.prepare_tables()
-    assert [(each.split()[2], each.split()[-1]) for each in cursor] == [("`t`", collation)]
+    assert [(statement.split()[2], statement.split()[-1]) for statement in cursor] == [
+        ("`t`", collation)
+    ]
 
 
 def test_mysql_limits_only_the_waits_for_locks_outside_a_transaction():
@@ -246,8 +248,8 @@ def test_place_in_mysql_names_the_database_and_a_time():
 def test_mysql_checks_constraints_at_once_but_cannot_undo_a_new_table():
     vendor = mysql(cursor := Cursor())
     with vendor.constraints_checked():
-        for each in ("UPDATE created SET a = 1", "CREATE TEMPORARY TABLE t (a int)"):
-            vendor.require_undoable(each)
+        for statement in ("UPDATE created SET a = 1", "CREATE TEMPORARY TABLE t (a int)"):
+            vendor.require_undoable(statement)
         with pytest.raises(OperationalError, match="CREATE would commit"):
             vendor.require_undoable("\n create table t (a int)")
     assert cursor == []

@@ -73,8 +73,8 @@ def test_nodes_that_shared_a_file_before_they_had_rows_lose_no_news(
     settings.RAFT_CONFIG = {}
     one, other = two_processes()
     assert (one.token() != other.token(), list(tmp_path.iterdir())) == (True, [])
-    for each in (one, other):
-        each.follow("")
+    for version_file in (one, other):
+        version_file.follow("")
     seen = other.token()
     assert one.token() == seen
     one.follow("life")
@@ -98,8 +98,8 @@ def test_file_that_a_cleaner_took_away_is_mapped_anew(path):
     one.publish(1)
     other.token()
     path.unlink()
-    for each in (one, other):
-        each.check_again()
+    for version_file in (one, other):
+        version_file.check_again()
     one.publish(2)
     other.check_again()
     assert other.token() == one.token()
@@ -141,8 +141,8 @@ def test_link_in_its_place_is_not_followed(path, tmp_path, caplog):
 
 def test_request_that_one_process_answered_is_known_to_the_others():
     one, other = two_processes()
-    for each in (one, other):
-        each.token()
+    for version_file in (one, other):
+        version_file.token()
     assert not other.has_served_within(60.0)
     one.note_served()
     assert other.has_served_within(60.0)
@@ -158,8 +158,8 @@ def test_request_that_was_answered_before_a_reboot_counts_no_more(monkeypatch):
 
 def test_driver_that_has_looked_is_known_until_the_next_reboot(monkeypatch):
     one, other = two_processes()
-    for each in (one, other):
-        each.token()
+    for version_file in (one, other):
+        version_file.token()
     assert other.driver_age() is None
     one.note_driven()
     assert 0 <= other.driver_age() < 60

@@ -23,9 +23,9 @@ def execute(statement):
 def read_only():
     on, off = ("PRAGMA query_only=ON", "PRAGMA query_only=OFF")
     if IS_MYSQL:
-        on, off = (f"SET SESSION TRANSACTION READ {each}" for each in ("ONLY", "WRITE"))
+        on, off = (f"SET SESSION TRANSACTION READ {mode}" for mode in ("ONLY", "WRITE"))
     elif not IS_SQLITE:
-        on, off = (f"SET default_transaction_read_only = {each}" for each in ("on", "off"))
+        on, off = (f"SET default_transaction_read_only = {mode}" for mode in ("on", "off"))
     execute(on)
     try:
         yield

@@ -25,8 +25,8 @@ def scrape():
     """The gauges of this process's node, as (name, labels, value)."""
     response = Client().get("/raft/metrics/")
     families = text_string_to_metric_families(response.text) if response.status_code == 200 else []
-    gauges = [each for family in families if family.type == "gauge" for each in family.samples]
-    return [("up", {}, int(response.status_code == 200)), *(each[:3] for each in gauges)]
+    gauges = [sample for family in families if family.type == "gauge" for sample in family.samples]
+    return [("up", {}, int(response.status_code == 200)), *(sample[:3] for sample in gauges)]
 
 
 def assert_firing(*names, samples=None):

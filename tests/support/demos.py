@@ -110,7 +110,7 @@ class Demo:
         """A form that was loaded before they arrive is saved with a conflict."""
         banner = "Jeden Morgen frisches Brot."
         self.wait_for(
-            "German banner", lambda: all(self.shows(each, banner, "de") for each in "abc")
+            "German banner", lambda: all(self.shows(node_id, banner, "de") for node_id in "abc")
         )
 
     def stop(self):

@@ -51,8 +51,8 @@ def serve(orders):
 
 
 def close(*descriptors):
-    for each in descriptors:
-        os.close(each)
+    for descriptor in descriptors:
+        os.close(descriptor)
 
 
 def become(order, streams):

@@ -225,8 +225,8 @@ def elect(node):
     def has_settled():
         state = node.state
         up = URLS.keys() - node.transport.down - {node.node_id}
-        known = {each.node_id for each in state.configuration.members if each.incarnation}
-        stored = {each: state.role.progress[each].match_index for each in up}
+        known = {member.node_id for member in state.configuration.members if member.incarnation}
+        stored = {node_id: state.role.progress[node_id].match_index for node_id in up}
         levels = {state.commit_index, *stored.values()}
         return levels == {state.last_log_index} and known >= up
 

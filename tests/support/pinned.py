@@ -10,7 +10,9 @@ def without_later_fields(written, pinned):
 
 def _common(found, pinned):
     if isinstance(found, dict) and isinstance(pinned, dict):
-        return {name: _common(each, pinned[name]) for name, each in found.items() if name in pinned}
+        return {
+            name: _common(value, pinned[name]) for name, value in found.items() if name in pinned
+        }
     if isinstance(found, list) and isinstance(pinned, list):
-        return [_common(*each) for each in zip(found, pinned, strict=True)]
+        return [_common(*pair) for pair in zip(found, pinned, strict=True)]
     return found

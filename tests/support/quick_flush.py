@@ -31,7 +31,7 @@ def kept_permissions():
             return set(permissions.values_list("pk", "name", "codename"))
 
         if db in made and made[db] <= present():
-            permissions.exclude(pk__in=[each[0] for each in made[db]]).delete()
+            permissions.exclude(pk__in=[row[0] for row in made[db]]).delete()
             note_migrated(using=db)
             return
         permissions.all().delete()

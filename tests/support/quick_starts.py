@@ -53,7 +53,7 @@ class Forked(subprocess.Popen):
             execute(*arguments)
             return
         order = {
-            "command": [os.fspath(each) for each in given.args[1:]],
+            "command": [os.fspath(argument) for argument in given.args[1:]],
             "cwd": str(Path(given.cwd or ".").resolve()),
             "env": {name: os.fspath(value) for name, value in environment.items()},
             "start_new_session": given.start_new_session,

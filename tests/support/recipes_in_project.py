@@ -45,7 +45,7 @@ class Checkout(View):
 urlpatterns = [
     path("checkout/", checkout),
     path("class/", behind_flag("NEW_CHECKOUT")(Checkout.as_view())),
-    *(path(f"{each}/", page, {"engine": each}) for each in TEMPLATES),
+    *(path(f"{engine}/", page, {"engine": engine}) for engine in TEMPLATES),
     path("", api_view()(lambda _request: Response("Welcome"))),
     path("admin/", admin.site.urls),
     path("raft/", include("raft_config.urls")),
@@ -91,7 +91,9 @@ class Mail(TestCase):
 
     def test_what_the_caller_gives_wins_and_another_host_gets_no_password(self):
         config.EMAIL_HOST_PASSWORD = "secret"
-        own, other = (EmailBackend(alias="a", **each) for each in ({"port": 9}, {"host": "other"}))
+        own, other = (
+            EmailBackend(alias="a", **options) for options in ({"port": 9}, {"host": "other"})
+        )
         assert (own.host, own.port, own.password, own.use_tls) == ("localhost", 9, "secret", True)
         assert (other.host, bool(other.password)) == ("other", False)
 
@@ -108,7 +110,7 @@ class Pages(TestCase):
         assert self.client.get("/").status_code == 200
         config.MAINTENANCE = True
         paths = ("/", "/admin/login/", "/raft/health/live")
-        assert [self.client.get(each).status_code for each in paths] == [503, 200, 200]
+        assert [self.client.get(url).status_code for url in paths] == [503, 200, 200]
         self.client.force_login(User.objects.create_user("ada", is_staff=True))
         assert self.client.get("/").status_code == 200
 
@@ -126,9 +128,9 @@ class Flags(TestCase):
 
     def test_view_exists_only_for_those_who_have_the_flag(self):
         paths = ("/checkout/", "/class/")
-        assert [self.client.get(each).status_code for each in paths] == [404, 404]
+        assert [self.client.get(url).status_code for url in paths] == [404, 404]
         self.client.force_login(self.staff)
-        assert [self.client.get(each).status_code for each in paths] == [200, 200]
+        assert [self.client.get(url).status_code for url in paths] == [200, 200]
 
     def test_jinja_has_the_value_for_the_visitor_also_in_a_macro(self):
         assert self.client.get("/jinja2/").text == "old"

@@ -38,7 +38,7 @@ def visit(name, visitors, *, fails=lambda _value: False, status=500, user=None):
 def group(visitors, *, chance=0.5, is_new=True, **counts):
     """The counts of these visitors; each has a bucket of its own. `chance` is of the new value."""
     chance = round(CERTAIN * (chance if is_new else 1 - chance))
-    return Group.of([Bucket(chance, each, MARKS // 2, *Counts(**counts)) for each in visitors])
+    return Group.of([Bucket(chance, count, MARKS // 2, *Counts(**counts)) for count in visitors])
 
 
 class Supervisor:

@@ -11,4 +11,4 @@ import pytest
 def one_now(cases: Iterable[Any]) -> list[Any]:
     """The first one always, the others with the long tests."""
     first, *others = cases
-    return [first, *(pytest.param(each, marks=pytest.mark.long) for each in others)]
+    return [first, *(pytest.param(value, marks=pytest.mark.long) for value in others)]

@@ -12,7 +12,7 @@ MIXED = {"a": "mysql", "b": "postgres", "c": "sqlite"}
 """By node, in a cluster that has all three."""
 
 HAS_POSTGRES, HAS_MYSQL = (
-    "raft_config_" in os.environ.get(each, "") for each in ("PGHOST", "MYSQL_UNIX_PORT")
+    "raft_config_" in os.environ.get(variable, "") for variable in ("PGHOST", "MYSQL_UNIX_PORT")
 )
 """Whether the script has started one. A developer's own server is left alone."""
 
@@ -23,7 +23,7 @@ if HAS_MYSQL and os.environ.get("RAFT_CONFIG_TEST_DRIVER") != "mysqlclient":
 def entry(kind: str, name: str) -> dict[str, Any]:
     """For DATABASES."""
     if kind == "postgres":
-        host, user = (os.environ.get(each, "") for each in ("PGHOST", "PGUSER"))
+        host, user = (os.environ.get(variable, "") for variable in ("PGHOST", "PGUSER"))
         return {"ENGINE": "django.db.backends.postgresql", "NAME": name, "HOST": host, "USER": user}
     host = os.environ["MYSQL_UNIX_PORT"]
     return {"ENGINE": "django.db.backends.mysql", "NAME": name, "HOST": host, "USER": "root"}
@@ -63,6 +63,6 @@ def create_database(kind: str, name: str, template: str = "") -> None:
     run(kind, "", f"create database {name}")
     if template:
         tables = [table for (table,) in run(kind, template, "show tables")]
-        made = [run(kind, template, f"show create table {each}")[0][1] for each in tables]
-        filled = [f"insert into {each} select * from {template}.{each}" for each in tables]  # noqa: S608
+        made = [run(kind, template, f"show create table {table}")[0][1] for table in tables]
+        filled = [f"insert into {table} select * from {template}.{table}" for table in tables]  # noqa: S608
         run(kind, name, "set foreign_key_checks = 0", *made, *filled)

@@ -92,7 +92,7 @@ def test_a_fetched_message_may_be_longer_than_other_replies(transport):
 
 def test_facts_arrive_with_the_counts_of_many_roll_outs(transport):
     rows = tuple((500_000, number, *[MARKS] * 6) for number in range(BUCKETS))
-    tallies = [Tally("b", f"roll-out {each}", new=Group(rows=rows)) for each in range(10)]
+    tallies = [Tally("b", f"roll-out {number}", new=Group(rows=rows)) for number in range(10)]
     facts = json.loads(dump_json({"counts": tallies}))
     assert call(transport, signed(200, facts), "describe") == facts
 
@@ -257,15 +257,15 @@ def test_peer_that_accepts_no_connection_times_out(hasty):
         full.listen(0)
         url = f"http://127.0.0.1:{full.getsockname()[1]}/raft"
         waiting = [socket.socket() for _ in range(4)]
-        for each in waiting:
-            each.setblocking(False)
-            each.connect_ex(full.getsockname())
+        for connection in waiting:
+            connection.setblocking(False)
+            connection.connect_ex(full.getsockname())
         before = time.monotonic()
         with pytest.raises(PeerUnreachableError, match=r"does not answer: timed out$"):
             hasty.send(REQUEST, url)
         assert time.monotonic() - before < PATIENCE
-        for each in waiting:
-            each.close()
+        for connection in waiting:
+            connection.close()
 
 
 def hang(handler):

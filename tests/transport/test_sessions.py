@@ -64,8 +64,8 @@ def transport():
         return made[-1]
 
     yield make
-    for each in made:
-        each.close()
+    for session in made:
+        session.close()
 
 
 OWN = f"{__name__}.project_session"
@@ -188,7 +188,7 @@ def test_cookies_are_neither_kept_nor_sent(transport):
     with serving(answer) as server:
         for _ in range(2):
             calling.send(REQUEST, server.url)
-        assert [each.headers["Cookie"] for each in server.requests] == [None, None]
+        assert [request.headers["Cookie"] for request in server.requests] == [None, None]
 
 
 def test_body_of_a_redirect_is_read_up_to_the_limit(transport):

@@ -110,7 +110,7 @@ def peer_url():
 
 
 def by_name(spans):
-    return {each.name: each for each in spans()}
+    return {span.name: span for span in spans()}
 
 
 def test_proposer_sends_the_leader_the_span_it_waits_in(node, spans, peer_url):
@@ -123,7 +123,7 @@ def test_proposer_sends_the_leader_the_span_it_waits_in(node, spans, peer_url):
     write, ask = found["raft_config.write"], found["raft_config.propose"]
     assert ask.parent.span_id == write.context.span_id
     assert write.parent is None
-    trace_ids = {each["traceparent"].split("-")[1] for each in received}
+    trace_ids = {headers["traceparent"].split("-")[1] for headers in received}
     assert trace_ids == {f"{write.context.trace_id:032x}"}
 
 
@@ -143,21 +143,21 @@ def test_leader_continues_the_trace_of_the_proposer_to_the_followers(node, spans
     assert post("propose", body, sender="b", traceparent=PARENT).status_code == 200
 
     def sent():
-        return [each for each in spans() if each.name == "raft_config.raft"]
+        return [span for span in spans() if span.name == "raft_config.raft"]
 
     def traceparents():
-        return {each["traceparent"] for each in received if "traceparent" in each}
+        return {headers["traceparent"] for headers in received if "traceparent" in headers}
 
     # Two at least: b, who waits for it, may be told at once that it is committed.
-    eventually(lambda: {each.attributes["raft_config.peer"] for each in sent()} == {"b", "c"})
+    eventually(lambda: {span.attributes["raft_config.peer"] for span in sent()} == {"b", "c"})
     propose = by_name(spans)["raft_config.propose"]
     assert (propose.context.trace_id, propose.parent.span_id) == (TRACE, 0xB7AD6B7169203331)
     eventually(
         lambda: (
-            traceparents() == {f"00-{TRACE:032x}-{each.context.span_id:016x}-01" for each in sent()}
+            traceparents() == {f"00-{TRACE:032x}-{span.context.span_id:016x}-01" for span in sent()}
         )
     )
-    assert {each.parent.span_id for each in sent()} == {propose.context.span_id}
+    assert {span.parent.span_id for span in sent()} == {propose.context.span_id}
 
 
 def test_follower_continues_the_trace_of_the_leader(node, spans):

@@ -135,7 +135,7 @@ members = st.builds(
 )
 configurations = st.builds(
     Configuration,
-    members=st.lists(members, max_size=4, unique_by=lambda each: each.node_id).map(tuple),
+    members=st.lists(members, max_size=4, unique_by=lambda member: member.node_id).map(tuple),
     index=integers,
     removed=st.lists(ids, max_size=3).map(tuple),
     generation=texts,
@@ -185,7 +185,9 @@ def any_of(made):
     return generated(made)
 
 
-@pytest.mark.parametrize("made", [type(each) for each in GOLDEN], ids=lambda made: made.__name__)
+@pytest.mark.parametrize(
+    "made", [type(message) for message in GOLDEN], ids=lambda made: made.__name__
+)
 @given(data=st.data())
 def test_every_message_is_decoded_as_it_was_encoded(made, data):
     sent = Envelope(
@@ -260,14 +262,16 @@ WRONG_NUMBERS = [
 ]
 
 
-@pytest.mark.parametrize("number", WRONG_NUMBERS, ids=lambda each: each[:22])
+@pytest.mark.parametrize("number", WRONG_NUMBERS, ids=lambda number: number[:22])
 @pytest.mark.parametrize("field", ["term", "last_log_index", "last_log_term"])
 def test_malformed_number_is_refused(field, number):
     body = json.dumps(written(**{field: "here"}))
     refused(body.replace('"here"', number))
 
 
-@pytest.mark.parametrize("number", [*WRONG_NUMBERS, "0", str(2**31)], ids=lambda each: each[:22])
+@pytest.mark.parametrize(
+    "number", [*WRONG_NUMBERS, "0", str(2**31)], ids=lambda number: number[:22]
+)
 def test_malformed_version_is_refused(number):
     refused(json.dumps(written()).replace('"version": 1', f'"version": {number}'))
 
@@ -292,7 +296,7 @@ WRONG_TEXTS = [
 ]
 
 
-@pytest.mark.parametrize("text", WRONG_TEXTS, ids=lambda each: each[:12])
+@pytest.mark.parametrize("text", WRONG_TEXTS, ids=lambda text: text[:12])
 @pytest.mark.parametrize(
     "field", ["sender_incarnation", "recipient_incarnation", "generation", "type"]
 )
@@ -300,7 +304,7 @@ def test_text_that_databases_cannot_store_is_refused(field, text):
     refused(json.dumps({**written(), field: "here"}).replace('"here"', text))
 
 
-@pytest.mark.parametrize("text", WRONG_TEXTS, ids=lambda each: each[:12])
+@pytest.mark.parametrize("text", WRONG_TEXTS, ids=lambda text: text[:12])
 def test_a_text_within_a_message_is_as_strict(text):
     body = json.dumps(written(messages.RequestTerm(1, "here")))
     refused(body.replace('"here"', text))

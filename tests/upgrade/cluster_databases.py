@@ -79,7 +79,7 @@ def manage(nodes: Nodes, node_id: str, *words: str) -> str:
 
 def planned_cluster(folder: Path, nodes: int, **more: str) -> MeasuredCluster:
     planned = clusters.plan(clusters.Request(folder, nodes=nodes, port=free_ports(nodes)))
-    facts = {each.name: getattr(planned, each.name) for each in fields(planned)}
+    facts = {field.name: getattr(planned, field.name) for field in fields(planned)}
     return MeasuredCluster(**{**facts, "secret": SECRET}, **more)
 
 
@@ -101,19 +101,19 @@ def main(folder: Path) -> None:
             (folder / "share.txt").write_text(manage(nodes, "b", *SHELL, PRINT_SHARE), "utf-8")
         finally:
             nodes.close()
-        for each in nodes.cluster.nodes:
-            dump(each.folder, folder / f"{each.node_id}.sql")
+        for node in nodes.cluster.nodes:
+            dump(node.folder, folder / f"{node.node_id}.sql")
 
 
 def live(nodes: Nodes) -> None:
     """Change settings on each node, so that there is a snapshot, and a log after it."""
-    names = [each.node_id for each in nodes.cluster.nodes]
+    names = [node.node_id for node in nodes.cluster.nodes]
     logo = b64encode(LOGO).decode()
     for number, command in enumerate(COMMANDS):
         manage(nodes, names[number % len(names)], *shlex.split(command.format(logo=logo)))
     manage(nodes, "a", *SHELL, CANCEL_AND_SELL)
-    for each in names:
-        manage(nodes, each, "raft_snapshot")
+    for node_id in names:
+        manage(nodes, node_id, "raft_snapshot")
     manage(nodes, "a", "raft_config", "set", "CURRENCY=$")
     manage(nodes, names[1 % len(names)], *SHELL, SELL)
     wait_for(nodes.are_level)

@@ -86,7 +86,7 @@ def dump(database: str) -> str:
         line = ["pg_dump", "--no-owner", "--no-privileges", "--inserts", database]
         text = subprocess.check_output(line, text=True)  # noqa: S603 - ours
         # psql of another minor release does not know these.
-        return "\n".join(each for each in text.splitlines() if not each.startswith("\\")) + "\n"
+        return "\n".join(line for line in text.splitlines() if not line.startswith("\\")) + "\n"
     with sqlite3.connect(database) as connection:
         text = "\n".join(connection.iterdump()) + "\n"
     connection.close()

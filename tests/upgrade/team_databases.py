@@ -50,7 +50,7 @@ def ask(nodes: Nodes, *words: str):
 
 def work(nodes: Nodes, data: Path) -> dict:
     """Return what the site itself says in the end."""
-    names = [each.node_id for each in nodes.cluster.nodes]
+    names = [node.node_id for node in nodes.cluster.nodes]
     for name in names:
         manage(nodes, name, *SHELL, ADD_USERS)
     wait_for(lambda: "audit: 0 waiting" in manage(nodes, "a", "raft_config", "notify"))
@@ -75,7 +75,7 @@ def work(nodes: Nodes, data: Path) -> dict:
     return {
         "written_at": time.time(),
         "has_new_value": has_new_value,
-        "requests": [each["number"] for each in ask(nodes, "requests")],
+        "requests": [request["number"] for request in ask(nodes, "requests")],
         "share": manage(nodes, "a", *SHELL, PRINT_SHARE).split(),
     }
 
@@ -94,8 +94,8 @@ def main(folder: Path, work=work, site: str = "team_site") -> None:
                     manage(nodes, "a", "raft_backup", str(folder / "settings.backup"))
             finally:
                 nodes.close()
-            for each in nodes.cluster.nodes:
-                dump(each.folder, folder / f"{each.node_id if size > 1 else name}.sql")
+            for node in nodes.cluster.nodes:
+                dump(node.folder, folder / f"{node.node_id if size > 1 else name}.sql")
     (folder / "facts.json").write_text(f"{json.dumps(facts)}\n", "utf-8")
 
 

@@ -35,11 +35,11 @@ def check_settings(run):
     def ask(*words):
         return json.loads(run("raft_config", *words, "--json"))
 
-    values = {each["name"]: each["value"] for each in ask("list")}
+    values = {setting["name"]: setting["value"] for setting in ask("list")}
     assert values | VALUES == values
     (*_, first) = ask("history", "GOODS_SHOWN")
     assert (first["new"], first["user"]) == (6, "eve")
-    planned = [(*each["values"], *each["reset"]) for each in ask("schedule")]
+    planned = [(*schedule["values"], *schedule["reset"]) for schedule in ask("schedule")]
     assert planned == [("SALE_PERCENT",), ("BANNER",)]
 
 

@@ -56,7 +56,7 @@ def alone(tmp_path):
 def check_open_work(node, facts):
     check_settings(node)
     check_share_secret_stock_and_file(node)
-    assert [each["number"] for each in node.ask("requests")] == facts["requests"]
+    assert [request["number"] for request in node.ask("requests")] == facts["requests"]
     assert node.ask("get", "PRICE_PER_KILO")["switched_off"]
     rollout = node.ask("rollout", "SUPPORT_EMAIL")
     assert (rollout["state"], rollout["step"], len(rollout["steps"])) == ("running", 1, 2)
@@ -108,7 +108,7 @@ def test_requests_are_approved_a_flag_is_resumed_and_temporary_values_end(alone)
     alone.set_clock(datetime(3000, 1, 1, tzinfo=timezone.utc).timestamp())
     with alone.driven():
         wait_for(lambda: not alone.ask("schedule"))
-    values = {each["name"]: each["value"] for each in alone.ask("list")}
+    values = {setting["name"]: setting["value"] for setting in alone.ask("list")}
     assert (values["DELIVERY_FEE"], values["SALE_PERCENT"]) == (3, 30)
     assert values["BANNER"] == "Fresh bread every morning."
     assert "Everything is in order." in alone("raft_verify", "--local")
@@ -128,8 +128,8 @@ def test_messages_that_waited_are_sent_once_and_no_earlier_one_again(alone, tmp_
     alone.set_clock(FACTS["alone"]["written_at"] + 600)
     for _ in range(2):
         alone.ask("notify", "--send")
-    sent = [json.loads(each) for each in (tmp_path / "messages").read_text().splitlines()]
-    assert [(each["type"], each["data"]["changes"][0]["name"]) for each in sent] == [
+    sent = [json.loads(line) for line in (tmp_path / "messages").read_text().splitlines()]
+    assert [(message["type"], message["data"]["changes"][0]["name"]) for message in sent] == [
         ("setting.changed", "PRICE_PER_KILO"),
         ("setting.switched_off", "PRICE_PER_KILO"),
         ("request.open", "DELIVERY_FEE"),

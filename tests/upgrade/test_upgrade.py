@@ -39,7 +39,7 @@ def test_values_history_and_schedules_mean_what_they_meant(database):
     assert in_json(database, "get", "SITE_NAME")["source"] == "default"
     (*_, first) = in_json(database, "history", "MAX_ITEMS")
     assert (first["new"], first["user"]) == (30, "eve")
-    planned = {name for each in in_json(database, "schedule") for name in each["values"]}
+    planned = {name for schedule in in_json(database, "schedule") for name in schedule["values"]}
     assert planned == {"CLOSED", "MAX_ITEMS"}
 
 

@@ -67,8 +67,8 @@ def test_likely_mistakes_are_named_with_the_nearest_match():
         "node is bb": "b",
     }
     found = {typed: warnings_about(flag(typed)) for typed in meant}
-    hints = {typed: [each.partition(" Did ")[2] for each in found[typed]] for typed in meant}
-    assert hints == {typed: [f"you mean “{each}”?"] for typed, each in meant.items()}
+    hints = {typed: [warning.partition(" Did ")[2] for warning in found[typed]] for typed in meant}
+    assert hints == {typed: [f"you mean “{suggestion}”?"] for typed, suggestion in meant.items()}
     assert "two meanings" in warnings_about(flag("orders at least 1.000"))[0]
 
 
@@ -101,11 +101,13 @@ def test_only_those_who_see_users_learn_that_one_is_missing(ada):
 
 @pytest.mark.usefixtures("ada")
 def test_each_comparison_of_the_list_can_be_written_and_read():
-    found = {each.name: each for each in attributes()}
+    found = {attribute.name: attribute for attribute in attributes()}
     assert found["group"].choices == {"Beta testers": "Beta testers"}
     assert found["node"].choices == {"b": "b"}
     with translation.override("de"):
-        assert {each.name: each for each in attributes()}["language"].choices["fr"] == "Französisch"
+        assert {attribute.name: attribute for attribute in attributes()}["language"].choices[
+            "fr"
+        ] == "Französisch"
     assert found["plan"].operators == tuple(COMPARISONS)
     for operator in COMPARISONS:
         clause = Clause("plan", operator, () if operator in {"", "not"} else ("1",))
@@ -118,7 +120,7 @@ def test_each_comparison_of_the_list_can_be_written_and_read():
 def test_each_unsaved_rule_gets_a_verdict(ada):
     rules = flag("superuser", "5 % of tenant", "1 %", "2.5 %", "90 %", "staff")
     found = verdicts("FLAG", rules, described_visitor("ada", ["tenant=acme"]))
-    assert [(each.decides, each.reason) for each in found] == [
+    assert [(verdict.decides, verdict.reason) for verdict in found] == [
         (False, "“superusers” does not hold for ada"),
         (False, "the tenant of ada is at 76 %, outside 5 %"),
         (False, "ada is at 41 %, outside 1 %"),
@@ -158,7 +160,7 @@ def test_answer_is_certain_if_no_open_condition_could_change_it(ada):
         flag("staff and 0.001 %"): True,
         flag("staff and 99.99 %", "0.001 %"): False,
     }
-    assert {each: explain_conditions("FLAG", each, named).is_certain for each in cases} == cases
+    assert {case: explain_conditions("FLAG", case, named).is_certain for case in cases} == cases
 
 
 def test_explanation_names_what_it_has_assumed():
@@ -249,5 +251,5 @@ def test_visitors_cookie_goes_where_that_of_the_session_goes(settings):
     settings.SESSION_COOKIE_SAMESITE, settings.SESSION_COOKIE_SECURE = "None", True
     config.FLAG = flag("50 %")
     cookie = respond(lambda: config.FLAG).cookies[VISITOR_COOKIE]
-    found = [cookie[each] for each in ("domain", "path", "samesite", "secure")]
+    found = [cookie[attribute] for attribute in ("domain", "path", "samesite", "secure")]
     assert found == [".shop.example", "/shop/", "None", True]

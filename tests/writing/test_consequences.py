@@ -198,14 +198,14 @@ def test_the_approver_is_told_all_that_the_author_was_and_what_has_come_up(deplo
     deploy({"FEE": Setting(5, approval=True)})
     mira, otto = (User.objects.create_superuser(name) for name in ("mira", "otto"))
     plan = start(0)
-    shown = [each.text for each in plan.effects().consequences]
+    shown = [consequence.text for consequence in plan.effects().consequences]
     with pytest.raises(AwaitingApprovalError) as waiting:
         plan.propose(user=mira, comment="Cheaper")
     with approvals.without_approval("New law"):
         scheduled()
 
     *same, new, timeline = (
-        each.text for each in requests.consequences_of(waiting.value.number, otto)
+        consequence.text for consequence in requests.consequences_of(waiting.value.number, otto)
     )
 
     assert same == shown

@@ -89,7 +89,7 @@ def test_same_content_is_stored_once_and_the_log_has_only_its_digest():
     config.update({"LOGO": ContentFile(PNG, name="a.png"), "TERMS": ContentFile(PNG, name="b.png")})
     assert FileContent.objects.count() == 1
     assert config.LOGO != config.TERMS
-    assert all(len(each.new) < 200 for each in history.changes())
+    assert all(len(change.new) < 200 for change in history.changes())
 
 
 @pytest.mark.parametrize(
@@ -173,9 +173,11 @@ def test_photo_loses_its_position_and_nothing_else(form, order):
     config.LOGO = ContentFile(given, name="photo")
     stored = config.LOGO.read()
     assert b"SOMEWHERE" in given
-    assert not any(each in stored for each in (b"SOMEWHERE", b"47,22", b"90\0\0", b"\0\090"))
+    assert not any(trace in stored for trace in (b"SOMEWHERE", b"47,22", b"90\0\0", b"\0\090"))
     with Image.open(BytesIO(stored)) as after, Image.open(BytesIO(given)) as before:
-        kept = {tag: each for tag, each in before.getexif().items() if tag != ExifTags.IFD.GPSInfo}
+        kept = {
+            tag: value for tag, value in before.getexif().items() if tag != ExifTags.IFD.GPSInfo
+        }
         assert dict(after.getexif()) == kept
         assert after.tobytes() == before.tobytes()
 

@@ -40,8 +40,8 @@ def test_large_change_is_one_change_with_one_note():
     assert {name: config[name] for name in TEXTS} == TEXTS
     assert config.source("D") == "default"
     changes = history.changes(after_index=index - 1)
-    assert {(each.index, each.name) for each in changes} == {(index, name) for name in "ABCD"}
-    assert {(each.note.user, each.note.comment) for each in changes} == {("eve", "all of it")}
+    assert {(change.index, change.name) for change in changes} == {(index, name) for name in "ABCD"}
+    assert {(change.note.user, change.note.comment) for change in changes} == {("eve", "all of it")}
     assert history.scheduled() == []
 
 

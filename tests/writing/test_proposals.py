@@ -106,7 +106,7 @@ class Leader:
 
 def values(node):
     return {
-        name: declared()[name].decode(each.text) for name, each in node.storage.values().items()
+        name: declared()[name].decode(value.text) for name, value in node.storage.values().items()
     }
 
 
@@ -205,13 +205,13 @@ RETRIED = [
 ]
 
 
-@pytest.mark.parametrize("error", RETRIED, ids=lambda each: type(each).__name__)
+@pytest.mark.parametrize("error", RETRIED, ids=lambda error: type(error).__name__)
 def test_attempt_that_failed_is_made_again_under_the_same_request_id(node, error):
     follow(node)
     leader = Leader(node, error, error)
     proposals.propose({"LIMIT": 20}, request_id="once")
     assert len(leader.commands) == 3
-    assert {decode_command(each).request_id for each in leader.commands} == {"once"}
+    assert {decode_command(command).request_id for command in leader.commands} == {"once"}
     assert values(node) == {"LIMIT": 20}
 
 
@@ -258,7 +258,7 @@ CERTAIN = [
 ]
 
 
-@pytest.mark.parametrize("error", CERTAIN, ids=lambda each: type(each).__name__)
+@pytest.mark.parametrize("error", CERTAIN, ids=lambda error: type(error).__name__)
 def test_failure_of_which_nothing_can_be_stored_is_reported_as_it_is(node, error):
     follow(node)
     node.transport.answers["propose"] = refuse(error)

@@ -195,7 +195,7 @@ def test_command_that_breaks_a_foreign_key_is_answered_with_the_error(command):
             replicate("journal", command)
         config.LIMIT = 2
         assert config.LIMIT == 2
-    assert [each.pk for each in User.objects.get().groups.all()] == [1]
+    assert [group.pk for group in User.objects.get().groups.all()] == [1]
 
 
 def test_apply_has_neither_the_language_nor_the_time_zone_of_the_request(settings):
@@ -215,7 +215,7 @@ def test_postgresql_is_asked_to_check_its_constraints_after_a_command(
     order = []
     with transaction.atomic(), monkeypatch.context() as patch:
         patch.setattr(connection, "check_constraints", lambda: order.append("check"))
-        patch.setattr(PostgreSQL, "select", lambda *_: [(each,) for each in immediate])
+        patch.setattr(PostgreSQL, "select", lambda *_: [(statement,) for statement in immediate])
         with (
             connection.execute_wrapper(lambda _execute, statement, *_: order.append(statement)),
             PostgreSQL(connection).constraints_checked(),

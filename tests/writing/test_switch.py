@@ -36,7 +36,9 @@ STAFF = User(username="ada", is_staff=True)
 def declare(settings, tmp_path, transactional_db):
     def deploy(options=(), **declared):
         settings.RAFT_CONFIG = {
-            "SETTINGS": {name: each for name, each in (SETTINGS | declared).items() if each},
+            "SETTINGS": {
+                name: setting for name, setting in (SETTINGS | declared).items() if setting
+            },
             "VERSION_FILE": str(tmp_path / "version"),
             **dict(options),
         }
@@ -117,7 +119,7 @@ def test_log_says_in_english_who_does_not_get_a_new_value(caplog):
     assert having() == before
     config.switch_off("SEARCH")
     config.reset("SEARCH")
-    assert [each.message for each in caplog.records if each.levelname == "WARNING"] == [
+    assert [record.message for record in caplog.records if record.levelname == "WARNING"] == [
         (
             "CHECKOUT keeps its conditions, so some visitors get another value. To stop that, "
             "switch it off for everybody."
