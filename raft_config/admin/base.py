@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 from urllib.parse import quote, urlencode
 
 import django
+from django.apps import apps
 from django.core.exceptions import PermissionDenied
 from django.http import HttpRequest, HttpResponse, HttpResponseBase, QueryDict
 from django.template.response import TemplateResponse
@@ -80,7 +81,7 @@ class PageAdmin:
         refusal = csrf_refusal(request)
         if refusal and not lacks_only_token(request):
             return refusal
-        if refusal and Continuation(request).is_sent:
+        if refusal and Continuation(request).may_reach(view):
             renew_token(request)
             refusal = csrf_refusal(request)
         take_uploads(request)
@@ -198,7 +199,7 @@ class PageAdmin:
 
     def _breadcrumbs(self, request: HttpRequest) -> list[tuple[str, str]]:
         """The pages above this one: address and name."""
-        site, app = self.admin_site.name, self.opts.app_config
+        site, app = self.admin_site.name, apps.get_app_config(self.opts.app_label)
         above = [
             (reverse(f"{site}:index"), _("Home")),
             (reverse(f"{site}:app_list", args=[app.label]), str(app.verbose_name)),

@@ -1,21 +1,33 @@
 """Tells a form with an outdated CSRF token from one that another site has sent.
 
 A login in another tab changes the token. Django would answer with an error page, and a long text
-would be lost. `PageAdmin.serve` offers to send such a form again instead; no page ever sees it.
+would be lost. `PageAdmin.serve` offers to send such a form again instead.
+
+Only a page that is marked with `@accepts_continuation` gets that form without the current token.
+Any other page needs a second "Continue", so a page that forgets about `_edit` is still safe.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from copy import copy
-from typing import Final
+from typing import Final, TypeVar
 
 from django.conf import settings  # noqa: TID251 - one of Django's own
-from django.http import HttpRequest, HttpResponse, QueryDict
+from django.http import HttpRequest, HttpResponse, HttpResponseBase, QueryDict
 from django.middleware.csrf import CsrfViewMiddleware, get_token
 from django.utils.crypto import constant_time_compare, get_random_string
 from django.utils.encoding import escape_uri_path
 
 COOKIE: Final = "raft_config_continue"
+
+Page = TypeVar("Page", bound=Callable[..., HttpResponseBase])
+
+
+def accepts_continuation(page: Page) -> Page:
+    """Mark a page that changes nothing unless `is_confirmation` is true."""
+    page.accepts_continuation = True  # type: ignore[attr-defined]
+    return page
 
 
 class Continuation:
@@ -30,10 +42,11 @@ class Continuation:
         # Keep the key of an earlier page, which may still be open in another tab.
         self.key = request.COOKIES.get(COOKIE) or get_random_string(32)
 
-    @property
-    def is_sent(self) -> bool:
+    def may_reach(self, page: Callable[..., HttpResponseBase]) -> bool:
+        """Whether the request comes from that button, and this page only shows its form again."""
         posted = self.request.POST
-        return "_edit" in posted and constant_time_compare(posted.get("_resumed", ""), self.key)
+        is_sent = "_edit" in posted and constant_time_compare(posted.get("_resumed", ""), self.key)
+        return is_sent and getattr(page, "accepts_continuation", False)
 
     def set_cookie(self, response: HttpResponse) -> None:
         path, secure = escape_uri_path(self.request.path), self.request.is_secure()
@@ -43,10 +56,7 @@ class Continuation:
 
 
 def is_confirmation(request: HttpRequest) -> bool:
-    """Whether a form was sent to be acted on. Every page that changes something must ask this.
-
-    A form with `_edit` is only to be shown again, and may have come without a valid token.
-    """
+    """Whether a form was sent to be acted on. One with `_edit` is only to be shown again."""
     return request.method == "POST" and "_edit" not in request.POST
 
 

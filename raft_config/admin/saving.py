@@ -125,6 +125,8 @@ class SavingView:
         `propose` gets `user`, `comment`, `origin` and `request_id`, and returns the success
         message.
         """
+        if not self.is_confirmed:  # it may have come without a valid CSRF token
+            raise PermissionDenied
         if not self.has_reason(names):
             return self.show(INVALID)
         is_emergency = WITHOUT_APPROVAL in self.request.POST

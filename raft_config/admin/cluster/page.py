@@ -24,6 +24,7 @@ from ...models import AnsweredRequest, LogEntry, Member, Snapshot
 from ...node.node import get_node
 from ..base import PageAdmin
 from ..change_preview import plain_text
+from ..csrf import accepts_continuation
 from ..index import CLUSTER_PAGE_NAME
 from ..problems import PageError, PageProblem
 from ..times import moment
@@ -51,6 +52,7 @@ class ClusterPages(PageAdmin):
         context = self._context(request)
         return self.render(request, "cluster", capfirst(str(CLUSTER_PAGE_NAME)), **context)
 
+    @accepts_continuation
     def operate(self, request: HttpRequest, action: str) -> HttpResponseBase:
         return operate(self, ACTIONS[action], request)
 

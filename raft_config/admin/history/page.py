@@ -29,6 +29,7 @@ from ...writing.reverts import plan_restore, plan_revert
 from ...writing.schedule_changes import plan_cancel
 from ..base import PageAdmin
 from ..changes import ChangeRow, author_of, made_rows, named, planning_rows, request_rows, step_of
+from ..csrf import accepts_continuation
 from ..plan_review import PlanReview
 from ..problems import bad_request, error_page_if_forgotten, not_found
 from ..times import in_words
@@ -125,6 +126,7 @@ class HistoryPages(PageAdmin):
         point = _("After index %d") % index
         return f"{point} ({when})" if when else point
 
+    @accepts_continuation
     def revert(self, request: HttpRequest, index: int) -> HttpResponseBase:
         """Undo what the entry at `index` changed, or `?name=` alone, and nothing else."""
         self._require_index(index)
@@ -148,6 +150,7 @@ class HistoryPages(PageAdmin):
 
         return PlanReview(self, request, title, _("Undo"), note, make_plan).respond()
 
+    @accepts_continuation
     def restore(self, request: HttpRequest, index: int) -> HttpResponseBase:
         """Bring everything back to how it was after the entry at `index`."""
         self._require_index(index)

@@ -25,6 +25,7 @@ from ...writing.schedule_changes import Cancellation, find_scheduled, is_end, pl
 from ..base import PageAdmin
 from ..change_preview import WORDING, missing_driver
 from ..changes import coming_step, named, scheduled_rows, stored_values
+from ..csrf import accepts_continuation
 from ..forms.why_and_when import CommentForm
 from ..plan_review import PlanReview
 from ..problems import PageError, PageProblem, bad_request, not_found
@@ -62,10 +63,12 @@ class ScheduledPages(PageAdmin):
             missing_driver=missing_driver(),
         )
 
+    @accepts_continuation
     def edit(self, request: HttpRequest, schedule_id: int) -> HttpResponseBase:
         """The editor, with the values and times of the plan."""
         return PlanEditor(self, request, _changeable(request, schedule_id)).respond()
 
+    @accepts_continuation
     def cancel(self, request: HttpRequest, schedule_id: int) -> HttpResponseBase:
         """Cancel a change after a confirmation; or its end, which keeps the value for good."""
         form = CommentForm(request.POST or None)
@@ -75,6 +78,7 @@ class ScheduledPages(PageAdmin):
             return HttpResponseRedirect(self.url("changelist"))
         return CancelPage(self, request, _changeable(request, schedule_id)).respond()
 
+    @accepts_continuation
     def end(self, request: HttpRequest, schedule_id: int) -> HttpResponseBase:
         """End a temporary value now, after a confirmation."""
         title = _("End now: %s") % named(_changeable(request, schedule_id).values)

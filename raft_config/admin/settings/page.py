@@ -18,6 +18,7 @@ from ...schema import groups
 from ...storage import stored_version
 from ..base import PageAdmin
 from ..changes import stored_values
+from ..csrf import accepts_continuation
 from ..forms.settings import SettingsForm
 from ..problems import bad_request, not_found
 from .details import MAX_CHARACTERS, details_of
@@ -41,6 +42,7 @@ PAGE_SIZE: Final = 100
 class SettingsPages(PageAdmin):
     """Users see only the groups that they may view or change."""
 
+    @accepts_continuation
     def page(self, request: HttpRequest) -> HttpResponseBase:
         """The list, grouped and filtered by the query string. All its inputs are one form."""
         settings = permissions.viewable(request.user)
@@ -91,6 +93,7 @@ class SettingsPages(PageAdmin):
             index=stored_version(config.database),
         )
 
+    @accepts_continuation
     def edit(self, request: HttpRequest) -> HttpResponseBase:
         """The editor of `?name=...`, or of `?group=...`."""
         if "name" in request.GET:
@@ -104,12 +107,15 @@ class SettingsPages(PageAdmin):
         target = Target(group or rest, dict(pages), pages)
         return Editor(self, request, target).respond()
 
+    @accepts_continuation
     def visitors(self, request: HttpRequest) -> HttpResponseBase:
         return SettingPage(self, request, for_visitors=True).respond()
 
+    @accepts_continuation
     def switch_off(self, request: HttpRequest) -> HttpResponseBase:
         return SwitchPage(self, request, off=True).respond()
 
+    @accepts_continuation
     def resume(self, request: HttpRequest) -> HttpResponseBase:
         return SwitchPage(self, request, off=False).respond()
 
@@ -119,9 +125,11 @@ class SettingsPages(PageAdmin):
     def requests(self, request: HttpRequest) -> HttpResponseBase:
         return list_page(self, request)
 
+    @accepts_continuation
     def request(self, request: HttpRequest, number: int) -> HttpResponseBase:
         return RequestPage(self, request, number).respond()
 
+    @accepts_continuation
     def rollout(self, request: HttpRequest) -> HttpResponseBase:
         return RolloutPage(self, request).respond()
 
@@ -131,6 +139,7 @@ class SettingsPages(PageAdmin):
     def export(self, request: HttpRequest) -> HttpResponseBase:
         return export(request)
 
+    @accepts_continuation
     def import_file(self, request: HttpRequest) -> HttpResponseBase:
         return import_file(self, request)
 
