@@ -3,42 +3,33 @@
 from __future__ import annotations
 
 from argparse import SUPPRESS, ArgumentParser, Namespace
+from importlib import import_module
 
 from django.utils.translation import gettext
 
 from ...exceptions import noop
-from ..cli import (
-    engine_migration,
-    history,
-    import_export,
-    maintenance,
-    notify,
-    requests,
-    rollouts,
-    schedules,
-    unused,
-    values,
-    waffle,
-)
 from ..cli.command import Subcommand, TerminalCommand
 from ..cli.terminal import Exit, Terminal
 
+MODULES = (
+    "values",
+    "rollouts",
+    "import_export",
+    "history",
+    "schedules",
+    "requests",
+    "maintenance",
+    "unused",
+    "notify",
+    "engine_migration",
+    "waffle",
+)
+"""The modules of `management.cli` that have subcommands, in the order of --help."""
+
 ACTIONS: dict[str, Subcommand] = {
     action.name: action
-    for module in (
-        values,
-        rollouts,
-        import_export,
-        history,
-        schedules,
-        requests,
-        maintenance,
-        unused,
-        notify,
-        engine_migration,
-        waffle,
-    )
-    for action in module.ACTIONS
+    for module in MODULES
+    for action in import_module(f"..cli.{module}", __package__).ACTIONS
 }
 
 
