@@ -6,8 +6,9 @@ config.SITE_NAME
 
 from __future__ import annotations
 
-from importlib import import_module
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
+
+from ._lazy import exports
 
 if TYPE_CHECKING:
     from .conf.environment import from_environment
@@ -30,20 +31,14 @@ __all__ = [
     "state_of",
 ]
 
-_NEEDS_DJANGO = {
-    "Conditional": ".schema",
-    "Setting": ".schema",
-    "Settings": ".schema",
-    "config": ".live",
-    "from_environment": ".conf.environment",
-    "replicate": ".writing.replicate",
-    "report_failure": ".rollouts.counting",
-    "state_of": ".writing.replicate",
-}
-
-
-def __getattr__(name: str) -> Any:
-    # Imported lazily, so that the core can be imported without Django.
-    if name not in _NEEDS_DJANGO:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(_NEEDS_DJANGO[name], __name__), name)
+# Lazy, so that the core can be imported without Django.
+__getattr__ = exports(
+    __name__,
+    {
+        ".conf.environment": ("from_environment",),
+        ".live": ("config",),
+        ".rollouts.counting": ("report_failure",),
+        ".schema": ("Conditional", "Setting", "Settings"),
+        ".writing.replicate": ("replicate", "state_of"),
+    },
+)

@@ -20,6 +20,8 @@ from .compat import settings_at_start
 
 # Not in `ready`: an app that is listed earlier may read or change a setting in its own.
 _hooks.register(
+    raft_node="raft_config.node.raft.raft_node",
+    etcd_node="raft_config.node.etcd.node.EtcdNode",
     begin_notifications="raft_config.notify.positions.begin",
     is_muted="raft_config.notify.muting.is_muted",
     count_reads="raft_config.rollouts.counting.counted",

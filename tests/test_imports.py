@@ -13,6 +13,10 @@ from pathlib import Path
 
 import pytest
 from django.apps import apps
+from django.utils.module_loading import import_string
+
+from raft_config import _hooks
+from raft_config.conf import ENGINES
 
 ROOT = Path(__file__).resolve().parent.parent
 
@@ -71,6 +75,7 @@ def test_start_of_django_loads_the_tables_and_hardly_more(tmp_path):
         f"raft_config.{module}"
         for module in (
             "_hooks",
+            "_lazy",
             *("admin", "admin.index", "admin.model_admins", "apps", "checks", "compat"),
             *("exceptions", "models", "permissions", "schema"),
             *("storage", "storage.atomic_requests", "storage.database_entry"),
@@ -213,3 +218,11 @@ def test_project_can_keep_its_middleware_as_it_is(settings, monkeypatch, adds, c
     monkeypatch.setattr(app, "adds_middleware", adds)
     app.ready()
     assert len(settings.MIDDLEWARE) == count
+
+
+def test_each_hook_is_registered_with_a_function():
+    source = "".join(path.read_text("utf-8") for path in (ROOT / "raft_config").rglob("*.py"))
+    declared = {*re.findall(r'\bhook\("(\w+)"\)', source), *(f"{name}_node" for name in ENGINES)}
+    assert {
+        name for name, path in _hooks._paths.items() if callable(import_string(path))
+    } == declared

@@ -1,4 +1,8 @@
-"""Requests for the approval of a change, for a project's own code."""
+"""Requests for the approval of a change: listing them, and approving, declining or withdrawing one.
+
+A request is filed by `writing.gate`, which every change passes. `requests` reads and answers it,
+and `requested_change` is the plan that an approval carries out.
+"""
 
 from ..state_machine import ChangeRequest
 from ..writing.gate import without_approval

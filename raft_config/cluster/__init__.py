@@ -1,9 +1,10 @@
-"""The cluster as a whole: what is known of it, what an operator does to it, and its driver."""
+"""The cluster as a whole: what is known of it (`report`), and operations on it (`operate`)."""
 
 from __future__ import annotations
 
-from importlib import import_module
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
+
+from .._lazy import exports
 
 if TYPE_CHECKING:
     from .operate.executor import answer_here, note_event
@@ -38,10 +39,5 @@ _MODULES = {
     ".report.survey": ("ask_all",),
 }
 
-
-def __getattr__(name: str) -> Any:
-    # Imported lazily: every web process imports `timed_work`, and most of them only read.
-    for module, names in _MODULES.items():
-        if name in names:
-            return getattr(import_module(module, __name__), name)
-    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+# Lazy, so that importing one module of the package does not load all operations and reports.
+__getattr__ = exports(__name__, _MODULES)

@@ -27,11 +27,7 @@ class PeersProvider(Protocol):
 ETCD: Final = "etcd"
 """The name of the engine, and the id of the one member that leads and votes with it."""
 
-ENGINES: Final[Mapping[str, str]] = {
-    "raft": "raft_config.node.raft.raft_node",
-    ETCD: "raft_config.node.etcd.node.EtcdNode",
-}
-"""Functions that make the node, as dotted paths: only the engine in use is imported."""
+ENGINES: Final = ("raft", ETCD)
 
 FieldSpec = tuple[Any, Mapping[str, Any]]
 """A form field's class or dotted path, and its options."""

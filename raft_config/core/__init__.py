@@ -31,8 +31,9 @@ the paper. They are called by `step`, in `raft`, and work on one `step_context`.
 docs/architecture.md lists where this implementation differs, and why.
 """
 
-from importlib import import_module
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
+
+from .._lazy import exports
 
 if TYPE_CHECKING:
     from .configuration import Configuration, Member, initial_configuration
@@ -51,16 +52,13 @@ __all__ = [
     "step",
 ]
 
-_MODULES = {
-    **dict.fromkeys(("Configuration", "Member", "initial_configuration"), ".configuration"),
-    **dict.fromkeys(("NodeState", "new_node"), ".state"),
-    **dict.fromkeys(("next_deadline", "step"), ".raft"),
-    "RaftSettings": ".settings",
-}
-
-
-def __getattr__(name: str) -> Any:
-    # Imported on first use: every process of a site needs the settings, few of them step a node.
-    if name not in _MODULES:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(_MODULES[name], __name__), name)
+# Lazy, because every process of a site needs `RaftSettings`, and few of them step a node.
+__getattr__ = exports(
+    __name__,
+    {
+        ".configuration": ("Configuration", "Member", "initial_configuration"),
+        ".raft": ("next_deadline", "step"),
+        ".settings": ("RaftSettings",),
+        ".state": ("NodeState", "new_node"),
+    },
+)

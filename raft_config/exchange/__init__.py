@@ -11,7 +11,7 @@ from ..writing.plan import ChangePlan
 from .import_export import export, from_text, plan_import, read_settings, to_text
 
 ImportPlan = ChangePlan
-"""Its earlier name."""
+"""The earlier name of `ChangePlan`."""
 
 __all__ = [
     "ChangePlan",

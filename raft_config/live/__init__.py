@@ -1,19 +1,20 @@
-"""Live settings: read at memory speed, changed through the cluster.
+"""Reading the settings: `config.NAME`, and the state of a setting.
 
-**A read** never asks the database or the network. The node's values are loaded once per process and
-kept (`cache`), and one word of shared memory, the version file, says when there are newer ones.
-`reader` turns them into `config.NAME`. Without a database, a read gives the last values known, or
-the declared defaults. A setting can have other values for some `visitors`.
+Each process keeps the decoded values in memory (`cache`), and `reader` offers them as attributes. A
+read queries the database only if shared memory shows a change, or the last poll is a second old. It
+never writes, and never waits for another node. Without the database, it gives the last known
+values, or the declared defaults.
 
-**A write** is one command in the log of the cluster (`writing`). Its code is imported with the
-first one, so a process that only reads loads nothing that speaks to peers.
+A request can keep one version (`pins`), and a setting can have other values for some `visitors`.
+`setting_state` decodes all that is stored for a setting.
 
-**The history** is part of the replicated state, so any node can say what a past entry changed.
-Going back is a new write, and notifications are read from there.
+`config` also writes, so it is defined in `writing.config_object`. It is offered here because
+programs and generated stubs import it from here.
 """
 
-from importlib import import_module
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
+
+from .._lazy import exports
 
 if TYPE_CHECKING:
     from ..writing.config_object import (
@@ -27,9 +28,5 @@ if TYPE_CHECKING:
 
 __all__ = ["CONSISTENCIES", "Config", "DeclaredConfig", "Meta", "config", "wait_until_applied"]
 
-
-def __getattr__(name: str) -> Any:
-    # Imported lazily: this package may be imported before Django's settings can be read.
-    if name not in __all__:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module("..writing.config_object", __name__), name)
+# Lazy, because this package may be imported before Django's settings can be read.
+__getattr__ = exports(__name__, {"..writing.config_object": __all__})

@@ -6,7 +6,7 @@
 If nothing can be loaded (before `migrate`, without the database, in a test that must not use it),
 reads get the values that were loaded last, or the declared defaults.
 
-A request can keep one version: see `pins`. `config` itself is in `reader` and `config_object`.
+A request can keep one version: see `pins`. `reader` offers the values as attributes.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Reads the declared settings, as attributes and items of `config`.
 
-`cache` loads and pins the values; `config_object` adds the methods that change them.
+`cache` loads and pins the values; `writing.config_object` adds the methods that change them.
 """
 
 from __future__ import annotations

@@ -17,9 +17,8 @@ from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from typing import Any
 
-from django.utils.module_loading import import_string
-
-from ..conf import ENGINES, RaftConfig, get_config, notice_tests
+from .._hooks import hook
+from ..conf import RaftConfig, get_config, notice_tests
 from ..conf.isolation import refuse_real_database
 from ..core.configuration import FIRST_VERSION
 from ..core.effects import Accepted, Effect, Reply
@@ -289,5 +288,5 @@ def get_node() -> Node:
     with _lock:
         if key not in _nodes:
             _nodes.clear()
-            _nodes[key] = import_string(ENGINES[config.engine])(config)
+            _nodes[key] = hook(f"{config.engine}_node")(config)
         return _nodes[key]

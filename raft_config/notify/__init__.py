@@ -8,5 +8,5 @@ The same record is a lease. A process that wants to send first changes it by com
 any number of processes and nodes only one does (`sender`). A copy of the database sends nothing
 (`muting`).
 
-This package is imported only where NOTIFY has a target.
+A site imports this package only if NOTIFY has a target. `writing` calls it through hooks.
 """

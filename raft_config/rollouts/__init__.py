@@ -12,7 +12,7 @@ one before (`changes`): of several nodes and people who try at once, one succeed
 
     request   notes in memory which value it has read, and how it has ended    (counting)
     process   adds that to its node's tally, every few seconds                 (batch)
-    node      fetches the tallies of the others, asks the `guard`, and acts    (background)
+    node      fetches the tallies of the others, runs the `guard`, and acts    (background)
 
 Counts never enter the log. Each node judges for itself, so the guard does not depend on which node
 leads.

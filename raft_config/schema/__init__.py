@@ -20,10 +20,9 @@ Every process imports `Setting` with the project's settings, and many never read
 loads only `setting` and `codec`; the other modules are loaded when they are first used.
 """
 
-from importlib import import_module
-from importlib.util import find_spec
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
+from .._lazy import exports
 from ..exceptions import SchemaError as SchemaError
 
 if TYPE_CHECKING:
@@ -59,15 +58,15 @@ if TYPE_CHECKING:
     from .type_stubs import stubs as stubs
 
 _NAMES = {
-    "conditions": ("Conditional", "for_everybody"),
-    "declarations": ("RESERVED_NAMES", "declared", "groups", "present_names", "problems"),
-    "declarative": ("Settings", "bind"),
-    "formatting": ("display", "display_text"),
-    "encryption": ("DecryptionError", "needs_reencryption", "obstacle"),
-    "kinds": ("Kind",),
-    "masking": ("MASK",),
-    "registry": ("KINDS", "register_kind"),
-    "resolution": (
+    ".conditions": ("Conditional", "for_everybody"),
+    ".declarations": ("RESERVED_NAMES", "declared", "groups", "present_names", "problems"),
+    ".declarative": ("Settings", "bind"),
+    ".formatting": ("display", "display_text"),
+    ".encryption": ("DecryptionError", "needs_reencryption", "obstacle"),
+    ".kinds": ("Kind",),
+    ".masking": ("MASK",),
+    ".registry": ("KINDS", "register_kind"),
+    ".resolution": (
         "clean_together",
         "environment_values",
         "listeners",
@@ -77,20 +76,11 @@ _NAMES = {
         "setting_of",
         "stored_name_of",
     ),
-    "setting": ("Setting",),
-    "type_stubs": ("stubs",),
+    ".setting": ("Setting",),
+    ".type_stubs": ("stubs",),
 }
 
 if not TYPE_CHECKING:
     __all__ = ["SchemaError"]
     __all__ += [name for names in _NAMES.values() for name in names]
-
-    def __getattr__(name: str) -> Any:
-        """A name of `__all__`, or a module of the package; imported when it is first used."""
-        for module, names in _NAMES.items():
-            if name in names:
-                found = globals()[name] = getattr(import_module(f".{module}", __name__), name)
-                return found
-        if not name.isidentifier() or find_spec(f".{name}", __name__) is None:
-            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        return import_module(f".{name}", __name__)
+    __getattr__ = exports(__name__, _NAMES, submodules=True, cache=True)

@@ -105,8 +105,8 @@ class Codec(Generic[T]):
         if self.enum:
             return schema.enums.with_members(found, self.enum)
         is_container = self.kind_name in {"list", "dict", "json"}
-        if is_container and schema.typed_items.has_typed_items(self.default):
-            return schema.typed_items.with_typed_items(found)
+        if is_container and schema.kinds.has_typed_items(self.default):
+            return schema.kinds.with_typed_items(found)
         return found
 
     @cached_property
@@ -344,9 +344,7 @@ class Codec(Generic[T]):
         if isinstance(value, schema.Conditional):
             return value.written(self.write)
         if self.kind.stored == "json":
-            return json.dumps(
-                plain_value(value), ensure_ascii=False, cls=schema.typed_items.Encoder
-            )
+            return json.dumps(plain_value(value), ensure_ascii=False, cls=schema.kinds.Encoder)
         if isinstance(value, schema.files.StoredFile):
             return value.data_url
         return schema.text.write(plain_value(value))

@@ -20,10 +20,9 @@ from django.utils.translation import gettext_lazy as _
 
 from ..exceptions import SchemaError
 from .fields import SettingField, are_lazy, choice_keys, setting_field
-from .kinds import Kind
+from .kinds import ITEM_KINDS, Kind, with_typed_items
 from .offline import QueryRefusedError, refusing_queries
 from .registry import KINDS, kind_of_value
-from .typed_items import ITEM_KINDS, with_typed_items
 
 Factory = Callable[[], forms.Field]
 

@@ -18,12 +18,12 @@ from .encryption import token_of
 from .fields import NOTHING, are_lazy, choice_pairs
 from .files import StoredFile
 from .form_fields import is_factory, sample_field
+from .kinds import Encoder
 from .masking import MASK
 from .resolution import own, setting_of
 from .setting import Setting
 from .strict_json import parse_json, plain_value
 from .text import write
-from .typed_items import Encoder
 
 MAX_UNREADABLE: Final = 200
 

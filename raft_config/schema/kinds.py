@@ -8,6 +8,7 @@ own with `register_kind`.
 from __future__ import annotations
 
 import datetime as dt
+import json
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass, replace
 from decimal import Decimal
@@ -18,7 +19,6 @@ from django import forms
 from django.core.validators import validate_email
 from django.utils.functional import Promise
 
-from .. import schema  # `typed_items` is built from these kinds
 from ..exceptions import SchemaError, noop
 from .fields import (
     ColourField,
@@ -29,7 +29,14 @@ from .fields import (
     validate_colour,
 )
 from .files import FILES, FileField, ImageField, StoredFile, load_file
-from .strict_json import require_bool, require_finite, require_integer, require_text, sorted_keys
+from .strict_json import (
+    MAX_JSON_DEPTH,
+    require_bool,
+    require_finite,
+    require_integer,
+    require_text,
+    sorted_keys,
+)
 from .text import as_site_datetime, in_utc
 
 MAX_EXPONENT: Final = 1000
@@ -58,7 +65,10 @@ class Kind:
 def _canonical_reader(
     load: Callable[[str], Any], dump: Callable[[Any], Any]
 ) -> Callable[[Any], Any]:
-    """A reader that accepts only the spelling that `dump` writes, although `load` knows others."""
+    """A reader that accepts only the spelling that `dump` writes, although `load` knows others.
+
+    So the kind's form field must convert what people type to the Python type.
+    """
 
     def strict(raw: Any) -> Any:
         value = load(require_text(raw))
@@ -143,7 +153,7 @@ def _colour_field(*, nullable: bool, **options: Any) -> forms.Field:
 
 
 def _json_field(*, nullable: bool, **options: Any) -> forms.Field:
-    field = JSONField(**{**options, "required": False}, encoder=schema.typed_items.Encoder)
+    field = JSONField(**{**options, "required": False}, encoder=Encoder)
     field.empty_values = [None] if nullable else []
     return field
 
@@ -285,3 +295,58 @@ PYTHON_TYPES: Final[Mapping[type, str]] = {
     dict: "dict",
     StoredFile: "file",
 }
+
+
+# -- Lists and dicts with items that JSON does not have, such as dates. Constance allows them.
+# Such an item states its type: {"__type__": "date", "__value__": "2030-01-31"}. Only a setting
+# whose default or form field has such items reads JSON in this way.
+
+TYPE: Final = "__type__"
+VALUE: Final = "__value__"
+ITEM_KINDS: Final = ("date", "datetime", "decimal", "time", "timedelta", "uuid")
+_TYPES: Final = tuple(
+    python_type for python_type, name in PYTHON_TYPES.items() if name in ITEM_KINDS
+)
+
+
+def has_typed_items(value: Any) -> bool:
+    if isinstance(value, list | tuple | dict):
+        return any(map(has_typed_items, value.values() if isinstance(value, dict) else value))
+    return isinstance(value, _TYPES)
+
+
+def with_typed_items(kind: Kind) -> Kind:
+    """The same kind of list or dict, but its items may have types."""
+    load = kind.reads["json"]
+    return replace(kind, dump=_dumped, reads={**kind.reads, "json": lambda raw: _loaded(load(raw))})
+
+
+class Encoder(json.JSONEncoder):
+    """Writes JSON for people, who can type it again."""
+
+    def default(self, o: Any) -> Any:
+        return _dumped(o) if isinstance(o, _TYPES) else super().default(o)
+
+
+def _dumped(value: Any, depth: int = 0) -> Any:
+    if depth > MAX_JSON_DEPTH:  # `require_json` refuses it
+        return value
+    if isinstance(value, dict):
+        return {key: _dumped(inner, depth + 1) for key, inner in value.items()}
+    if isinstance(value, list | tuple):
+        return [_dumped(inner, depth + 1) for inner in value]
+    name = next(
+        (PYTHON_TYPES[python_type] for python_type in _TYPES if isinstance(value, python_type)),
+        None,
+    )
+    return value if name is None else {TYPE: name, VALUE: BUILTIN[name].dump(value)}
+
+
+def _loaded(raw: Any) -> Any:
+    if isinstance(raw, list):
+        return [_loaded(inner) for inner in raw]
+    if not isinstance(raw, dict):
+        return raw
+    if raw.keys() == {TYPE, VALUE} and raw[TYPE] in ITEM_KINDS:
+        return BUILTIN[raw[TYPE]].reads[raw[TYPE]](raw[VALUE])
+    return {key: _loaded(inner) for key, inner in raw.items()}

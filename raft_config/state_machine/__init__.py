@@ -17,8 +17,9 @@ Start with `transition`: apply(state, command, index) -> changes.
 Most processes only read settings, and need `values` alone. So each module is imported on first use.
 """
 
-from importlib import import_module
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
+
+from .._lazy import exports
 
 if TYPE_CHECKING:
     from .commands import FIRE_PREFIX as FIRE_PREFIX
@@ -86,7 +87,7 @@ if TYPE_CHECKING:
     from .values import is_internal as is_internal
 
 _NAMES = {
-    "commands": (
+    ".commands": (
         "FIRE_PREFIX",
         "REWRITE_VERSION",
         "SKIP_PREFIX",
@@ -106,11 +107,11 @@ _NAMES = {
         "entry_version",
         "version_needed",
     ),
-    "requests": ("ChangeRequest",),
-    "rewriting": ("rewritten", "text_key"),
-    "schedule": ("ChangePart", "Pending", "PlannedChange", "TemporaryEnd", "read_scheduled"),
-    "snapshot": ("EMPTY_SNAPSHOT", "digest_of", "dump_snapshot", "load_snapshot"),
-    "state": (
+    ".requests": ("ChangeRequest",),
+    ".rewriting": ("rewritten", "text_key"),
+    ".schedule": ("ChangePart", "Pending", "PlannedChange", "TemporaryEnd", "read_scheduled"),
+    ".snapshot": ("EMPTY_SNAPSHOT", "digest_of", "dump_snapshot", "load_snapshot"),
+    ".state": (
         "AUDIT_NAME",
         "BOOKMARKS",
         "HISTORY_ENTRIES",
@@ -131,18 +132,12 @@ _NAMES = {
         "Scheduled",
         "State",
     ),
-    "switching": ("changed_text", "inner_texts", "is_off", "switched_text"),
-    "transition": ("apply",),
-    "values": ("has_conditions", "INTERNAL", "ROLLOUTS", "SEAL", "Value", "is_internal"),
-    "string_enum": ("Origin", "RequestStatus", "StrEnum"),
+    ".switching": ("changed_text", "inner_texts", "is_off", "switched_text"),
+    ".transition": ("apply",),
+    ".values": ("has_conditions", "INTERNAL", "ROLLOUTS", "SEAL", "Value", "is_internal"),
+    ".string_enum": ("Origin", "RequestStatus", "StrEnum"),
 }
 
 if not TYPE_CHECKING:
     __all__ = [name for names in _NAMES.values() for name in names]
-
-    def __getattr__(name: str) -> Any:
-        for module, names in _NAMES.items():
-            if name in names:
-                found = globals()[name] = getattr(import_module(f".{module}", __name__), name)
-                return found
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    __getattr__ = exports(__name__, _NAMES, cache=True)

@@ -14,9 +14,9 @@ So everything else is imported when it is used.
 
 from __future__ import annotations
 
-from importlib import import_module
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
+from .._lazy import exports
 from .database_entry import sqlite_database
 
 if TYPE_CHECKING:
@@ -36,18 +36,14 @@ __all__ = [
     "stored_version",
 ]
 
-_NEEDS_DJANGO = {
-    "DatabaseStorage": ".database",
-    "RaftRouter": ".router",
-    "exempt_from_atomic_requests": ".atomic_requests",
-    "check_command": ".command_validation",
-    "stored_settings": ".queries",
-    "stored_version": ".queries",
-}
-
-
-def __getattr__(name: str) -> Any:
-    if name not in _NEEDS_DJANGO:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    found = globals()[name] = getattr(import_module(_NEEDS_DJANGO[name], __name__), name)
-    return found
+__getattr__ = exports(
+    __name__,
+    {
+        ".atomic_requests": ("exempt_from_atomic_requests",),
+        ".command_validation": ("check_command",),
+        ".database": ("DatabaseStorage",),
+        ".queries": ("stored_settings", "stored_version"),
+        ".router": ("RaftRouter",),
+    },
+    cache=True,
+)

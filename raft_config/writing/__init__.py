@@ -1,11 +1,14 @@
-"""A write is one command in the log of the cluster, so it takes effect everywhere or nowhere.
+"""Changing the settings. A change takes effect on every node or on none.
 
     plan     describe the change, and what follows from it            (plan, consequences)
     build    validate the values, encode them, say who and why        (command_builder)
     admit    a change that needs an approval becomes a request        (gate)
-    send     to the leader, here or by one signed POST                (leader_client)
-    wait     until this node has applied it: you read your own write  (proposals)
+    send     to the leader, here or by one signed POST                (delivery, leader_client)
+    wait     until this node has applied it: you read your own write  (delivery)
     answer   the index of the entry, or an error that says whether anything was stored
+
+A change is one entry of the log. Files and large values are sent ahead in entries of their own,
+which change no setting (`files`, `large_changes`).
 
 A write carries a request id. Repeating it is safe, because an id takes effect once. That is why a
 write whose answer got lost raises `OutcomeUnknownError` instead of guessing.

@@ -1,7 +1,7 @@
 """`config`: reads and changes settings.
 
-`reader` has the reading part. Writes go through `proposals`, which is imported with the first one:
-a process that only reads loads no code that speaks to peers.
+`live.reader` has the reading part. The code that writes is imported with the first write, so that a
+process that only reads does not load it.
 """
 
 from __future__ import annotations

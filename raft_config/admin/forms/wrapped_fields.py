@@ -20,9 +20,9 @@ from django.utils.translation import gettext_lazy
 
 from ...conf.translation import localized_message
 from ...schema import SchemaError, Setting
+from ...schema.kinds import Encoder
 from ...schema.strict_json import parse_json, plain_value
 from ...schema.text import parse_decimal, parse_float, parse_integer, write
-from ...schema.typed_items import Encoder
 
 MAX_ROWS: Final = 20
 DURATION_UNITS: Final = {
