@@ -46,7 +46,10 @@ def used_paths(tree, package):
         elif isinstance(node, ast.Constant) and DOTTED.fullmatch(str(node.value)):
             yield node.value
         elif isinstance(node, ast.Call) and getattr(node.func, "id", "") in IMPORTING_FUNCTIONS:
-            yield resolve_name(getattr(node.args[0], "value", ""), package)
+            constants = (
+                argument for argument in node.args[:1] if isinstance(argument, ast.Constant)
+            )
+            yield from (resolve_name(name.value, package) for name in constants)
 
 
 def dependencies(folder):
