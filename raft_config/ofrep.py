@@ -97,13 +97,15 @@ class EvaluationView(VisitorView):
         }
         self.targeting_key = self.claimed.pop(TARGETING_KEY, "")
         if not isinstance(self.targeting_key, str):
-            raise InvalidContext("targetingKey must be a text.")
+            raise InvalidContext("targetingKey must be a string.")
         user: Any = request.user  # None if the project sets UNAUTHENTICATED_USER to None
         self.trusted = {} if user is None else permissions.viewable(user)
         self.is_browser = isinstance(request.successful_authenticator, SessionAuthentication)
         if self.trusted and not isinstance(self.claimed.get("user", ""), str):
             if not self.is_browser:
-                raise InvalidContext("user must be a text: the name with which that user logs in.")
+                raise InvalidContext(
+                    "user must be a string: the name with which that user logs in."
+                )
             del self.claimed["user"]  # the same page must work for an editor as for any visitor
         names = [
             name

@@ -25,7 +25,7 @@ MEANINGS: Final[Mapping[int, str]] = {
     400: "Something is wrong with what was sent; `errors` says what, by name.",
     401: "Nobody is logged in.",
     403: "This user may not do that.",
-    404: "There is no such thing, or this user may not see it.",
+    404: "It does not exist, or this user may not see it.",
     409: "It was changed in the meantime; `actual` has the present indexes.",
     410: "The history does not reach back so far.",
     411: "The body has no Content-Length.",

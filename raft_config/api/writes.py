@@ -211,8 +211,8 @@ def cleaned(
         if isinstance(value, timedelta) and is_doubtful_duration(sent):
             text = _(
                 "%(sent)s was stored as %(stored)s (hours:minutes:seconds). Whole numbers of 1000 "
-                "or more are read as microseconds, and other numbers as seconds. Send a text like "
-                '"90s" or "250ms".'
+                "or more are read as microseconds, and other numbers as seconds. Send a string "
+                'like "90s" or "250ms".'
             )
             facts = {"sent": sent, "stored": setting.write(value)}
             shown = dict.fromkeys(facts, MASK) if setting.is_secret else facts

@@ -67,7 +67,7 @@ def supervise() -> None:
                     return
         except Exception as error:  # the thread has to outlive any failure
             if _problems.begins("roll-outs are not looked after", type(error)):
-                logger.exception("Roll-outs are not looked after; this is tried again")
+                logger.exception("Roll-outs are not being checked; this will be retried")
         else:
             _problems.note_success()
         time.sleep(SUPERVISE_SECONDS)

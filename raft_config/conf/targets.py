@@ -180,7 +180,7 @@ def _texts(given: object) -> tuple[str, ...]:
     found = [given] if isinstance(given, str) else given
     if isinstance(found, list | tuple) and found and all(isinstance(entry, str) for entry in found):
         return tuple(found)
-    raise WrongValueError("must be a text, or a list of one or more texts.")
+    raise WrongValueError("must be a string, or a list of one or more strings.")
 
 
 def _headers(given: object) -> dict[str, str]:

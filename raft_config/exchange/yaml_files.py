@@ -78,7 +78,7 @@ def _document(text: str, lines: dict[str, int]) -> Any:
         for key_node in children():
             key = build(key_node, depth + 1)
             if not isinstance(key, str) or key in pairs:
-                raise _refused(key_node, _("a name must be a text, and appear only once"))
+                raise _refused(key_node, _("a name must be a string, and appear only once"))
             pairs[str(key)] = build(next(events), depth + 1)
             if depth == 0:
                 lines[key] = key_node.start_mark.line + 1

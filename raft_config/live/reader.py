@@ -92,7 +92,7 @@ class Reader:
         `known` has the user and other attributes that conditions use. Raises TypeError.
         """
         if not (request is None or hasattr(request, "META") or hasattr(request, "user")):
-            raise TypeError(f"{request!r} is no request. To name a user, write user=...")
+            raise TypeError(f"{request!r} is not a request. To name a user, write user=...")
         return ContextReader(self, Visitor(request, **known))
 
     def _is_switched_off(self, name: str) -> bool:

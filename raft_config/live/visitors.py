@@ -73,7 +73,7 @@ class Visitor:
         elif isinstance(user, str):
             known["user"], user = user, None
         elif not hasattr(user, "is_authenticated"):
-            raise TypeError(f"{user!r} is no user. Give a user object, or the name of a user.")
+            raise TypeError(f"{user!r} is not a user. Give a user object, or the name of a user.")
         self._given_user = user
         self._known = lower_names(known) if known else known
         self._attributes: dict[str, Any] = {}

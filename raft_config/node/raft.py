@@ -167,7 +167,7 @@ class RaftNode(Node):
                 return
             if self.monotonic() > deadline:
                 break
-        raise UnavailableError(noop("No leader has shown itself, and none was elected."))
+        raise UnavailableError(noop("No leader was found, and none was elected."))
 
     def describe_member(self, node_id: str, url: str, timeout_seconds: float) -> dict[str, object]:
         return self.transport.call(node_id, url, "describe", {}, timeout_seconds)

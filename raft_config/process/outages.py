@@ -12,7 +12,7 @@ from ..storage.vendors import WriteFault, vendor_raising
 
 logger = logging.getLogger("raft_config")
 
-OUTAGE: Final = "the database cannot be asked"
+OUTAGE: Final = "the database cannot be queried"
 
 
 class OutageLog:
@@ -28,7 +28,7 @@ class OutageLog:
                 logger.warning("This process has the current settings again.")
         elif (has_values or not _is_before_migrate(problem)) and self._problems.begins(OUTAGE):
             logger.warning(
-                "This process cannot ask its database for the settings, and uses %s: %s",
+                "Cannot load settings from the database. This process uses %s: %s",
                 *("its last values" if has_values else "their defaults", problem),
                 exc_info=None if isinstance(problem, DatabaseFailure | TimeoutError) else problem,
             )

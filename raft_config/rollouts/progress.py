@@ -175,7 +175,7 @@ class RolloutStatus:
         if self.is_held:
             return self.obstacle
         late = -1.0 if self.due_at is None else time.time() - self.due_at
-        idle = _("No web process or driver looks after it.") if late > CURRENT_SECONDS else ""
+        idle = _("No web process or driver is running it.") if late > CURRENT_SECONDS else ""
         return (self.obstacle or self.progress.problem or idle) if late >= 0 else ""
 
     @property

@@ -110,8 +110,8 @@ def _check_update(command: Command) -> None:
     if command.reset:
         raise InvalidCommandError(
             noop(
-                "A reset cannot expire: nothing would tell whether it was overtaken. Set the "
-                "default as a value that expires, or schedule a change that sets the value."
+                "A reset cannot be temporary. Set the default as a value that expires, or "
+                "schedule a change that sets the value."
             )
         )
     if command.apply_at is not None and command.expires_at <= command.apply_at:

@@ -153,7 +153,7 @@ def _warnings(clause: Clause, known: Mapping[str, Mapping[str, str]]) -> Iterato
             yield _("“%(condition)s” compares with the text “%(text)s”.") % facts + _hint(meant)
             return
         elif is_listed:
-            text = _("“%(text)s” is no %(attribute)s that this node knows.")
+            text = _("“%(text)s” is not a known %(attribute)s on this node.")
             near = _nearest(clause.attribute, operand, choices)
             yield text % {"text": operand, "attribute": clause.attribute} + _hint(near)
 

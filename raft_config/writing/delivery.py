@@ -215,9 +215,9 @@ def refuse_within_atomic(node: Node) -> None:
             noop(
                 "A setting cannot be changed within transaction.atomic(): the cluster cannot take "
                 "part in a rollback. Change it before or after the block, or in "
-                "transaction.on_commit(). With ATOMIC_REQUESTS each view is such a block, but for "
-                "@transaction.non_atomic_requests; so is each test, but for TransactionTestCase "
-                "and django_db(transaction=True)."
+                "transaction.on_commit(). With ATOMIC_REQUESTS each view is such a block, except "
+                "with @transaction.non_atomic_requests; so is each test, except with "
+                "TransactionTestCase and django_db(transaction=True)."
             )
         )
     if not _has_autocommit(connection):

@@ -369,7 +369,7 @@ def plan_switch(name: str, *, off: bool) -> ChangePlan:
     changeable_setting(name)
     if off and not latest().has_switch(name):
         problem = noop(
-            "%(name)s cannot be switched off: it is no flag, and has no conditions. Set another "
+            "%(name)s cannot be switched off: it is not a flag, and has no conditions. Set another "
             "value instead."
         )
         raise InvalidCommandError(problem, name=name)

@@ -199,9 +199,9 @@ def test_unsaved_rules_are_tried_with_a_verdict_for_each(editor, staff):
         "group is nobody : an earlier condition decides",
         text_of(tried),
     )
-    assert "“nobody” is no group" in text_of(tried)
+    assert "“nobody” is not a known group" in text_of(tried)
     assert history.changes() == []
-    assert "“nobody” is no group" in text_of(editor.send_again(tried))
+    assert "“nobody” is not a known group" in text_of(editor.send_again(tried))
     assert config.context(staff=True).LIMIT in {50, 70}
 
 

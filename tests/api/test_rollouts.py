@@ -62,7 +62,7 @@ def test_step_for_a_group_that_does_not_exist_gets_a_warning(api):
         PATH, {**START, "steps": [*STEPS, {"if": "group is tsetrs", "duration": "1h"}]}
     )
     assert answer.data["warnings"]["MAX_ITEMS"][0].endswith(
-        "“tsetrs” is no group that this node knows."
+        "“tsetrs” is not a known group on this node."
     )
 
 

@@ -35,4 +35,4 @@ def test_switching_needs_the_permission_to_change_and_something_to_switch(api, l
     assert viewer.post("MAX_ITEMS/switch-off/", {}).status_code == 403
     assert viewer.post("SENDER/resume/", {}).status_code == 404
     refused = api.post("BANNER/switch-off/", {})
-    assert (refused.status_code, "is no flag" in refused.content.decode()) == (400, True)
+    assert (refused.status_code, "is not a flag" in refused.content.decode()) == (400, True)

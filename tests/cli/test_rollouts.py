@@ -62,7 +62,7 @@ def test_other_change_says_that_it_ends_the_rollout(words):
 
 def test_step_for_a_group_that_does_not_exist_gets_a_warning():
     ended = run(*START, "--step", "group is tsetrs", "1h")
-    assert ended.lines[-1] == "“tsetrs” is no group that this node knows."
+    assert ended.lines[-1] == "“tsetrs” is not a known group on this node."
 
 
 @pytest.mark.parametrize(

@@ -118,7 +118,7 @@ def test_script_has_to_say_yes_and_learns_first_that_nothing_was_done(leader):
     ended = members("remove", "c")
     assert ended.code == 2
     assert ended.error.startswith(
-        "Nothing was done, because there is no terminal to ask on. Add --yes"
+        "Nothing was done, because there is no terminal for a prompt. Add --yes"
     )
     assert "Node c is removed" in ended.error
     assert "c" in leader.state.configuration.by_id

@@ -324,7 +324,7 @@ def test_task_for_the_leader_only_runs_where_the_lease_is_held(etcd_node):
     task = leader_only(lambda: calls.append("run"))
     task()
     assert calls == []
-    with pytest.raises(UnavailableError, match="No node's driver"):
+    with pytest.raises(UnavailableError, match="No driver is registered"):
         etcd_node.require_leadership(1.0)
     etcd_node.roster.announce()
     task()

@@ -161,7 +161,10 @@ def test_entry_of_an_env_file_that_does_not_fit_is_reported_with_its_line():
         ("NOTE: x\nTAX: ]", "not valid YAML: line 2, column 6: "),
         ("NOTE: x\nPLANS: [{beta: no}]", "PLANS: “no” has two meanings in YAML"),
         ("PLANS: [1_000, 2]", "PLANS: “1_000” has two meanings in YAML"),
-        ("PLANS:\n- a: 1\n  a: 2", "line 3, column 3: a name must be a text, and appear only once"),
+        (
+            "PLANS:\n- a: 1\n  a: 2",
+            "line 3, column 3: a name must be a string, and appear only once",
+        ),
         ("NOTE: !vault x", "line 1, column 7: tags"),
         ("NOTE: x\n---\nTAX: 1", "line 3, column 1: a second document"),
         ("NOTE: &a x\nSITE_NAME: *a", "not valid YAML: line 2, column 12: aliases"),

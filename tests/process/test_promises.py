@@ -16,7 +16,7 @@ from .containers import KINDS, Command, Serverless, WebServer
 pytestmark = pytest.mark.long
 
 PROMISED_SECONDS = 1.0
-CANNOT_ASK, HAS_AGAIN = "cannot ask its database", "has the current settings again"
+CANNOT_LOAD, HAS_AGAIN = "Cannot load settings", "has the current settings again"
 
 
 def sales(container):
@@ -79,12 +79,12 @@ def require_last_values(container):
     """Return whether all reads know that these are no longer confirmed."""
     probes = container.probes()
     assert {probe["sale"] for probe in probes} == {True}
-    warned = container.said("log", CANNOT_ASK)
+    warned = container.said("log", CANNOT_LOAD)
     return all(probe["age"] > PROMISED_SECONDS and probe["pid"] in warned for probe in probes)
 
 
 def still_failing(container):
-    return {*container.said("log", CANNOT_ASK)} - {*container.said("log", HAS_AGAIN)}
+    return {*container.said("log", CANNOT_LOAD)} - {*container.said("log", HAS_AGAIN)}
 
 
 def other_server(site, container):
@@ -162,7 +162,7 @@ def check_promises(site, kind, fault):
         eventually(lambda: len(container.said("heard", "SALE=False")) == processes)
     if not isinstance(container, Serverless):  # that may be frozen while it has two
         site.wait_for_connections(container.workers + container.others)
-    warned = container.said("log", CANNOT_ASK)
+    warned = container.said("log", CANNOT_LOAD)
     assert len(warned) == len({*warned}), container.log()
     assert bool(warned) == (fault in OUTAGES), container.log()
     eventually(lambda: sales(container) and not still_failing(container))

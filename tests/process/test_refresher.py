@@ -63,7 +63,7 @@ def test_refusal_is_logged_once_and_so_is_the_recovery(database, caplog):
     assert (config.LIMIT, ages) == (30, sorted({*ages}))
     eventually(lambda: len(caplog.messages) >= 2)  # a read does not wait for the log
     assert caplog.messages == [
-        "This process cannot ask its database for the settings, and uses its last values: refused",
+        "Cannot load settings from the database. This process uses its last values: refused",
         "This process has the current settings again.",
     ]
 

@@ -89,14 +89,14 @@ def test_command_line_and_python_warn_too(caplog):
         "Did you mean “de”?" in run("set", "FLAG", "off", "--when", "language is German", "on").out
     )
     config.FLAG = flag("group is testers")
-    assert caplog.messages == ["“testers” is no group that this node knows."]
+    assert caplog.messages == ["“testers” is not a known group on this node."]
 
 
 def test_only_those_who_see_users_learn_that_one_is_missing(ada):
     assert warnings_about(flag("user is bob"), ada) == []
     ada.user_permissions.add(Permission.objects.get(codename="view_user"))
     found = warnings_about(flag("user is bob"), User.objects.get())
-    assert found == ["“bob” is no user that this node knows."]
+    assert found == ["“bob” is not a known user on this node."]
 
 
 @pytest.mark.usefixtures("ada")
@@ -203,7 +203,7 @@ def test_attribute_that_could_not_be_asked_is_named(ada, caplog):
 
 def test_argument_that_is_no_user_is_an_error(ada):
     for wrong in (ada.pk, User.objects.all(), {"username": "ada"}):
-        with pytest.raises(TypeError, match="is no user"):
+        with pytest.raises(TypeError, match="is not a user"):
             config.context(user=wrong)
     with pytest.raises(TypeError, match="write user="):
         config.context(ada)

@@ -166,4 +166,4 @@ class HistoryPages(PageAdmin):
 
     def _require_index(self, index: int) -> None:
         if index > MAX_INTEGER:
-            raise not_found(_("No log is that long."))
+            raise not_found(_("That index does not exist."))

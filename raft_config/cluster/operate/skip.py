@@ -37,7 +37,7 @@ def plan_skip(node: Node, index: int) -> SkipCommand:
         isinstance(command, MachineCommand) and node.config.state_machines.get(command.machine)
     ):
         raise InvalidCommandError(
-            noop("Entry %(index)d is no command for one of this node's STATE_MACHINES."),
+            noop("Entry %(index)d is not a command for one of this node's STATE_MACHINES."),
             index=index,
         )
     _require_all_stopped(node, index)

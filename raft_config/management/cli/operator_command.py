@@ -80,8 +80,8 @@ def _ask(plan: str, question: str, option: str = "--yes") -> str:
     if not sys.stdin.isatty():
         # That nothing happened comes first, because the plan reads like a report.
         problem = _(
-            "Nothing was done, because there is no terminal to ask on. Add %(option)s to confirm: "
-            "%(plan)s"
+            "Nothing was done, because there is no terminal for a prompt. Add %(option)s to "
+            "confirm: %(plan)s"
         )
         facts = {"option": option, "plan": " ".join(plan.split())}
         raise CommandError(problem % facts, returncode=Exit.USAGE)

@@ -44,7 +44,7 @@ class Command(TerminalCommand):
         way.add_argument("--join", metavar="URL", help=_("the URL of a member"))
         way.add_argument("--detach", action="store_true", help=_("this database is a copy"))
         way.add_argument(
-            "--moved", action="store_true", help=_("this database is no copy: it was moved here")
+            "--moved", action="store_true", help=_("this database is not a copy: it was moved here")
         )
         parser.add_argument("--plan", action="store_true", help=_("show the plan, change nothing"))
         parser.add_argument("--confirm", metavar="WORDS", help=_("the words to type, for scripts"))

@@ -165,7 +165,7 @@ class Roster:
                 return seen.leader
             seconds_left[lease] = left
             time.sleep(ROSTER_POLL_SECONDS)
-        raise UnavailableError(noop("No node's driver has shown itself in etcd."))
+        raise UnavailableError(noop("No driver is registered in etcd."))
 
     def older_than(self, version: int) -> dict[str, int]:
         """The nodes that cannot apply a command of this version, with the version that each speaks.

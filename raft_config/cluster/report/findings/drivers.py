@@ -18,9 +18,8 @@ NOT_DRIVEN: Final = error(
     noop("Start `raft_node` on it, or `raft_tick`, or its Celery worker and beat."),
 )
 """As long as requests reach the node's web server, its processes do the most urgent work. If the
-server stops as well, the node sends no heartbeats and begins no election. Do not ignore it
-just because changes still work. With `RAFT_DRIVER=web`, a web process begins to drive with its
-first request: start the web server, and ask its `health/live`.
+server stops as well, the node sends no heartbeats and begins no election. With `RAFT_DRIVER=web`, a
+web process begins to drive with its first request: start the web server, and ask its `health/live`.
 """
 DRIVER_LATE: Final = warning(
     "driver-late",
@@ -29,8 +28,7 @@ DRIVER_LATE: Final = warning(
 )
 """Other work on the same machine delays the heartbeats. It is also reported for half a minute after
 a restart, or an outage of etcd. If Celery drives the node, other tasks may occupy its worker:
-`raft_doctor` on that node then shows how to start one for the ticks. Do not restart the node for
-it.
+`raft_doctor` on that node then shows how to start one for the ticks.
 """
 TICKS_NEED_A_WORKER: Final = noop(
     "Start a worker for its ticks alone: `celery -A PROJECT worker -Q raft.%(node)s -c 1 "
@@ -74,9 +72,7 @@ BROKER_DOWN: Final = error(
     noop("The Celery broker does not answer. %(problem)s"),
     noop("Start it, or correct the broker URL of the Celery app."),
 )
-"""The ticks of this node go through the broker. `raft_node` needs no broker. Do not run
-`raft_recover`: the broker holds no settings.
-"""
+"""The ticks of this node go through the broker. `raft_node` needs no broker."""
 NO_WORKER: Final = error(
     "no-worker",
     noop("No Celery worker uses the queue %(queue)s; %(waiting)d ticks are waiting."),

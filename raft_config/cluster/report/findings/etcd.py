@@ -25,4 +25,4 @@ ETCD_LAG_UNKNOWN: Final = error(
     noop("It is not known how far this node is behind etcd. %(problem)s"),
     noop("Correct what the message names. The node then catches up by itself."),
 )
-"""This follows from `etcd-down`. Do not rely on this node's values being the latest."""
+"""This follows from `etcd-down`."""

@@ -41,8 +41,7 @@ NODE_REFUSES: Final = error(
     noop("Correct what the message names; the mistake may be on either node."),
 )
 """A secret, a clock, a cluster id, a certificate, a URL, `ALLOWED_HOSTS` or a proxy is wrong. Look
-up the rest of the message under [between nodes](#between-nodes). Do not remove either node: nothing
-is lost.
+up the rest of the message under [between nodes](#between-nodes).
 """
 NODE_NOT_HEARD: Final = warning(
     "node-not-heard",
@@ -90,7 +89,6 @@ DRAINED: Final = warning(
     noop("If its driver is stopped, start it. Otherwise: `manage.py raft_drain %(node)s --off`"),
 )
 """It still votes and stores changes. Stopping a driver drains its node until a driver runs again.
-Do not drain all voters.
 """
 SAME_SECRETS: Final = ok("same-secrets", noop("Node %(node)s has the same SECRETS."))
 OTHER_SECRETS: Final = warning(
@@ -181,7 +179,7 @@ WAY_BACK_UNKNOWN: Final = unknown(
     noop("Node %(node)s did not say whether it reaches this node."),
     noop("Run `raft_doctor` again in a moment."),
 )
-"""The node was too busy to check. Do not change the network because of this alone."""
+"""The node was too busy to check."""
 
 CERTIFICATE: Final = ok(
     "certificate", noop("The certificate of node %(node)s is valid until %(until)s.")
@@ -207,13 +205,11 @@ CLOCK_AHEAD: Final = warning(
     noop("Check its NTP service: from %(most)g s on, nodes refuse each other's messages."),
 )
 """Scheduled changes and the times in the history are wrong by as much. The clock can be corrected
-while the node runs. Do not schedule a change for an exact time until then.
+while the node runs.
 """
 CLOCK_BEHIND: Final = warning(
     "clock-behind",
     noop("The clock of node %(node)s is %(seconds).1f s behind."),
     CLOCK_AHEAD.remedy,
 )
-"""While this node leads, scheduled changes are late by as much. Do not schedule a change for an
-exact time until the clock is right.
-"""
+"""While this node leads, scheduled changes are late by as much."""

@@ -52,9 +52,7 @@ NOTIFY_GONE: Final = error(
         "NOTIFY. If the receiver is back: `manage.py raft_config notify --send`"
     ),
 )
-"""The receiver has asked for no more messages, as Slack does for an archived channel. They wait. Do
-not expect another attempt until you act.
-"""
+"""The receiver has asked for no more messages, as Slack does for an archived channel. They wait."""
 NOTIFY_REFUSED: Final = warning(
     "notify-refused",
     noop("The last notification has not reached all recipients of %(target)s (%(problem)s)."),
@@ -99,9 +97,7 @@ NOTIFY_NEEDS_UPGRADE: Final = warning(
     noop("No notifications are sent until these nodes run this release: %(nodes)s."),
     noop("Upgrade and start them, or remove them from the cluster."),
 )
-"""An earlier release cannot store how far the messages were sent. Do not expect messages for the
-changes that are made before a target has begun.
-"""
+"""An earlier release cannot store how far the messages were sent."""
 NOTIFY_NEEDS_ANSWER: Final = replace(
     NOTIFY_NEEDS_UPGRADE,
     text=noop("No notifications are sent until these nodes have answered the leader: %(nodes)s."),
@@ -132,7 +128,7 @@ ROLLOUT_WAITS: Final = warning(
     ),
 )
 """The guard needs the counts of every node, and [evidence](rollouts.md#what-a-step-needs-to-pass)
-that the new value does no harm. Do not move it on before you have tried the new value yourself.
+that the new value does no harm.
 """
 ROLLOUT_SEEMS_HARMFUL: Final = warning(
     "rollout-seems-harmful",
@@ -143,5 +139,5 @@ ROLLOUT_SEEMS_HARMFUL: Final = warning(
     ),
 )
 """The new value [makes a difference](rollouts.md#the-guard) that the guard cannot judge, and some
-visitors still get it. Do not take the next step before you know the reason.
+visitors still get it.
 """
