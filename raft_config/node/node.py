@@ -37,6 +37,7 @@ from ..state_machine import AnyCommand, entry_version
 from ..state_machine.scheduler import ScheduledChanges
 from ..storage import check_command
 from ..storage.local.version_file import version_file_of
+from ..storage.summary import NodeSummary
 from .dispatcher import Transport
 from .latest_state import POLL_SECONDS
 from .runtime import BaseNode
@@ -222,11 +223,20 @@ class Node(BaseNode):
 
     # -- the driver
 
-    def lead_if_alone(self) -> None:
-        """Elect this node if it is the only voter: it works without a driver."""
+    def lead_if_alone(self) -> NodeState:
+        """Elect this node if it is the only voter, so that it needs no driver; return its state."""
         state = self.state
         if state.is_only_voter and not state.is_leader:
             self.tick()
+            return self.state
+        return state
+
+    def summary(self) -> NodeSummary:
+        """What a status report needs. Like `state`, it creates the node's row if there is none."""
+        if found := self.storage.summary(self.clock()):
+            return found
+        state = self.state
+        return self.storage.summary(self.clock()) or NodeSummary(state)
 
     def due_in(self, state: NodeState) -> float:
         """In how many seconds the next tick is due; below 0 if it is overdue.

@@ -58,6 +58,7 @@ from .node_row import (
 from .queries import insert_if_missing, one_cursor, vendor_of
 from .recent_applies import RecentApplies
 from .state_machine import DatabaseMachine
+from .summary import NodeSummary, read_columns, summarize
 from .transaction import NoSnapshotError, Transaction, mirror_members
 from .vendors import WriteFault
 from .write_faults import find_fault
@@ -294,6 +295,15 @@ class DatabaseStorage:
         if row is None:
             return None, False
         return self._row.stored_in(row)[0], bool(error or row["halted_by"])
+
+    def summary(self, now: float) -> NodeSummary | None:
+        """What a status report needs, in one query; None if there is no row."""
+        columns = read_columns(self.alias, now)
+        if columns is None:
+            return None
+        row = {name: columns[name] for name in LOCKED_COLUMNS}
+        rollback = self._rollback_in(row) and self.rolled_back()  # which reads again, to be sure
+        return summarize(columns, self._row.stored_in(row)[0], rollback)
 
     def version(self) -> int:
         """last_applied of the stored values."""

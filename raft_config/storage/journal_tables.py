@@ -103,15 +103,6 @@ class Rings:
         """The newest first."""
         return list(Event.objects.using(self.alias)[:limit])
 
-    def leader_since(self, leader_id: str | None, term: int) -> float | None:
-        """When this node learned who leads the term, or that nobody does; None if forgotten."""
-        events = Event.objects.using(self.alias)
-        if leader_id:
-            found = events.filter(kind="leader", term=term)
-        else:
-            found = events.filter(kind="no leader")
-        return found.values_list("at", flat=True).first()
-
     def happened_since(self, kind: str, at: float) -> bool:
         """Whether there is such an event from that time on."""
         return Event.objects.using(self.alias).filter(kind=kind, at__gte=at).exists()
@@ -119,12 +110,6 @@ class Rings:
     def latest_of(self, *kinds: str) -> Event | None:
         """The newest event of one of these kinds."""
         return Event.objects.using(self.alias).filter(kind__in=kinds).first()
-
-    def last_contact(self) -> float | None:
-        """When this node last heard the leader that it has lost; None if that is not known."""
-        lost = Event.objects.using(self.alias).filter(kind="no leader")
-        detail = lost.values_list("detail", flat=True).first()
-        return float(detail) if detail else None
 
     def disagreement(self) -> str:
         """The node that had other values in the last comparison; "" if there is none."""
@@ -135,8 +120,3 @@ class Rings:
         """The samples of the last hour, the oldest first."""
         since = now - SAMPLES * SAMPLE_SECONDS
         return list(Sample.objects.using(self.alias).filter(at__gt=since, at__lte=now))
-
-    def last_driven(self, now: float) -> float | None:
-        """When the last sample with a tick began; None if there is none."""
-        driven = Sample.objects.using(self.alias).filter(ticks__gt=0, at__lte=now)
-        return driven.values_list("at", flat=True).last()

@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TypeVar
 
-from django.db.models import Count, QuerySet, Sum
-from django.db.models.functions import Length
+from django.db.models import QuerySet
 
 from ..core.encoding import dump_json
 from ..core.log import ENTRY_OVERHEAD_BYTES, Entry, LogView, SnapshotMeta
@@ -114,11 +113,6 @@ class DatabaseLog(LogView):
         data = b"".join(bytes(chunk) for _, chunk in chunks)
         skipped = offset - chunks[0][0] if chunks else 0
         return data[skipped : skipped + max_bytes]
-
-    def size(self) -> tuple[int, int]:
-        """How many entries are stored, and the bytes of their commands."""
-        found = self._entries().aggregate(entries=Count("index"), bytes=Sum(Length("command")))
-        return found["entries"], found["bytes"] or 0
 
     # -- writing, only with the lock
 

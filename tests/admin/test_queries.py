@@ -1,5 +1,6 @@
 """What it costs the site's database to open a page: few queries, and no write."""
 
+import re
 from datetime import timedelta
 
 import pytest
@@ -20,8 +21,11 @@ from raft_config.permissions import create_group_permissions
 from .conftest import SETTINGS, Browser
 
 MAX_QUERIES = 15
-MAX_QUERIES_OF_STATUS = 36
-"""It reads each of the node's tables. MySQL needs four more queries than SQLite."""
+MAX_QUERIES_OF_STATUS = MAX_QUERIES + (0 if connection.vendor == "sqlite" else 4)
+"""On a database server, Status also checks for locked tables, and on MySQL for their engine."""
+
+POLL = re.compile(r"SELECT .incarnation., .last_applied., .values_hash., \(")
+"""A process polls once a second, whichever page it serves at that moment."""
 
 STATUS = ("node_changelist", "node_picture", "node_attention", *(f"node_{n}" for n in OPERATIONS))
 
@@ -85,7 +89,7 @@ def statements_of(browser, url):
     with connection.execute_wrapper(note):
         response = browser.client.get(url)
     assert response.status_code < 400, url
-    return found
+    return [sql for sql in found if not POLL.match(sql)]
 
 
 def test_every_page_takes_few_queries_and_writes_nothing(viewer, monkeypatch):

@@ -20,7 +20,7 @@ from raft_config.node import instruments
 from raft_config.node.journal import IDLE_SECONDS, REPEATED_SECONDS, Journal, lag_of
 from raft_config.storage.journal_tables import SAMPLE_SECONDS
 
-from ..storage.helpers import IS_POSTGRESQL, IS_SQLITE, state_of, statements
+from ..storage.helpers import IS_POSTGRESQL, IS_SQLITE, state_of, statements, storage_of
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -139,12 +139,13 @@ def test_lateness_of_the_driver_is_what_it_had_planned_against_the_clock(journal
 
 
 def test_driver_is_known_before_the_first_term(journal, clock):
+    storage = storage_of(state_of())
     with journal.timed_write():
         pass
-    assert journal.rings.last_driven(clock()) is None
+    assert storage.summary(clock()).driven_at is None
     clock.now += IDLE_SECONDS
     journal.sample(state_of)
-    assert journal.rings.last_driven(clock()) == Sample.objects.last().at
+    assert storage.summary(clock()).driven_at == Sample.objects.last().at
 
 
 def test_driver_loads_the_state_once_in_ten_seconds(journal, clock):

@@ -73,35 +73,12 @@ def test_sample_is_one_relaxed_commit(rings):
     assert found.frame == RELAXED
 
 
-def test_leader_since_is_when_that_was_learned(rings):
-    rings.note(5.0, "leader", term=2, subject="b")
-    rings.note(6.0, "leader", term=3, subject="c")
-    rings.note(7.0, "election", term=3, subject="c")
-    assert [rings.leader_since("b", term) for term in (2, 3, 4)] == [5.0, 6.0, None]
-
-
-def test_it_is_known_since_when_nobody_leads(rings):
-    assert rings.leader_since(None, 3) is None
-    for at in (5.0, 8.0):
-        rings.note(at, "no leader", term=2)
-    rings.note(9.0, "election", term=3, subject="c")
-    assert rings.leader_since(None, 3) == 8.0
-
-
 def test_disagreement_lasts_until_a_comparison_finds_the_nodes_equal(rings):
     reported = [rings.disagreement()]
     for kind in ("disagreement", "leader", "agreement"):
         rings.note(5.0, kind, subject="c")
         reported.append(rings.disagreement())
     assert reported == ["", "c", "c", ""]
-
-
-def test_last_contact_is_that_with_the_leader_which_was_lost_last(rings):
-    found = [rings.last_contact()]
-    for at, contact in ((5.0, "3.5"), (9.0, "8.25"), (12.0, "")):
-        rings.note(at, "no leader", detail=contact)
-        found.append(rings.last_contact())
-    assert found == [None, 3.5, 8.25, None]
 
 
 def test_only_events_of_that_kind_and_time_have_happened_since(rings):

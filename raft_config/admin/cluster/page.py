@@ -71,7 +71,8 @@ class ClusterPages(PageAdmin):
     def _context(self, request: HttpRequest) -> dict[str, Any]:
         node = get_node()
         # A member of a cluster writes all the time. A single site's page leaves its database alone.
-        may_write = not is_single_site()
+        is_single = is_single_site()
+        may_write = not is_single
         found = _overview(trial=may_write)
         if may_write and node.storage.write_fault() is None:  # a flush would wait for a lock
             node.journal.flush(is_asked=True)
@@ -86,7 +87,7 @@ class ClusterPages(PageAdmin):
         ]
         return {
             "cluster": found,
-            "is_single_site": is_single_site(),
+            "is_single_site": is_single,
             "headline": headlines.headline(found),
             "warnings": headlines.warnings(found),
             "nodes": [

@@ -40,9 +40,10 @@ def plan_here(node: Node, operation: Operation) -> OperationPlan:
     is_about_a_node = operation.name in NODE_OPERATIONS and operation.node_id != ETCD
     if node.config.engine == ETCD and not is_about_a_node:
         return OperationPlan("", _(OWN_TOOLS))
-    node.lead_if_alone()
-    node.wake_and_wait()
-    state = node.state
+    state = node.lead_if_alone()
+    if state.is_resting:
+        node.wake_and_wait()
+        state = node.state
     if operation.name not in NODE_OPERATIONS and not state.is_leader:
         raise NotLeaderError(state.leader_id, state.current_term)
     if operation.name == "drain" and state.drained:
@@ -67,7 +68,9 @@ def note_event(node: Node, operation: Operation, text: str) -> None:
 
 def view_of(node: Node) -> QuorumView:
     """Ask every member: the leader alone would still count one that died a moment ago."""
-    observed = combine(node, ask_others(node), trial=node.config.may_have_peers)
+    observed = combine(
+        node, ask_others(node), trial=node.config.may_have_peers, with_rollouts=False
+    )
     sound = [facts for facts in observed.survivors if not facts.is_rolled_back]
     return QuorumView(
         configuration=observed.configuration,

@@ -45,10 +45,11 @@ def _ask(
 ) -> OperationPlan:
     check(operation)
     node = get_node()
-    node.copies.require_original()
+    state = node.state
+    node.copies.require_original(state)
     if timeout_seconds is None:
         timeout_seconds = 2 * node.config.write_timeout_seconds
-    first_leader = node.state.leader_id
+    first_leader = state.leader_id
 
     def attempt(seconds: float) -> OperationPlan:
         nonlocal operation
@@ -77,8 +78,7 @@ def _attempt(
     node: Node, operation: Operation, *, only_plan: bool, force: bool, seconds: float
 ) -> OperationPlan:
     node.wake()
-    node.lead_if_alone()
-    state = node.state
+    state = node.lead_if_alone()
     where = state.leader_id
     if operation.name in NODE_OPERATIONS:
         is_member = operation.node_id in state.configuration.by_id

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from ... import __version__
 from ...core.configuration import Configuration
@@ -13,6 +13,7 @@ from ...schema.encryption import key_ids
 from ...storage.buckets import Tally
 from ...storage.machines.digests import StateDigest, stored_digests
 from ...storage.rebuild import has_changes
+from ...storage.summary import NodeSummary
 from ...storage.tallies import Tallies
 from ...transport.auth import signer_for
 from ...transport.validation import NodeId
@@ -145,24 +146,32 @@ class Facts:
 
 def describe(node: Node, here: status.ClusterStatus | None = None, *, trial: bool = True) -> Facts:
     """The facts of this node: its status, and what only other nodes need to know."""
-    state, here = node.state, here or status.read()
+    summary = node.summary()
+    facts = own_facts(node, summary, here or status.from_summary(node, summary), trial=trial)
+    tallies = Tallies(node.config.database).current(node.clock())
+    return replace(facts, tallies=tallies, has_changes=has_stored_changes(node))
+
+
+def own_facts(
+    node: Node, summary: NodeSummary, here: status.ClusterStatus, *, trial: bool
+) -> Facts:
+    """The facts without `tallies` and `has_changes`, which cost queries and concern only peers."""
+    state = summary.state
     signer = signer_for(node.config)
     configuration = state.configuration
-    checked_index, checked_hash = node.storage.checked_hash()
     return Facts(
         **{name: getattr(here, name) for name in FROM_STATUS},
         incarnation=state.incarnation,
         generation=configuration.generation,
         leader_id=here.leader_id or "",
         last_log_term=state.last_log_term,
-        checked_index=checked_index,
-        checked_hash=checked_hash,
+        checked_index=summary.checked_index,
+        checked_hash=summary.checked_hash,
         late_ms=int(here.lateness_seconds * 1000),
         is_newcomer=not configuration.members and not state.last_log_index,
         halted_by=here.halted_by[:500],
         machine_digests=stored_digests(node.config.database, state.node_id),
-        tallies=Tallies(node.config.database).current(node.clock()),
-        is_rolled_back=node.storage.rolled_back() is not None,
+        is_rolled_back=summary.is_rolled_back,
         release=__version__,
         clock_ms=int(node.clock() * 1000),
         signs_with=signer.key_id if signer else "",
@@ -170,7 +179,6 @@ def describe(node: Node, here: status.ClusterStatus | None = None, *, trial: boo
         key_ids=key_ids(),
         approval_hash=approval_hash(),
         lacks_key=lacks_key(scheduled=True),
-        has_changes=_has_changes(node),
         members=tuple(configuration.by_id),
         member_incarnations=tuple(member.incarnation for member in configuration.members),
         write_fault=fault[0].value if (fault := node.storage.write_fault(trial=trial)) else "",
@@ -180,7 +188,8 @@ def describe(node: Node, here: status.ClusterStatus | None = None, *, trial: boo
     )
 
 
-def _has_changes(node: Node) -> bool:
+def has_stored_changes(node: Node) -> bool:
+    """The value of `Facts.has_changes` for this node."""
     alias = node.config.database
     # The commands of a project's state machines are not in the history.
     has_commands = node.config.state_machines and AnsweredRequest.objects.using(alias).exists()

@@ -17,8 +17,9 @@ from ...exceptions import ConfigurationError
 from ...node.copies import Standing
 from ...node.node import Node
 from ...rollouts.progress import RolloutStatus, under_way
+from ...storage.summary import NodeSummary
 from . import status
-from .facts import Facts, describe, has_known_database, survivors
+from .facts import Facts, has_known_database, has_stored_changes, own_facts, survivors
 from .machine_comparison import Comparison, groups_of
 from .status import ClusterStatus, MemberStatus
 from .survey import PeerAnswer
@@ -141,14 +142,25 @@ class Observation:
         return "node" if node_id == self.own.node_id else f"node {node_id}"
 
 
-def combine(node: Node, answers: Mapping[str, PeerAnswer], *, trial: bool = True) -> Observation:
+def combine(
+    node: Node,
+    answers: Mapping[str, PeerAnswer],
+    *,
+    trial: bool = True,
+    summary: NodeSummary | None = None,
+    with_rollouts: bool = True,
+) -> Observation:
     """What this node knows now, together with the answers of the others."""
-    here = status.read()
-    own = describe(node, here, trial=trial)
+    summary = summary or node.summary()
+    here = status.from_summary(node, summary)
+    own = own_facts(node, summary, here, trial=trial)
+    if answers:  # if there are two clusters, it decides which one should join the other
+        own = replace(own, has_changes=has_stored_changes(node))
     answers = {**answers, here.node_id: PeerAnswer(own, offset_seconds=0.0)}
-    found = observe(node.config, here, answers, node.state.configuration)
-    with suppress(ConfigurationError):  # of the declarations; the checks report it
-        found = replace(found, rollouts=tuple(under_way()))
+    found = observe(node.config, here, answers, summary.state.configuration)
+    if with_rollouts:
+        with suppress(ConfigurationError):  # of the declarations; the checks report it
+            found = replace(found, rollouts=tuple(under_way()))
     return found
 
 

@@ -78,6 +78,11 @@ def read(*, trial: bool = True) -> ClusterOverview:
     """
     node = get_node()
     require_readable(node.config.database)
+    if not node.config.has_peers and node.config.engine != ETCD:
+        summary = node.summary()
+        if summary.state.is_alone and summary.state.is_leader:  # there is nobody to ask
+            observed = combine(node, {}, trial=trial, summary=summary)
+            return overview_of(observed, *check_notifications(node))
     with suppress(*CANNOT_TAKE_PART):  # the findings say so
         node.lead_if_alone()
     answers = {} if may_be_a_copy(node, trial=trial) else recent_survey(node)

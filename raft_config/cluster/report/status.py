@@ -13,9 +13,9 @@ from ...core.step_context import allowed_silence
 from ...node.copies import Standing
 from ...node.journal import IDLE_SECONDS, contact_of
 from ...node.node import Node, get_node
-from ...state_machine import SEAL
 from ...storage.journal_tables import SAMPLE_SECONDS
 from ...storage.local.version_file import version_file_of
+from ...storage.summary import NodeSummary
 
 LATEST_SAMPLES = 3
 LATE_SHARE = 0.5
@@ -96,53 +96,57 @@ class ClusterStatus:
 def read() -> ClusterStatus:
     """The status from this node's own database; no other node is asked."""
     node = get_node()
-    state, storage, rings = node.state, node.storage, node.journal.rings
+    return from_summary(node, node.summary())
+
+
+def from_summary(node: Node, summary: NodeSummary) -> ClusterStatus:
+    """Like `read`, for a caller that has the summary already."""
+    state = summary.state
     now, timeout = node.clock(), node.config.timing.election_timeout_seconds
     silence = allowed_silence(state, node.config.timing, now)
     heard_at = state.role.heard_at if isinstance(state.role, Follower) else None
     heard_seconds = max(0.0, now - heard_at) if heard_at and state.leader_id else None
-    last_applied, values_hash = storage.applied_hash()  # read together, so they match
-    log_entries, log_bytes = storage.log.size()
-    snapshot = storage.log.snapshot
-    latest = [sample for sample in rings.samples(now) if sample.ticks][-LATEST_SAMPLES:]
+    samples = [] if summary.driven_at is None else node.journal.rings.samples(now)
+    latest = [sample for sample in samples if sample.ticks][-LATEST_SAMPLES:]
     # An idle node stores samples once a minute, so a late one may long remain among the last.
     latest = [
         sample for sample in latest if not sample.late_ticks or now - sample.at < DRIVER_SECONDS
     ]
     lateness_seconds = max((sample.lateness_seconds for sample in latest), default=0.0)
-    differing = rings.disagreement()
+    differing = summary.disagreement
+    next_change_at = summary.next_change_at
     return ClusterStatus(
         node_id=state.node_id,
         role=state.role.name,
         term=state.current_term,
         leader_id=state.leader_id,
         commit_index=state.commit_index,
-        last_applied=last_applied,
-        values_hash=values_hash,
+        last_applied=state.last_applied,
+        values_hash=summary.values_hash,
         last_log_index=state.last_log_index,
         snapshot_index=state.snapshot_index,
-        halted_by=storage.halted_by(),
+        halted_by=summary.halted_by,
         members=tuple(
             _member_status(member, state, now, silence) for member in state.configuration.members
         ),
         may_lead=state.may_lead,
         drained=state.drained,
         version=state.version,
-        leader_since=rings.leader_since(state.leader_id, state.current_term),
+        leader_since=summary.leader_since,
         heard_seconds=heard_seconds,
         hears_leader=heard_seconds is not None and heard_seconds < silence,
-        log_entries=log_entries,
-        log_bytes=log_bytes,
-        snapshot_bytes=snapshot.size_bytes if snapshot else 0,
-        driver_age_seconds=_driver_age(node, now),
+        log_entries=summary.log_entries,
+        log_bytes=summary.log_bytes,
+        snapshot_bytes=summary.snapshot_bytes,
+        driver_age_seconds=_driver_age(node, summary.driven_at, now),
         lateness_seconds=lateness_seconds,
         is_late=lateness_seconds > LATE_SHARE * timeout,
         # Ignore an alarm about a node that has since been removed: nothing would ever clear it.
         disagreement=differing if differing in state.configuration.by_id else "",
-        next_change_in_seconds=next((at - now for at, _id in storage.due_times(1)), None),
-        contact_at=contact_of(state, now) or rings.last_contact(),
+        next_change_in_seconds=None if next_change_at is None else next_change_at - now,
+        contact_at=contact_of(state, now) or summary.lost_contact_at,
         standing=node.copies.standing(state, may_ask=False).value,
-        is_sealed=bool(storage.values([SEAL])),
+        is_sealed=summary.is_sealed,
     )
 
 
@@ -163,10 +167,9 @@ def is_copy() -> bool:
     return get_node().copies.is_copy()
 
 
-def _driver_age(node: Node, now: float) -> float | None:
+def _driver_age(node: Node, driven_at: float | None, now: float) -> float | None:
     """Time since the driver was last seen on this machine, or by the database on another one."""
     here = version_file_of(node.config).driver_age()
-    driven_at = node.journal.rings.last_driven(now)
     if here is not None and driven_at is not None and driven_at <= now - here:
         return here  # the last sample is of this machine's driver, whose age is known exactly
     anywhere = None if driven_at is None else max(0.0, now - driven_at - IDLE_SECONDS)
