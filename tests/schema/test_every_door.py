@@ -300,7 +300,9 @@ def test_text_has_the_same_meaning_at_every_door(site, setting, text, expected):
         found["default"] = as_default(setting, text)
     if text in IN_ADMIN:
         assert agrees(found.pop("through_admin"), IN_ADMIN[text])
-    assert {door: result for door, result in found.items() if not agrees(result, expected)} == {}
+    assert {
+        door: returned for door, returned in found.items() if not agrees(returned, expected)
+    } == {}
 
 
 @pytest.mark.parametrize(
@@ -315,7 +317,7 @@ def test_duration_with_two_meanings_is_refused_unless_it_is_deployed(site, text,
     site(DURATION)
     found = {door.__name__: result(door, text) for door in doors_for(DURATION, text)}
     assert {
-        door: result for door, result in found.items() if not agrees(result, Refused(advice))
+        door: returned for door, returned in found.items() if not agrees(returned, Refused(advice))
     } == {}
     assert in_environment(text) == as_default(DURATION, text) == earlier
 

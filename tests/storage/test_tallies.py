@@ -59,7 +59,7 @@ def test_processes_add_up_and_a_bucket_keeps_its_lowest_mark(tallies):
     tallies.add(tally(bucket(1), bucket(2, mark=7, failed=1)), NOW)
     tallies.add(tally(bucket(2, failed=2)), NOW)
     assert tallies.own("id").new == Group(30, 3, (bucket(1), (HALF, 2, 7, 20, 3, 0, 0, 200)))
-    assert [bucket.lowest_mark for bucket in tallies.own("id").new.buckets] == [50, 7]
+    assert [stored.lowest_mark for stored in tallies.own("id").new.buckets] == [50, 7]
 
 
 def test_each_step_begins_with_nothing(tallies):

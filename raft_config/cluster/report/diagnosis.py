@@ -86,20 +86,20 @@ def diagnose(observed: Observation, probes: Probes | None = None) -> list[Findin
         return [older_copy(observed, observed.own)]
     if observed.is_between_engines and not observed.own.write_fault:
         return _during_move(observed, probes)
-    for member in observed.others:
-        if member.facts and _was_removed_by(member.facts, observed.own):
+    for seen in observed.others:
+        if seen.facts and _was_removed_by(seen.facts, observed.own):
             names = {
-                "leader": member.node_id,
+                "leader": seen.node_id,
                 "node": observed.own.node_id,
-                "url": member.member.address,
+                "url": seen.member.address,
             }
             return [findings.REMOVED("node", **names)]
     if found := _before_founding(observed, probes):
         return found
     found = [*_this_node(observed, probes), *_clocks(observed), *_outsiders(observed)]
     found += _differences(observed)
-    for member in observed.nodes:
-        found += _member(observed, member, probes)
+    for seen in observed.nodes:
+        found += _member(observed, seen, probes)
     if observed.is_out_of_contact:
         found.append(findings.MAY_BE_BEHIND("node", since=local_time(observed.here.contact_at)))
     found.sort(key=lambda finding: WORST_FIRST.index(finding.level))
@@ -367,28 +367,26 @@ def _clock(observed: Observation, node_id: str, offset: float, uncertain: float)
 # -- one member
 
 
-def _member(observed: Observation, member: MemberOverview, probes: Probes) -> Iterator[Finding]:
-    if member.node_id == ETCD:
+def _member(observed: Observation, seen: MemberOverview, probes: Probes) -> Iterator[Finding]:
+    if seen.node_id == ETCD:
         return  # the summary is about it, and raft_doctor asks each endpoint
-    subject = observed.subject_of(member.node_id)
-    names = {"node": member.node_id, "url": member.member.address}
-    facts = member.facts
+    subject = observed.subject_of(seen.node_id)
+    names = {"node": seen.node_id, "url": seen.member.address}
+    facts = seen.facts
     if facts is None:
-        yield _no_answer(observed, member.node_id, member.member.address, member)
+        yield _no_answer(observed, seen.node_id, seen.member.address, seen)
         return
-    if not member.member.is_self:
-        if (fault := wrong_database(observed, member, facts)) is not None:
+    if not seen.member.is_self:
+        if (fault := wrong_database(observed, seen, facts)) is not None:
             yield fault
             return
         yield findings.NODE_ANSWERS(subject, **names)
         yield from _comparison(observed.own, facts, subject)
-        if member.node_id in probes.reverse_probes:
-            yield _reverse_probe_finding(
-                member.node_id, subject, probes.reverse_probes[member.node_id]
-            )
-    if not member.is_up and observed.leader_id and not facts.write_fault:
+        if seen.node_id in probes.reverse_probes:
+            yield _reverse_probe_finding(seen.node_id, subject, probes.reverse_probes[seen.node_id])
+    if not seen.is_up and observed.leader_id and not facts.write_fault:
         yield findings.NODE_NOT_HEARD(subject, leader=observed.leader_id, **names)
-    if member.node_id in probes.stuck:
+    if seen.node_id in probes.stuck:
         yield findings.NODE_STUCK(subject, leader=observed.leader_id, **names)
     yield from _condition(observed, facts, probes)
 

@@ -82,11 +82,11 @@ class Observation:
 
     @property
     def others(self) -> tuple[MemberOverview, ...]:
-        return tuple(member for member in self.nodes if not member.member.is_self)
+        return tuple(seen for seen in self.nodes if not seen.member.is_self)
 
     @property
     def voters(self) -> tuple[MemberOverview, ...]:
-        return tuple(member for member in self.nodes if member.member.is_voter)
+        return tuple(seen for seen in self.nodes if seen.member.is_voter)
 
     @property
     def up_voters(self) -> int:

@@ -13,25 +13,25 @@ from .finding_types import Finding
 from .observation import MemberOverview, Observation
 
 
-def wrong_database(observed: Observation, member: MemberOverview, facts: Facts) -> Finding | None:
-    subject, names = f"node {member.node_id}", {"node": member.node_id}
+def wrong_database(observed: Observation, seen: MemberOverview, facts: Facts) -> Finding | None:
+    subject, names = f"node {seen.node_id}", {"node": seen.node_id}
     if facts.is_rolled_back:
         return older_copy(observed, facts)
-    if member.follows_etcd:
+    if seen.follows_etcd:
         return findings.MOVE_UNFINISHED(subject, **names)
     if (facts.is_newcomer and not facts.generation) or (facts.members and not facts.last_log_index):
         # It is empty, and has no cluster yet. With another generation, it will ask to join ours.
         is_newcomer = facts.is_newcomer or facts.generation != observed.own.generation
         facts = replace(facts, generation=observed.own.generation, is_newcomer=is_newcomer)
     if facts.generation != observed.own.generation:
-        return other_cluster(observed, member.node_id, member.member.address, facts)
+        return other_cluster(observed, seen.node_id, seen.member.address, facts)
     if not has_known_database(observed.configuration, facts):
-        remedy, places = how_to_rejoin(observed, member.node_id)
+        remedy, places = how_to_rejoin(observed, seen.node_id)
         if facts.is_newcomer and remedy == findings.REJOIN:
             remedy = findings.REMOVE_NEWCOMER
         return findings.DATABASE_REPLACED(subject, remedy=remedy, **places)
     leader = observed.leader
-    if leader and not member.is_up and facts.commit_index > leader.last_log_index:
+    if leader and not seen.is_up and facts.commit_index > leader.last_log_index:
         # Most databases were wiped, and the new majority must not remove the node that was not.
         return findings.UNKNOWN_CHANGES(subject, **names)
     return None

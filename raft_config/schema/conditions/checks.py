@@ -56,7 +56,7 @@ def distinct_conditions(texts: Iterable[str]) -> list[str]:
     for place, condition in enumerate(found):
         _check_alone(condition)
         named = [clause.folded for clause in condition.comparisons if clause.operator in _IS]
-        names = {name for names in named for name in names}
+        names = {name for operands in named for name in operands}
         names |= {name.split("-")[0] for name in names}  # "de" includes "de-ch"
         earlier = {position for name in (None, *names) for position in filed[name][-_COMPARED:]}
         _check_after([found[position] for position in sorted(earlier)], condition)
