@@ -141,7 +141,7 @@ class EvaluationView(VisitorView):
             flag["value"] = float(value) if declared()[name].kind_name == "float" else value
         if is_trusted:
             asked = conditional.attributes if conditional else frozenset()
-            note, names = "unknown", asked & self._named.unasked if self._named else frozenset()
+            note, names = "unknown", asked & self._named.unavailable if self._named else frozenset()
         else:
             note, names = "ignored", NOT_CLAIMABLE.intersection(self.claimed)
         if names:

@@ -18,7 +18,7 @@ def send_notifications(delay_seconds: float = 0.0) -> None:
     """Have threads of this process send the notifications that wait, if there are any."""
     from ..notify.sender import sender  # noqa: PLC0415 - only with NOTIFY
 
-    sender.look(delay_seconds)
+    sender.poll(delay_seconds)
 
 
 _supervising: Final[dict[int, object]] = {}
@@ -26,7 +26,7 @@ _supervising: Final[dict[int, object]] = {}
 
 
 def supervise_rollouts() -> None:
-    """Have a thread of this process look after the roll-outs, until none is left. Not in tests."""
+    """Have a thread of this process supervise the roll-outs, until none is left. Not in tests."""
     pid, mine = os.getpid(), object()
 
     def run() -> None:

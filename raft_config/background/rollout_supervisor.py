@@ -1,7 +1,7 @@
-"""Looks after the roll-outs that are under way: gathers counts, takes steps, and takes back.
+"""Supervises the running roll-outs: gathers counts, takes steps, and takes back.
 
-During a roll-out, each web process and driver runs this in a thread (see `duties`). Each process
-stores its own counts. One process of a node at a time also asks the other nodes for their tallies,
+During a roll-out, each web process and driver runs this in a thread (see `jobs`). Each process
+stores its own counts. One process of a node at a time also fetches the tallies of the other nodes,
 and proposes the next step or a take-back. A take-back needs only enough counts to show the harm;
 a step needs the counts of every voter.
 """
@@ -63,7 +63,7 @@ def supervise() -> None:
         try:
             node = get_node()
             with own_connections(node.config.database):
-                if not look_after(node, time.time(), known):
+                if not supervise_once(node, time.time(), known):
                     return
         except Exception as error:  # the thread has to outlive any failure
             if _problems.begins("roll-outs are not looked after", type(error)):
@@ -73,11 +73,11 @@ def supervise() -> None:
         time.sleep(SUPERVISE_SECONDS)
 
 
-def look_after(node: Node, now: float, known: dict[str, Rollout]) -> bool:
+def supervise_once(node: Node, now: float, known: dict[str, Rollout]) -> bool:
     """Do this process's part once; return whether a roll-out may still be under way.
 
-    `known` keeps the roll-outs of the last call. One that has ended since gets a last look, so that
-    this node's chart shows the failures for which another node has taken it back.
+    `known` keeps the roll-outs of the last call. One that has ended since is checked once more, so
+    that this node's chart shows the failures for which another node has taken it back.
     """
     tallies, found = Tallies(node.config.database), stored_rollouts()
     looked_at = known | found
@@ -142,8 +142,8 @@ def _give_notice(seen: RolloutStatus, problem: str, now: float) -> str:
     patience = min(rollout.steps[rollout.step].seconds, PATIENCE_SECONDS)
     is_overdue = seen.due_at is not None and seen.due_at + patience <= now
     notice = f"{'held' if seen.is_held else 'waits'}-{rollout.id}-{rollout.step}"
-    is_news = reason and not seen.progress.verdict and notice not in seen.progress.notices
-    if not (is_news and (seen.is_held or is_overdue)):
+    is_new_notice = reason and not seen.progress.verdict and notice not in seen.progress.notices
+    if not (is_new_notice and (seen.is_held or is_overdue)):
         return ""
     comment = f"{rollout.step_in_words}. {reason} {seen.advice}".strip()
     command = Command(

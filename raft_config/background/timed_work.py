@@ -1,6 +1,6 @@
 """Lets the web processes of a single node do its driver's work, at no cost while there is none.
 
-Each process looks at the node's row once a second anyway, and the same query says when work is due
+Each process polls the node's row once a second anyway, and the same query says when work is due
 next (`queries.PollResult`). Only then is the driver imported, and run for a moment. Any number of
 processes may do so at once: the row's lock puts them in order, and each change is made once.
 
@@ -83,7 +83,7 @@ class TimedWork:
             self.start()
 
     def do_what_is_due(self) -> None:
-        """Look at the node's row if that is due, and drive the node if it has work."""
+        """Poll the node's row if that is due, and drive the node if it has work."""
         config = get_config()
         refresher = refresher_of(config)
         watcher.listen()  # in a web process that has had no request
@@ -99,7 +99,7 @@ class TimedWork:
             return
         due_in = poll_result.work_at - time.time()
         if due_in < -self._delay_seconds:
-            refresher.expire()  # another process may have done it since the last look
+            refresher.expire()  # another process may have done it since the last poll
             if refresher.poll_result().work_at > time.time():
                 return
         elif self._has_driven or not (version and _has_upkeep(config)):

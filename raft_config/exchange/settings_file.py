@@ -182,7 +182,7 @@ def _is_dumped_row(row: object) -> bool:
 
 def _read_dump(rows: list[dict[str, Any]]) -> Iterator[tuple[str, GivenValue]]:
     """The names and values in what `manage.py dumpdata` writes."""
-    # The row of one user or object is no setting of the site. Its model is listed as skipped.
+    # The row of one user or object is not a setting of the site. Its model is listed as skipped.
     owned = [
         any(row["fields"].get(key) is not None for key in ("instance", "user")) for row in rows
     ]

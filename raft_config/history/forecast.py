@@ -90,7 +90,7 @@ class Span:
     schedule_id: int = 0
     """The scheduled change that sets it or, for a running temporary value, its end; else 0."""
     until: float | None = None
-    """The end that was asked for. Another change may come first."""
+    """The requested end. Another change may come first."""
 
     @property
     def is_return(self) -> bool:
@@ -142,7 +142,7 @@ class Timeline:
     def gaps(self, plan: Span) -> list[Span]:
         """The parts of a plan's time in which the setting has another value.
 
-        A permanent value asks only for its start. `plan` may be from another timeline.
+        For a permanent value only the start counts. `plan` may be from another timeline.
         """
         parts = [part for span in self.changes if (part := span.during(plan.start, plan.until))]
         asked = parts if plan.until else parts[:1]

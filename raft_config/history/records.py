@@ -2,7 +2,7 @@
 
 It is part of the replicated state, so all nodes have the same one, also after the log is compacted.
 It has the last `HISTORY_ENTRIES` changes of settings, and as many that were planned or cancelled.
-Values are texts as they are stored: `declared()[name].decode_given(text)` gives the value. Each
+Values are encoded, as they are stored: `declared()[name].decode_given(text)` gives the value. Each
 function takes a few queries, which use an index.
 """
 
@@ -134,7 +134,7 @@ def latest(names: Collection[str] | None = None) -> dict[str, Change]:
 
     It includes changes under the former names of a setting. Maintenance is not a change.
     """
-    if names is not None and len(names) == 1:  # without a look at each of its older changes
+    if names is not None and len(names) == 1:  # without scanning its older changes
         return {name: change for name in names for change in recent(name, 1)}
     present = {old: name for old, name in present_names().items() if names is None or name in names}
     made = _rows().exclude(origin=Origin.MAINTENANCE)

@@ -1,4 +1,4 @@
-"""A timeline in sentences, and as JSON. All interfaces say these, each in its own `Wording`."""
+"""A timeline in sentences, and as JSON. All interfaces use these, each in its own `Wording`."""
 
 from __future__ import annotations
 

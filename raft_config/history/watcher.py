@@ -58,7 +58,7 @@ class Watcher:
         # other threads do not compare with old values.
         self._announced, self._refresher = None, refresher
         self._announced = latest()
-        refresher.worker.add(self._announce_news, TURN_SECONDS)
+        refresher.worker.add(self._announce_if_changed, TURN_SECONDS)
 
     def forget_parent(self) -> None:
         """After a fork: the thread that held the lock may not exist in this process."""
@@ -67,7 +67,7 @@ class Watcher:
     def stop(self) -> None:
         """Stop watching, until `listen` is called again."""
         if self._refresher:
-            self._refresher.worker.remove(self._announce_news)
+            self._refresher.worker.remove(self._announce_if_changed)
         self._refresher = None
 
     def announce(self) -> None:
@@ -102,7 +102,7 @@ class Watcher:
             for facts in changed:
                 _call_listeners(facts)
 
-    def _announce_news(self) -> None:
+    def _announce_if_changed(self) -> None:
         now = latest()
         if now is not self._announced and now.is_complete and now.refresher.problem is None:
             with own_connections(get_config().database):

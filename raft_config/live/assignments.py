@@ -1,8 +1,8 @@
 """`config.NAME = value` in a project's test, also by `mock.patch`: it ends with the test.
 
 Where Django empties the database after the test, an assignment is a real change. In any other test
-it is a layer over the values of this process, like those of `override_config`. So it is for a
-setting that needs an approval, in every test.
+it is a layer over the values of this process, like those of `override_config`. A setting that
+needs an approval gets such a layer in every test.
 """
 
 from __future__ import annotations

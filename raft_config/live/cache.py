@@ -169,7 +169,7 @@ def shows(index: int) -> bool:
     """Whether reads show `index`, which this node has applied, or a later version."""
     if latest().version >= index:
         return True
-    refresher_of(get_config()).try_again()  # a cached look or failure may predate `index`
+    refresher_of(get_config()).try_again()  # a cached poll or failure may predate `index`
     return latest().version >= index
 
 

@@ -136,7 +136,7 @@ def _check_comparisons(condition: Condition, visitor: Visitor) -> _Check:
                 holds=False, reason=_("“%(condition)s” does not hold for %(who)s") % facts
             )
     return (
-        _unasked(unknown)
+        _unavailable(unknown)
         if unknown
         else _Check(holds=True, reason=_("it holds for %s") % _who(visitor))
     )
@@ -149,7 +149,7 @@ def _check_share(
     of, who, end = condition.share_of, _who(visitor), start + (condition.share or 0)
     place = condition.place_of(visitor, salt)
     if of and _is_unknown(of, visitor):
-        return _unasked({of})
+        return _unavailable({of})
     if place == math.inf and of:
         return _Check(
             holds=False, reason=_("%(who)s has no %(attribute)s") % {"who": who, "attribute": of}
@@ -169,10 +169,12 @@ def _check_share(
 
 def _is_unknown(attribute: str, visitor: Visitor) -> bool:
     """Whether the attribute could not be found. Call this only after it was looked up."""
-    return attribute in visitor.unasked or (attribute == "site" and not visitor.attribute("site"))
+    return attribute in visitor.unavailable or (
+        attribute == "site" and not visitor.attribute("site")
+    )
 
 
-def _unasked(attributes: Iterable[str]) -> _Check:
+def _unavailable(attributes: Iterable[str]) -> _Check:
     names = ", ".join(sorted(attributes))
     return _Check(None, _("unknown, because they could not be asked: %s") % names)
 
@@ -209,10 +211,10 @@ def _assumptions(conditional: Conditional, visitor: Visitor) -> Iterator[str]:
             yield clause_phrase(Clause(name, "is", (str(first),)))
 
 
-def find_user(username: str, asker: Any = None) -> Any:
-    """The user, or None if there is none. An `asker` who may not see users gets the name back."""
-    if asker is not None and not permissions.sees_users(asker):
-        return asker if username == asker.get_username() else username
+def find_user(username: str, reader: Any = None) -> Any:
+    """The user, or None if there is none. A `reader` who may not see users gets the name back."""
+    if reader is not None and not permissions.sees_users(reader):
+        return reader if username == reader.get_username() else username
     users = get_user_model()
     try:
         return users._default_manager.get_by_natural_key(username)  # noqa: SLF001 -- Django's API
@@ -220,7 +222,7 @@ def find_user(username: str, asker: Any = None) -> Any:
         return None
 
 
-def described_visitor(username: str | None, known: Iterable[str], asker: Any = None) -> Visitor:
+def described_visitor(username: str | None, known: Iterable[str], reader: Any = None) -> Visitor:
     """A visitor from texts: a user's name, and attributes like "country=CH". See `find_user`.
 
     Raises InvalidCommandError for an unknown user, or a text of another form.
@@ -229,7 +231,7 @@ def described_visitor(username: str | None, known: Iterable[str], asker: Any = N
     for attribute, sign, _value in pairs:
         if not sign or not attribute.isidentifier() or attribute in ("self", "request", "user"):
             raise InvalidCommandError(noop("Write each attribute as ATTRIBUTE=VALUE."))
-    user = find_user(username, asker) if username else None
+    user = find_user(username, reader) if username else None
     if username and user is None:
         raise InvalidCommandError(noop("There is no user %(name)s."), name=username)
     return Visitor(None, user=user, **{name: value for name, _sign, value in pairs})

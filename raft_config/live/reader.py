@@ -1,6 +1,6 @@
 """Reads the declared settings, as attributes and items of `config`.
 
-`cache` loads and pins the values; `writing.config_object` adds the methods that change them.
+`cache` loads the values; `writing.config_object` adds the methods that change them.
 """
 
 from __future__ import annotations
@@ -211,7 +211,7 @@ class ContextReader(_Reusable):
             return self._reader[name]
 
     def __getattr__(self, name: str) -> Any:
-        if name.startswith("_") or name not in self._reader:  # `copy` asks before there is a reader
+        if name.startswith("_") or name not in self._reader:  # `copy` calls this before `__init__`
             raise unknown_attribute(name)
         return self[name]
 

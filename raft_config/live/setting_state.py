@@ -2,9 +2,9 @@
 
 A setting can be temporary, scheduled, switched off, in a roll-out, requested and renamed, all at
 once. Storage keeps that in a wrapper and in rows of the schedule. `setting_state_of` reads both,
-and all other code uses the result instead of parsing stored texts.
+so that callers need not parse the encoded value or those rows.
 
-`states` gives the settings of this node, and `before_and_after` those of a row of the history.
+`history.states` gives the settings of this node, and `before_and_after` those of a history row.
 """
 
 from __future__ import annotations
@@ -67,7 +67,7 @@ class Planned(NamedTuple):
 
 @dataclass(frozen=True, repr=False)  # the texts may be secret
 class SettingState:
-    """One setting. Its values are decoded when they are first asked for."""
+    """One setting. Its values are decoded on first use."""
 
     name: str
     """The present name."""

@@ -1,7 +1,7 @@
 """Keeps secrets out of error reports: Django's mails and debug page, Sentry and the like.
 
 These show the variables of each frame. `sensitive_variables` hides them only in Django's reports,
-and only without DEBUG. So when an error leaves one of our doors, the frames behind it are emptied
+and only without DEBUG. So when an error leaves a function of ours, the frames below it are emptied
 as well. The traceback keeps its lines. A project without secret settings keeps the variables too.
 """
 

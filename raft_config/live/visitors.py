@@ -1,6 +1,6 @@
 """The visitor for whom settings are read: what conditions know of a request or a given user.
 
-    middleware  -->  visiting(Visitor(request))  -->  config.NAME asks it, if NAME has conditions
+    middleware  -->  visiting(Visitor(request))  -->  config.NAME uses it, if NAME has conditions
 
 Each attribute is found when a condition first needs it, and kept for the request. So only a page
 with a condition on groups makes the query for them.
@@ -40,7 +40,7 @@ logger = logging.getLogger("raft_config")
 Found = TypeVar("Found")
 
 VISITOR_COOKIE: Final = "raft_config_visitor"
-"""Holds the id of an anonymous visitor; set where a condition first asks for a share of them."""
+"""Holds the id of an anonymous visitor; set when a condition on a share first needs it."""
 
 _logged: Final = OngoingProblems()
 
@@ -57,7 +57,7 @@ class Visitor:
     """The id that was made for an anonymous visitor in this request, for a cookie."""
     was_identified = False
     """Whether a condition on a share of the visitors has used the id."""
-    unasked: frozenset[str] = frozenset()
+    unavailable: frozenset[str] = frozenset()
     """Attributes that a condition needed, but that only a request or a whole user could give."""
     has_failed = False
     """Whether a decision has ended with an error, which is in the log."""
@@ -83,7 +83,7 @@ class Visitor:
     def value_of(self, name: str, conditional: Conditional) -> Any:
         """The value of a setting for this visitor; kept until the user or language changes."""
         user = self._given_user
-        if user is None:  # inlined for speed: a page may ask a hundred times
+        if user is None:  # inlined for speed: a page may call this a hundred times
             user = getattr(self._request, "user", None)
         known = self._values.get(name)
         if known is not None and known[0] is conditional and known[1] is user:
@@ -93,15 +93,17 @@ class Visitor:
         language = get_language() if "language" in conditional.attributes else None
         _condition, value = self.decide(name, conditional)
         self._values[name] = (conditional, user, language, value)
-        if self.unasked and self.attribute("user"):
-            self._log_unasked(name, ", ".join(sorted(self.unasked & conditional.attributes)))
+        if self.unavailable and self.attribute("user"):
+            self._log_unavailable(
+                name, ", ".join(sorted(self.unavailable & conditional.attributes))
+            )
         return value
 
     def served(self) -> RequestVisitor | None:
         """The visitor of the request that a roll-out's guard counts this read for."""
         return self.within
 
-    def _log_unasked(self, name: str, attributes: str) -> None:
+    def _log_unavailable(self, name: str, attributes: str) -> None:
         if attributes and _logged.begins(f"{name} {attributes}"):
             logger.warning(
                 "The conditions of %s need %s, which could not be asked for a named user. Give "
@@ -146,7 +148,7 @@ class Visitor:
         is_only_named = "user" in self._known and self._request is None
         if name in USER_ATTRIBUTES:
             if is_only_named:
-                self.unasked |= {name}
+                self.unavailable |= {name}
             return USER_ATTRIBUTES[name](self._logged_in)
         if name == WAFFLE_COOKIE:
             self.was_identified = True
@@ -158,7 +160,7 @@ class Visitor:
             return get_config().node_id
         found = _query(self._project_attributes)
         if name not in found and self._request is None and (get_config().context or is_only_named):
-            self.unasked |= {name}
+            self.unavailable |= {name}
         return _query(lambda: _evaluated(found.get(name)))
 
     @property
@@ -206,9 +208,9 @@ class Visitor:
         """What CONTEXT finds in the request, and USER_CONTEXT in the user; the latter wins."""
         if self._of_project is None:
             config = get_config()
-            found = _ask(config.context, "CONTEXT", self._request)
+            found = _attributes_from(config.context, "CONTEXT", self._request)
             if config.user_context is not None:
-                found |= _ask(config.user_context, "USER_CONTEXT", self._logged_in)
+                found |= _attributes_from(config.user_context, "USER_CONTEXT", self._logged_in)
             self._of_project = found
         return self._of_project
 
@@ -245,7 +247,7 @@ class _Everybody(Visitor):
         return conditional.value
 
 
-def _ask(function: object, key: str, about: object) -> dict[str, Any]:
+def _attributes_from(function: object, key: str, about: object) -> dict[str, Any]:
     if function is None or about is None:
         return {}
     return lower_names(load_callable(function, name_of(key))(about))
@@ -311,7 +313,7 @@ def _any_request() -> HttpRequest:
 def _names_from(function: object, key: str, example: object) -> frozenset[str] | None:
     try:
         with for_everybody():
-            return frozenset(_query(_ask, function, key, example))
+            return frozenset(_query(_attributes_from, function, key, example))
     except ConfigurationError:
         raise
     except Exception:
@@ -374,13 +376,13 @@ def for_everybody() -> AbstractContextManager[None]:
 def check_attributes(values: Mapping[str, Any]) -> None:
     """Raise ValidationError, by setting, for conditions on unknown attributes."""
     errors: dict[str, ValidationError] = {}
-    asking = {
+    with_conditions = {
         name: value
         for name, value in values.items()
         if isinstance(value, Conditional) and value.cases
     }
-    known = attribute_names() if asking else None
-    for name, value in asking.items():
+    known = attribute_names() if with_conditions else None
+    for name, value in with_conditions.items():
         with suppress(SchemaError):  # it is reported when the value is cleaned
             unknown = sorted(
                 value.attributes - {SHARE, WAFFLE_COOKIE} - (known or value.attributes)

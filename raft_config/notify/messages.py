@@ -300,11 +300,11 @@ def _type_of(changes: Mapping[str, Texts], note: Note) -> str:
 
 def _rows(after: int) -> QuerySet[Change]:
     # A restore sets its record and then removes it. `old_text=None` selects only the first row.
-    is_news = ~Q(name__startswith=INTERNAL) | Q(name__in=(AUDIT_NAME, REQUEST), old_text=None)
-    is_news |= Q(
+    is_reported = ~Q(name__startswith=INTERNAL) | Q(name__in=(AUDIT_NAME, REQUEST), old_text=None)
+    is_reported |= Q(
         name=ROLLOUTS, origin=Origin.GUARD
     )  # a step that waits; a take-back does not set it
-    rows = Change.objects.using(get_config().database).filter(is_news, index__gt=after)
+    rows = Change.objects.using(get_config().database).filter(is_reported, index__gt=after)
     return rows.exclude(origin=Origin.MAINTENANCE)
 
 

@@ -1,8 +1,8 @@
 """Whether this site may send: production must, and a copy on staging must not.
 
-The database alone cannot tell a move from a copy: both are in another place (`storage.home`). The
-site's own settings usually can. So a replicated record lists the sites that have sent, each with
-its place and a digest of its settings.
+The database alone cannot tell a move from a copy: both are in another place
+(`storage.database_identity`). The site's own settings usually can. So a replicated record lists the
+sites that have sent, each with its place and a digest of its settings.
 
     the database is             with the settings of such a site   with other settings
     where it was                sends                              sends, unless it is a clone

@@ -1,6 +1,6 @@
 """Sends pending notifications: one thread per target, and only while there is something to send.
 
-The leader's driver calls `sender.look`, and so does each web process of a single node. The call
+The leader's driver calls `sender.poll`, and so does each web process of a single node. The call
 makes no query unless an entry was applied or a retry is due.
 """
 
@@ -37,7 +37,7 @@ LEASE_SECONDS: Final = 2 * ANSWER_SECONDS
 LONGEST_PAUSE_SECONDS: Final = 300
 """The pause after a failure begins at 2 s, and doubles up to this."""
 
-LOOK_AGAIN_SECONDS: Final = 5.0
+POLL_AGAIN_SECONDS: Final = 5.0
 """How often to check again while messages are pending, for example without a quorum."""
 
 
@@ -125,13 +125,13 @@ class Sender:
         self._lock = threading.Lock()
         self._threads: dict[str, threading.Thread] = {}
         self._token = 0
-        self._look_at = math.inf
+        self._poll_at = math.inf
         self._problems = OngoingProblems()
         self._has_begun = False
         """A process registers its site unprompted only once, or many sites could keep evicting each
         other from the list."""
 
-    def look(self, delay_seconds: float = 0.0) -> None:
+    def poll(self, delay_seconds: float = 0.0) -> None:
         """Start the threads that are needed. Raises the errors of the database.
 
         With a delay that differs between processes, most of them find that another one is sending.
@@ -140,14 +140,14 @@ class Sender:
         with self._lock:
             now, token = time.monotonic(), refresher_of(node.config).file.token()
             if token != self._token:
-                self._token, self._look_at = token, min(self._look_at, now + delay_seconds)
-            if now >= self._look_at:
-                self._look_at = now + LOOK_AGAIN_SECONDS  # if this fails
+                self._token, self._poll_at = token, min(self._poll_at, now + delay_seconds)
+            if now >= self._poll_at:
+                self._poll_at = now + POLL_AGAIN_SECONDS  # if this fails
                 with own_connection(node.config.database):
-                    self._look_at = now + self._start_threads(node) + delay_seconds
+                    self._poll_at = now + self._start_threads(node) + delay_seconds
 
     def _start_threads(self, node: Node) -> float:
-        """Return the seconds until the next look."""
+        """Return the seconds until the next poll."""
         known, waits = positions(node), [math.inf]
         # After an upgrade or a new SECRET_KEY, register the site now: the database may be moved
         # before the next change does it.
@@ -158,7 +158,7 @@ class Sender:
             if not (must_begin or next_entries(position.index, 1)):
                 continue
             pause = 0.0 if must_begin else _wait_seconds(position)
-            waits.append(pause or LOOK_AGAIN_SECONDS)
+            waits.append(pause or POLL_AGAIN_SECONDS)
             thread = self._threads.get(target.name)
             is_busy = pause or (thread and thread.is_alive())
             if not is_busy and self._may_send(node):
@@ -180,7 +180,7 @@ class Sender:
                 begin(node)
                 self._has_begun = self._has_begun or not is_site_new(node)
                 send_waiting(node, target)
-        except Exception as error:  # noqa: BLE001 - the next look tries again
+        except Exception as error:  # noqa: BLE001 - the next poll tries again
             if self._problems.begins(problem, type(error)):
                 logger.warning("Notifications to %s have to wait: %r", target.name, error)
         else:

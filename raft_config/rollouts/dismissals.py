@@ -1,4 +1,4 @@
-"""The take-backs that an editor has dismissed, so that they no longer ask for attention.
+"""The take-backs that an editor has dismissed, so that they no longer need attention.
 
 They are in one replicated record, which is not part of the history: a dismissal changes no setting,
 needs no approval and sends no notification. A take-back is identified by its setting and its time,

@@ -153,13 +153,13 @@ def sizes(tally: Tally) -> Sizes:
     chances |= {CERTAIN - bucket.chance for bucket in tally.old.buckets}
     new = old = expected = found_new = found_old = due_new = 0.0
     for chance in chances:
-        news, new_search, new_visitors = _search(_marks(tally.new, chance), chance)
+        new_marks, new_search, new_visitors = _search(_marks(tally.new, chance), chance)
         rest = CERTAIN - chance
-        olds, old_search, old_visitors = _search(_marks(tally.old, rest), rest)
+        old_marks, old_search, old_visitors = _search(_marks(tally.old, rest), rest)
         new, old = new + new_visitors, old + old_visitors
         expected += (new_visitors + old_visitors) * chance / CERTAIN
-        found_new, found_old = found_new + news, found_old + olds
-        due_new += (news + olds) * new_search / (new_search + old_search)
+        found_new, found_old = found_new + new_marks, found_old + old_marks
+        due_new += (new_marks + old_marks) * new_search / (new_search + old_search)
     share = due_new / (found_new + found_old or 1)
     either = evidence(found_new, found_old, share) + evidence(found_old, found_new, 1 - share)
     return Sizes(new, old, expected, either / 2)

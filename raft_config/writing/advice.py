@@ -1,7 +1,7 @@
 """Help for writing conditions: the available attributes, and warnings about likely mistakes.
 
 These are warnings, not errors: a missing group may be created tomorrow, and an attribute may really
-be the text "over 65".
+be the string "over 65".
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ _USERS_PER_QUERY: Final = 500
 
 @dataclass(frozen=True, slots=True)
 class Attribute:
-    """Something that a condition can ask about a visitor."""
+    """Something that a condition can test about a visitor."""
 
     name: str
     label: str
@@ -93,10 +93,10 @@ def _choices(name: str) -> dict[str, str]:
     return {known_name: known_name for known_name in sorted(names)}
 
 
-def warnings_about(value: Any, asker: Any = None) -> list[str]:
+def warnings_about(value: Any, reader: Any = None) -> list[str]:
     """A sentence for each part of a condition that probably means something else than intended.
 
-    A warning that a user does not exist is given only if `asker` may see users, or is None.
+    A warning that a user does not exist is given only if `reader` may see users, or is None.
     """
     if not isinstance(value, Conditional):
         return []
@@ -108,7 +108,7 @@ def warnings_about(value: Any, asker: Any = None) -> list[str]:
         names = [
             name for clause in clauses if clause.attribute == "user" for name in clause.operands
         ]
-        if names and (asker is None or permissions.sees_users(asker)):
+        if names and (reader is None or permissions.sees_users(reader)):
             known["user"] = _users_among(names)
     except (SchemaError, DatabaseError):  # the write itself reports these
         return []
@@ -117,9 +117,9 @@ def warnings_about(value: Any, asker: Any = None) -> list[str]:
     )
 
 
-def warnings_about_steps(steps: Iterable[tuple[str, str]], asker: Any = None) -> list[str]:
+def warnings_about_steps(steps: Iterable[tuple[str, str]], reader: Any = None) -> list[str]:
     """The warnings for the steps of a roll-out, each a condition and its duration."""
-    return warnings_about(Conditional(None, list(steps)), asker)
+    return warnings_about(Conditional(None, list(steps)), reader)
 
 
 def _users_among(names: list[str]) -> dict[str, str]:

@@ -1,4 +1,4 @@
-"""Builds a command: validates and encodes it before any other node is asked."""
+"""Builds a command: validates and encodes it before it is sent to any other node."""
 
 from __future__ import annotations
 

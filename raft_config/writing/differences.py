@@ -1,4 +1,4 @@
-"""A setting before and after a change, in texts that may be shown."""
+"""A setting before and after a change, as strings that may be shown."""
 
 from __future__ import annotations
 

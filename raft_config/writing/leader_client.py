@@ -1,6 +1,6 @@
-"""Asks the leader, which is this node or another one, until it answers or the time is over.
+"""Calls the leader, which is this node or another one, until it answers or the timeout ends.
 
-The leader may change, or be unknown for a moment, so each attempt looks again who leads.
+The leader may change, or be unknown for a moment, so each attempt looks up the leader again.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from ..state_machine import AnyCommand
 from ..storage.journal_tables import KEPT_EVENTS
 
 RETRY_SECONDS = 0.05
-"""How long to wait before asking again who leads."""
+"""How long to wait before looking up the leader again."""
 
 MIN_ATTEMPT_SECONDS = 0.1
 

@@ -118,7 +118,7 @@ class Trial(NamedTuple):
             rivals = frozenset(gap.schedule_id for gap in gaps if gap.schedule_id)
             yield Clash(own, gaps, is_own=True, rivals=rivals)
         for plan in self.without.plans:
-            # Changing a running value is no clash, unless that also brings its end forward.
+            # Changing a running value is not a clash, unless that also brings its end forward.
             is_corrected = plan.start is None and own.start is None
             is_corrected &= own.until is None or own.until >= (plan.until or 0)
             if is_corrected or plan.schedule_id in replaced:

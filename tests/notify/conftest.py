@@ -92,5 +92,5 @@ def finish(sender=None):
 def look():
     """As a process of the site that has just started."""
     sender = sending.Sender()
-    sender.look()
+    sender.poll()
     finish(sender)

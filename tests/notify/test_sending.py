@@ -62,9 +62,9 @@ def test_with_nothing_to_send_nothing_is_written_or_asked(hook, django_assert_nu
     look()
     index = get_node().state.last_log_index
     stop_periodic_check()
-    sending.sender.look()
+    sending.sender.poll()
     with django_assert_num_queries(0):
-        sending.sender.look()
+        sending.sender.poll()
     assert (get_node().state.last_log_index, sending.sender._threads) == (index, {})
 
 
@@ -91,12 +91,12 @@ def test_receiver_that_is_down_for_an_hour_misses_nothing_and_is_a_finding(hook)
 
 def test_process_tries_again_by_itself(hook, monkeypatch):
     monkeypatch.setattr(sending, "LONGEST_PAUSE_SECONDS", 0.05)
-    monkeypatch.setattr(sending, "LOOK_AGAIN_SECONDS", 0.05)
+    monkeypatch.setattr(sending, "POLL_AGAIN_SECONDS", 0.05)
     hook.status = 500
     config.set("LIMIT", 1)
-    eventually(lambda: sending.sender.look() or len(hook.attempts) > 1)
+    eventually(lambda: sending.sender.poll() or len(hook.attempts) > 1)
     hook.status = 200
-    eventually(lambda: sending.sender.look() or hook.values == [1])
+    eventually(lambda: sending.sender.poll() or hook.values == [1])
 
 
 def test_of_twenty_processes_that_saw_the_same_position_one_sends(hook, monkeypatch):

@@ -8,7 +8,7 @@ from django.http import HttpResponse
 from django.test import RequestFactory
 
 from raft_config import config
-from raft_config.background.rollout_supervisor import SUPERVISE_SECONDS, look_after
+from raft_config.background.rollout_supervisor import SUPERVISE_SECONDS, supervise_once
 from raft_config.live.visitors import VISITOR_COOKIE
 from raft_config.middleware import settings_for_visitor
 from raft_config.node.node import get_node
@@ -47,4 +47,4 @@ class Supervisor:
 
     def look(self, after=SUPERVISE_SECONDS):
         self.skipped += after
-        return look_after(get_node(), time.time() + self.skipped, self.known)
+        return supervise_once(get_node(), time.time() + self.skipped, self.known)
