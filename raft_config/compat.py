@@ -52,7 +52,7 @@ def is_starting_tests() -> bool:
 
 
 FORBIDDEN_IN_TEST: Final = (AssertionError, RuntimeError)
-"""What Django and pytest-django raise for a query of a test that has not asked for the database."""
+"""What Django and pytest-django raise when a test without database access runs a query."""
 
 
 @cache
@@ -94,7 +94,7 @@ def main_frame() -> FrameType | None:
 
 
 def is_called_by_mock() -> bool:
-    """Whether `mock.patch` is setting or deleting the attribute that the caller is asked for."""
+    """Whether `mock.patch` is setting or deleting the attribute that our caller is handling."""
     frame: FrameType | None = sys._getframe(1)  # noqa: SLF001
     while frame and frame.f_globals.get("__name__", "").startswith(_WRAPPERS):
         frame = frame.f_back

@@ -74,7 +74,7 @@ class RolledBackError(InvariantViolatedError):
 
 
 class SchemaError(RaftConfigError):
-    """A declaration is wrong, or a value or its text does not fit the declared type."""
+    """A declaration is wrong, or a value or its string form does not fit the declared type."""
 
 
 class ConfigurationError(RaftConfigError):
@@ -140,7 +140,7 @@ class InvalidCommandError(CommandError):
 
 
 class NoTestDatabaseError(InvalidCommandError):
-    """A test has not asked for the node's database, so Django has made no test database for it."""
+    """A test has not declared the node's database, so it has no test database."""
 
     def __init__(self, alias: str) -> None:
         super().__init__(
@@ -278,7 +278,7 @@ class CommandFailedError(ProposalError):
     """The project's state machine raised an error, on every node. Nothing was changed."""
 
     def __init__(self, machine: str, problem: str) -> None:
-        """`problem` is the text of that error."""
+        """`problem` is the message of that error."""
         super().__init__("%(problem)s", problem=problem)
         self.machine = machine
         self.problem = problem
@@ -386,7 +386,7 @@ class PeerRejectedError(PeerError):
 
 
 class UnusableAnswerError(PeerRejectedError):
-    """The peer's answer was not valid. It may have done what it was asked to do."""
+    """The peer's answer was not valid. It may have carried out the request."""
 
 
 class PeerUnreachableError(PeerUnavailableError, UnavailableError):
@@ -400,9 +400,9 @@ class PeerSilentError(PeerUnavailableError):
 class MessageRefusedError(RaftConfigError):
     """A received message was refused. Nothing of its body was used.
 
-    The text is sent back, so before the signature is verified it may contain only what the sender
-    wrote. `caller` (a `transport.auth.Caller`) is the verified signer, if there is one; the refusal
-    is then signed too.
+    The message is sent back, so before the signature is verified it may contain only what the
+    sender wrote. `caller` (a `transport.auth.Caller`) is the verified signer, if there is one; the
+    refusal is then signed too.
     """
 
     http_status: ClassVar[int] = 400

@@ -1,13 +1,14 @@
 """For load balancers and supervisors: whether this node runs, and whether to send it work.
 
-    live    the web server answers. Nothing else is looked at, so trouble in the cluster never makes
+    live    the web server answers. Nothing else is checked, so trouble in the cluster never makes
             a supervisor restart a node.
     values  this process can serve visitors: it has values, and its node has caught up. It needs
             neither a leader nor the database, so a site stays in service without them.
     ready   the database answers, committed entries are applied, secrets can be decrypted, and
             there is a leader for writes.
 
-All are cheap, ask no peer and show no value, so anybody may call them, often, and without a login.
+All are cheap, query no peer and show no value, so anybody may call them, often, and without a
+login.
 """
 
 from __future__ import annotations
@@ -53,7 +54,7 @@ class Readiness:
 
 
 def check() -> Readiness:
-    """Check this node's own database, including that it is writable; no other node is asked."""
+    """Check this node's own database, including that it is writable; no other node is queried."""
     try:
         node = get_node()
         # A single node writes only for a change, so a probe must not take its site's write lock.
@@ -160,7 +161,7 @@ def log_quietly(request: HttpRequest, response: AnyResponse) -> AnyResponse:
     """Log an expected 4xx or 5xx at DEBUG, in place of Django.
 
     Django logs each 5xx as an error to `django.request`, which mails it to ADMINS. Load balancers
-    and peers ask every second, so a minute without the database would send a hundred emails.
+    and peers poll every second, so a minute without the database would send a hundred emails.
     """
     log_response(
         "%s: %s",

@@ -4,7 +4,7 @@
     counters and histograms   from this process, or from all processes of the node where
                               PROMETHEUS_MULTIPROC_DIR is set
 
-No value of a setting is shown. No other node is asked, so scraping works while they are down.
+No value of a setting is shown. No other node is queried, so scraping works while they are down.
 Without `prometheus_client` the view answers 501.
 """
 

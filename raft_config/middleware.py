@@ -63,7 +63,7 @@ def _per_request(
 ) -> Middleware:
     """Middleware that gives a context variable a value of its own for each request.
 
-    `before` may ask the database. `after` gets that value, the request and the response.
+    `before` may query the database. `after` gets that value, the request and the response.
     `on_error` gets that value, the request and the exception if there is no response.
     """
 
@@ -191,7 +191,7 @@ cookie waits until it has applied that index.
 def node_urls(get_response: Callable[[HttpRequest], Any]) -> Callable[[HttpRequest], Any]:
     """Answers other nodes and probes below the node's URL, without the project's middleware.
 
-    They may ask by any name or address: messages are signed, and neither kind of view reads the
+    They may use any host name or address: messages are signed, and neither kind of view reads the
     host. Metrics and files are served only where the project includes `raft_config.urls`.
     """
     config = get_config()

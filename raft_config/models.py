@@ -1,8 +1,9 @@
 """The tables of a node: fields and constraints, no logic.
 
 Only `raft_config.storage` writes them; the admin shows them and never edits. Structured parts (the
-fields of a role, configurations) are JSON texts in ASCII, and do not use the database's JSON type:
-that of PostgreSQL would change the order of a leader's peers, and so the order of its messages.
+fields of a role, configurations) are JSON strings in ASCII, and do not use the database's JSON
+type: that of PostgreSQL would change the order of a leader's peers, and so the order of its
+messages.
 
 A model has only the permissions that some page checks (`raft_config.permissions`).
 """
@@ -17,7 +18,7 @@ NODE_ROW = 1
 """The primary key of the one row of `Node` and of `Snapshot`."""
 
 MAX_NAME_CHARACTERS = 255
-"""The limit for names and ids, because every database can index a text of this length."""
+"""The limit for names and ids, because every database can index a string of this length."""
 
 MAX_COMMENT_CHARACTERS = 1000
 
@@ -58,9 +59,9 @@ class Node(models.Model):
     rest_changed_at = models.FloatField(null=True)
     quiet_since = models.FloatField(null=True)
     home = models.TextField(blank=True, default="", db_default="")
-    """Where this database is known to be the node's own, and not a copy; see `storage.home`."""
+    """Where this database is known to be the original, not a copy (`storage.database_identity`)."""
     marks = models.TextField(blank=True, default="", db_default="")
-    """Random texts by which the node recognises this database behind its URL."""
+    """Random strings by which the node recognises this database behind its URL."""
     values_hash = models.PositiveBigIntegerField(default=0)
     """A hash of all applied values. Nodes with the same last_applied must have the same one."""
     checked_index = models.PositiveBigIntegerField(default=0)
@@ -235,7 +236,7 @@ class Change(Noted):
     id = models.BigAutoField(primary_key=True)
     index = models.PositiveBigIntegerField()
     name = models.CharField(max_length=MAX_NAME_CHARACTERS)
-    old_text = models.TextField(null=True)  # noqa: DJ001 - not set is not the text ""
+    old_text = models.TextField(null=True)  # noqa: DJ001 - NULL means not set, unlike ""
     new_text = models.TextField(null=True)  # noqa: DJ001 - likewise
 
     class Meta:

@@ -154,7 +154,7 @@ class EvaluationView(VisitorView):
 
     @cached_property
     def _caller(self) -> Visitor:
-        """A service asks for its visitors, so its own account must not decide for them."""
+        """A service evaluates flags on behalf of visitors, so its own account must not count."""
         is_service = self.trusted and not self.is_browser
         around = Visitor() if is_service else self._of_request
         return ClaimingVisitor(self.targeting_key, self.claimed, around)
@@ -171,7 +171,7 @@ class EvaluationView(VisitorView):
         return FlagVisitor(self.targeting_key, self.claimed, around)
 
     def handle_exception(self, exc: Exception) -> Response:
-        """The API's status and headers, with the body that the protocol asks for."""
+        """The API's status and headers, with the body that the protocol requires."""
         response = super().handle_exception(exc)
         code = "PARSE_ERROR" if isinstance(exc, drf.ParseError) else "GENERAL"
         response.content_type = None

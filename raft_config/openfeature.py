@@ -8,7 +8,7 @@
 
 A flag is a setting, and its key is the setting's name. In a request the visitor is found
 automatically. The evaluation context takes precedence: its attributes are those
-that conditions ask for, and its targeting key decides who belongs to a share of the visitors.
+that conditions test, and its targeting key decides who belongs to a share of the visitors.
 """
 
 from __future__ import annotations
@@ -102,7 +102,7 @@ def _as_float(setting: Setting, value: Any) -> float:
 
 
 class RaftConfigProvider(AbstractProvider):
-    """Gives the values of this node. No other node is asked, so it works without a majority too."""
+    """Gives the values of this node. It queries no other node, so it works without a majority."""
 
     def __init__(self) -> None:
         super().__init__()

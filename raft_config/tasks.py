@@ -1,7 +1,8 @@
 """Celery drives the node: beat starts a task each second, which ticks until the next one.
 
-Ticks may be late, doubled or many at once. Time is compared, never counted; an old task expires;
-and a second task returns at once while the first one is running.
+Ticks may be late, doubled or many at once. Deadlines are compared with the clock, and ticks are
+never counted; an old task expires; and a second task returns at once while the first one is
+running.
 """
 
 from __future__ import annotations

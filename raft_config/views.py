@@ -1,4 +1,4 @@
-"""What other nodes may ask of this one: signed POST requests, answered with signed replies.
+"""The endpoints for other nodes: signed POST requests, answered with signed replies.
 
 A request passes four steps. Its signature is verified before its body is parsed; the body has to be
 a well-formed message; the node handles it, in a transaction that has ended before a reply exists;
@@ -325,7 +325,7 @@ def handle_read_index(node: Node, caller: Caller, body: bytes) -> bytes:
 
 
 def handle_join(node: Node, caller: Caller, body: bytes) -> bytes:
-    """Add a new node. Any member can be asked; it forwards the request to the leader, once."""
+    """Add a new node. Any member accepts the request, and forwards it to the leader, once."""
     newcomer = asdict(_request(calls.Newcomer, body))
     asks_for_itself = caller.node_id == newcomer["node_id"]
     if not asks_for_itself:
@@ -341,7 +341,7 @@ def handle_join(node: Node, caller: Caller, body: bytes) -> bytes:
 
 
 def handle_operate(node: Node, caller: Caller, body: bytes) -> bytes:
-    """Plan or perform what an operator asked for on another member."""
+    """Plan or perform what an operator requested on another member."""
     fields = asdict(_request(calls.OperationRequest, body))
     _require_listed(node, caller)
     options = {name: fields.pop(name) for name in ("only_plan", "force")}
@@ -374,7 +374,7 @@ def handle_digest(node: Node, caller: Caller, body: bytes) -> bytes:
     """Return a hash of all applied values, and the index up to which they are applied."""
     _request(calls.Question, body)
     _require_listed(node, caller)
-    take_digests(node.config.database)  # of the state machines; the caller asks for them next
+    take_digests(node.config.database)  # of the state machines; the caller requests them next
     return _json(calls.Digest(*node.storage.digest()))
 
 

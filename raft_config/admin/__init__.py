@@ -8,7 +8,7 @@ secrets that the last page has carried. Every change is a `ChangePlan`, describe
 and saved by `SavingView`.
 
 Who may see and change which setting is decided in `raft_config.permissions`.
-The text of an error, such as a conflict, is in `raft_config.exceptions`; `problems` adds advice.
+The message of an error, such as a conflict, is in `raft_config.exceptions`; `problems` adds advice.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""What was typed, on its way from page to page: to the review, a conflict, an error, a new login.
+"""Carries form input from page to page: to a review, a conflict, an error or a new login.
 
 A page carries it in hidden fields, so any process of any node can take the next request. An upload
-is carried as text. A secret is carried encrypted, and no HTML ever has it. A password that
+is carried as a string. A secret is carried encrypted, and never appears in HTML. A password that
 is not declared secret may have no key: it then goes back in Base64, to the person who typed it.
 """
 
@@ -24,7 +24,7 @@ from .forms.settings import VALUE
 SEALED: Final = "sealed-"
 UNENCRYPTED: Final = "base64:"
 IMPORTED: Final = "text"
-"""The field with the text of an imported file, which may have secrets in it."""
+"""The field with the content of an imported file, which may have secrets in it."""
 
 SPARE_BYTES: Final = 20_000
 """Room in a form for what is typed on the next page."""
@@ -94,12 +94,12 @@ def fits(fields: Fields) -> bool:
 
 
 def is_upload(text: str) -> bool:
-    """Whether `take_uploads` has made this text."""
+    """Whether `take_uploads` has produced this string."""
     return text.startswith("data:") and ";name=" in text
 
 
 def take_uploads(request: HttpRequest) -> None:
-    """Put an upload in the place of the text that its field sends beside it (see FileWidget)."""
+    """Replace the string that a file field submits with its upload (see FileWidget)."""
     uploads = {name: upload for name, upload in request.FILES.items() if name in request.POST}
     if not uploads:
         return

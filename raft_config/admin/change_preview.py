@@ -56,12 +56,12 @@ class ChangePreview:
         if any(period) and (problem := missing_driver()):
             self.consequences.append(Consequence(ConsequenceKind.NOT_ON_TIME, "", problem))
         self.texts = {difference.name: difference.new for difference in differences}
-        """The new stored texts by name, None for a reset."""
+        """The new encoded values by name, None for a reset."""
         self.replaced = {
             name: old if old and declared()[name].can_decode(old) else None
             for name, old, _new in differences
         }
-        """The stored texts that the change will replace; None where the default applies."""
+        """The encoded values that the change will replace; None where the default applies."""
 
     @property
     def warnings(self) -> list[str]:
@@ -116,7 +116,7 @@ def _line(name: str, old_text: str | None, new_text: str | None) -> str:
 
 
 def quoted(name: str, text: str | None) -> str:
-    """A stored text, formatted for use in a sentence. None stands for the default."""
+    """An encoded value, formatted for use in a sentence. None stands for the default."""
     return WORDING.quoted(state_in(name, text))
 
 
@@ -135,5 +135,5 @@ def missing_driver() -> str:
 
 
 def plain_text(text: str) -> HttpResponse:
-    """The answer to a script that asks for one sentence."""
+    """A plain-text response with one sentence, for the page's script."""
     return HttpResponse(text, content_type="text/plain; charset=utf-8")

@@ -1,4 +1,4 @@
-"""Changes as people read them, past or planned. The texts are for display, and mask secrets."""
+"""Changes as people read them, past or planned. The strings are for display, and mask secrets."""
 
 from __future__ import annotations
 
@@ -101,7 +101,7 @@ class Step:
 
     @property
     def short_new(self) -> list[Part]:
-        """The new value for a list, with what differs marked: two long texts may begin alike."""
+        """The new value for a list, with differences marked: two long values may begin alike."""
         return list(shortened([Part(NEW, self.new)] if self.has_rules else self.columns[1]))
 
     @property
@@ -285,7 +285,7 @@ def value_display(setting: Setting[Any], value: object) -> str:
 
 
 def step_of(name: str, old: str | None, new: str | None) -> Step:
-    """The step between two stored texts. None stands for the default."""
+    """The step between two encoded values. None stands for the default."""
     before, after = (_("default") if it is None else display_text(name, it) for it in (old, new))
     return Step(name, before, after, (old, new), HtmlStyle())
 

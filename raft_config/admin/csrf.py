@@ -1,6 +1,6 @@
-"""Tells a form with an outdated CSRF token from one that another site has sent.
+"""Distinguishes a form with an outdated CSRF token from a cross-site request.
 
-A login in another tab changes the token. Django would answer with an error page, and a long text
+A login in another tab changes the token. Django would answer with an error page, and the input
 would be lost. `PageAdmin.serve` offers to send such a form again instead.
 
 Only a page that is marked with `@accepts_continuation` gets that form without the current token.

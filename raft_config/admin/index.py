@@ -1,4 +1,4 @@
-"""What an entry of the admin's index is made of: a model with its names, and a ModelAdmin."""
+"""The parts of an entry in the admin's index: a model with its names, and a ModelAdmin."""
 
 from __future__ import annotations
 

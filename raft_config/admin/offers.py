@@ -1,4 +1,4 @@
-"""What the review offers if a value would not hold for the whole time that was asked for."""
+"""What the review offers if a value would not hold for the whole requested period."""
 
 from __future__ import annotations
 

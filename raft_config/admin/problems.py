@@ -1,4 +1,4 @@
-"""Why something was not done, or perhaps not done, and what the reader can do about it."""
+"""Error messages for the pages: why an action failed or may have failed, and what to do."""
 
 from __future__ import annotations
 

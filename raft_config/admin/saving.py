@@ -1,4 +1,4 @@
-"""The one way in which a page of the admin changes something."""
+"""The base view of the pages that save settings: it proposes, and reports the result."""
 
 from __future__ import annotations
 

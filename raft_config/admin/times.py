@@ -1,4 +1,4 @@
-"""Instants as the pages write them."""
+"""Formats dates and times for the pages."""
 
 from __future__ import annotations
 

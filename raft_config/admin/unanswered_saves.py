@@ -63,7 +63,7 @@ def saving(request: HttpRequest, names: Iterable[str], request_id: str) -> Itera
 
 
 def cluster_problem() -> Finding | None:
-    """What is wrong with the cluster. Other nodes are asked only if this one is in doubt."""
+    """What is wrong with the cluster. Other nodes are queried only if this one is in doubt."""
     here = health.check_state()
     if here.is_ready and not here.warnings:
         return None

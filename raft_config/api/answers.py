@@ -1,6 +1,6 @@
 """What the API returns. Secrets are masked here, so no view shows a value itself.
 
-Values are JSON as `Setting.to_json` makes it and as a write accepts it: a decimal is text, a
+Values are JSON as `Setting.to_json` makes it and as a write accepts it: a decimal is a string, a
 timedelta a number of microseconds, an instant ISO 8601 in UTC.
 """
 

@@ -1,4 +1,4 @@
-"""The history, and going back to it."""
+"""The history, and the endpoints that revert a change or restore an earlier state."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """What the API accepts: the parameters of a URL, and bodies.
 
-JSON is taken literally: the text "5" is not a number, and 1 is not true. An unknown field is
+JSON is taken literally: the string "5" is not a number, and 1 is not true. An unknown field is
 refused, because a misspelt one would otherwise be ignored.
 """
 

@@ -45,7 +45,7 @@ WINDOW_ENTRIES: Final = 1000
 """The most log entries that one response covers."""
 
 ASK_SECONDS: Final = 2.0
-"""How long to ask the leader whether an index belongs to this cluster."""
+"""How long to wait for the leader to confirm that an index belongs to this cluster."""
 
 NO_LIMIT: Final = 10**9
 

@@ -1,4 +1,4 @@
-"""Every refusal in one shape: `application/problem+json` (RFC 9457).
+"""The format of every error response: `application/problem+json` (RFC 9457).
 
     {"type": "about:blank", "title": "Conflict", "status": 409,
      "code": "conflict", "detail": "...", "names": ["MAX_ITEMS"], "actual": {"MAX_ITEMS": 57}}

@@ -28,7 +28,7 @@ class VisitorView(SettingsView):
     """
 
     def get_permissions(self) -> list[Any]:
-        """Leave out those of the project: anybody may ask for public settings."""
+        """Skip the project's permission classes: anybody may read public settings."""
         return [AllowAny()]
 
     def visitor_context(self) -> AbstractContextManager[object]:

@@ -1,6 +1,6 @@
 """The system checks: they find mistakes in the configuration before a node can lose data.
 
-Importing this registers three checks with Django. They import the others when they run, because a
+Importing this registers four checks with Django. They import the others when they run, because a
 process that serves pages needs none.
 
 An E stops the command, a W is a warning, an I a hint. A number with E/W is an error in a cluster,
@@ -33,7 +33,7 @@ and a warning for a single node, which has no votes to lose. An id always means 
     deployment      W035 a SQLite with the WAL-reset fault
     celery          W023 a queue that is not this node's own
 
-The online checks, in `database_online`, ask the database: with `manage.py check --database
+The online checks, in `database_online`, query the database: with `manage.py check --database
 default`, or `migrate`. Since Django 6.1 `check --tag raft_config` does so too. The deployment check
 runs with `check --deploy`. The one about Celery is in `queues`, and `base` has what all of them
 share.
@@ -52,7 +52,7 @@ NODE_TAG: Final = "raft_config_node"
 
 @register(TAG, NODE_TAG)
 def check_settings(**_: Any) -> list[CheckMessage]:
-    """Run the checks of the node that do not ask the database."""
+    """Run the checks of the node that do not query the database."""
     from . import base, configuration, database, queues  # noqa: PLC0415
 
     if (config := base.valid_config()) is None:
@@ -71,7 +71,7 @@ def check_declarations(**_: Any) -> list[CheckMessage]:
 
 @register(Tags.database, TAG)
 def check_databases(databases: Sequence[str] | None = None, **_: Any) -> list[CheckMessage]:
-    """Run the checks that ask the node's database, if it is one of those to check."""
+    """Run the checks that query the node's database, if it is one of those to check."""
     from . import base, database_online  # noqa: PLC0415
 
     config = base.valid_config()

@@ -1,4 +1,4 @@
-"""Checks of the entry in DATABASES, which do not ask the database."""
+"""Checks of the entry in DATABASES. They do not query the database."""
 
 from __future__ import annotations
 
@@ -153,7 +153,7 @@ def check_sqlite_version(_config: RaftConfig) -> Iterator[CheckMessage]:
 
 @checks.add_for(PostgreSQL)
 def check_postgresql_options(config: RaftConfig) -> Iterator[CheckMessage]:
-    """E/W013 by the OPTIONS; `database_online` asks the server."""
+    """E/W013 from OPTIONS alone; `database_online` queries the server."""
     options = str(options_of(config).get("options") or "")
     if re.search(r"synchronous_commit\s*=\s*'?(off|false|no|0)\b", options, re.IGNORECASE):
         yield synchronous_commit_is_off(config)

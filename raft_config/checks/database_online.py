@@ -1,4 +1,4 @@
-"""Checks that ask the database, with `migrate` and `check --database <alias>`."""
+"""Checks that query the database, with `migrate` and `check --database <alias>`."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def _fetch_value(config: RaftConfig, sql: str) -> Any:
 
 
 def database_is_unavailable(problem: DatabaseFailure) -> CheckMessage:
-    """W034: `check --tag raft_config` asks the database too since Django 6.1, also in a build."""
+    """W034: `check --tag raft_config` queries the database since Django 6.1, even in a build."""
     return Warning(
         f"The node's database does not answer, so it was not checked: {str(problem).strip()}",
         hint="Start it, or correct its entry in DATABASES. Where there is none, as in a build, "
@@ -40,7 +40,7 @@ def database_is_unavailable(problem: DatabaseFailure) -> CheckMessage:
 
 @checks.add_for(SQLite)
 def check_sqlite(config: RaftConfig) -> Iterator[CheckMessage]:
-    """Whether SQLite works as its entry in DATABASES asks.
+    """Whether SQLite works as its entry in DATABASES specifies.
 
     E/W011: on some file systems SQLite stays in another mode, without an error.
     E/W012: other code may have changed what OPTIONS says.

@@ -1,4 +1,4 @@
-"""Checks of the declared settings, and of what this process has for them."""
+"""Checks of the declared settings, and of what they need in this process, such as keys."""
 
 from __future__ import annotations
 

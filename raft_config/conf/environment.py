@@ -49,7 +49,7 @@ VARIABLES: Final[Mapping[str, tuple[str, Callable[[str], object]]]] = {
     "RAFT_KEY": ("ENCRYPTION_KEYS", _secrets),
     "RAFT_DRIVER": ("DRIVER", parsers.driver),
 }
-"""The key that each variable sets, and what reads its text."""
+"""The key that each variable sets, and the parser of its value."""
 
 
 def from_environment(environment: Mapping[str, str] = os.environ) -> dict[str, Any]:

@@ -1,6 +1,6 @@
 """Keeps a project's tests away from its real node: from its database, files, peers and etcd.
 
-Django creates a test database only for the aliases that some test asks for. Every other alias
+Django creates a test database only for the aliases that some test declares. Every other alias
 still leads to the developer's own data, and Django stops only the queries of its own test classes.
 """
 

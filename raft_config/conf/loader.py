@@ -1,4 +1,4 @@
-"""Reads RAFT_CONFIG, key by key. No other package reads Django's settings."""
+"""Reads RAFT_CONFIG, key by key."""
 
 from __future__ import annotations
 

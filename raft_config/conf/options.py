@@ -36,7 +36,7 @@ FieldSpec = tuple[Any, Mapping[str, Any]]
 NOTHING: Final[Mapping[Any, Any]] = MappingProxyType({})
 
 DEFAULT_TIMING: Final = RaftSettings(rest_interval_seconds=8.0)
-"""The core rests only if it is asked to, because its runtime then has to wake it."""
+"""The core rests only if that is enabled, because its runtime then has to wake it."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -50,7 +50,7 @@ class EtcdOptions:
     """The beginning of all keys; by default `/raft_config/` and the `CLUSTER_ID`. Keep
     nothing else below it."""
     user: str = ""
-    """A login, if etcd asks for one. It must be able to read and write below the prefix."""
+    """A login, if etcd requires one. It must be able to read and write below the prefix."""
     password: str = field(default="", repr=False)
     """Its password."""
     ca: str = ""
@@ -122,10 +122,10 @@ class RaftConfig:
     """A function that checks whether the values fit together, or the dotted path to it:
     `"shop.rules.fits_on_a_page"`."""
     context: Callable[..., Any] | str | None = field(default=None, repr=False)
-    """A function that gets a request and returns a dict of what conditions can ask about its
-    visitor, such as `{"country": "CH"}`; or the dotted path to it."""
+    """A function that gets a request and returns a dict of the visitor's attributes for
+    conditions, such as `{"country": "CH"}`; or the dotted path to it."""
     user_context: Callable[..., Any] | str | None = field(default=None, repr=False)
-    """Like `CONTEXT`, but the function gets a user who is logged in or named. So it is also asked
+    """Like `CONTEXT`, but the function gets a user who is logged in or named. So it is also called
     where there is no request, as in a task."""
     session: Callable[[], object] | str | None = field(default=None, repr=False)
     """A function that returns the `requests.Session` for calls to peers and to etcd, or the

@@ -1,4 +1,4 @@
-"""Lets a problem be logged when it begins and when it ends, and not each time that it occurs.
+"""Logs a problem when it begins and when it ends, not each time that it occurs.
 
 Peers, clients and the driver try again each second, and would repeat the same line.
 """

@@ -32,7 +32,7 @@ _OWN_HEADER: Final = re.compile(r"(?i)content-(type|length)|transfer-encoding|we
 class Address(NamedTuple):
     value: object
     identity: str
-    """A text for it that is the same in every process, and has no password."""
+    """An identifying string that is the same in every process, and has no password."""
     authorization: str = ""
     """The header for the user and password that the URL had."""
 
@@ -64,7 +64,7 @@ def _url(given: Any) -> Address:
     if not given:
         raise WrongValueError("is empty. Is its environment variable set?")
     found = _URL.fullmatch(given) if isinstance(given, str) else None
-    with suppress(ValueError):  # the port is no number
+    with suppress(ValueError):  # the port is not a number
         if found and urlsplit(given).port != 0:
             scheme, login, rest = found.groups()
             pair = unquote_to_bytes(login if ":" in login else f"{login}:") if login else b""

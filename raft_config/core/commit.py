@@ -24,7 +24,7 @@ class Outcome(Enum):
     APPLIED = "applied"
     LOST = "lost"
     COMPACTED = "compacted"
-    """The entry is compacted away. Ask the state machine, which remembers recent requests."""
+    """The entry is compacted away. Query the state machine, which remembers recent requests."""
 
 
 def advance_commit_index(context: StepContext) -> None:

@@ -1,8 +1,8 @@
 """Dataclasses as JSON and back, by their type hints: for the node's row, and between nodes.
 
 A dataclass is an object with the fields that its constructor takes, in their order. Bytes are
-base64, a member of an enumeration is its value, and a set is a sorted list. The text is ASCII and
-without spaces, so the same value gives the same text everywhere.
+base64, a member of an enumeration is its value, and a set is a sorted list. The JSON is ASCII and
+without spaces, so the same value gives the same string everywhere.
 
 A new field needs a default and nothing else: it gets that default where an earlier release has left
 it out. A field that is renamed keeps its key with `field(metadata={"key": "former_name"})`.
@@ -51,7 +51,7 @@ def _plain(value: Any) -> Any:
     return {key: getattr(value, field.name) for key, field in _fields_by_key(kind).items()}
 
 
-# json.dumps would make one for each text.
+# json.dumps would make one for each call.
 _ENCODER: Final = json.JSONEncoder(separators=(",", ":"), allow_nan=False, default=_plain)
 
 

@@ -36,7 +36,7 @@ class Wake:
 
 @dataclass(frozen=True, slots=True)
 class Fetch:
-    """A peer asks for what it lacks: what was sent to it may be waiting for a free worker."""
+    """A peer requests its next message: the one sent to it may be waiting for a free worker."""
 
     node_id: str
 

@@ -1,7 +1,7 @@
 """The log as the core sees it: entries, and a read-only view of the stored ones.
 
-The core never loads the whole log. Its state holds the last index and term, and it asks the view
-for everything else; a database answers each question with one indexed query. Writing is an effect
+The core never loads the whole log. Its state holds the last index and term, and it queries the view
+for everything else; a database answers each call with one indexed query. Writing is an effect
 (`effects.Append`, `effects.Compact`).
 """
 

@@ -121,7 +121,7 @@ class TimeoutNowResponse:
 
 @dataclass(frozen=True, slots=True)
 class RequestTerm:
-    """What is your term? A leader asks this to confirm a read (thesis §6.4). Changes nothing."""
+    """A leader requests a peer's term to confirm a read (thesis §6.4). Changes nothing."""
 
     term: int
     read_id: str

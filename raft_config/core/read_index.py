@@ -52,8 +52,8 @@ class ReadRound:
     def requests(self) -> list[Envelope]:
         """The next requests to send. Call it again if they are not answered in time.
 
-        The first call asks only as many voters as a majority needs, the most recently active ones.
-        The second asks the others, each later one all that have not answered.
+        The first call addresses only as many voters as a majority needs, the most recently active
+        ones. The second addresses the others, each later one all that have not answered.
         """
         configuration = self.state.configuration
         silent = configuration.voters - self._confirmed_by

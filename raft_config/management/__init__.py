@@ -1,1 +1,1 @@
-"""The management commands: `commands` has one module for each, and `cli` has a map of them all."""
+"""The management commands: `commands` has one module for each, and `cli` has the shared code."""

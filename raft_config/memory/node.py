@@ -86,7 +86,7 @@ class MemoryNode:
         """Whether this node is the leader, as far as it knows."""
         return self.state.is_leader
 
-    # -- what can be asked of a node
+    # -- the node's operations
 
     def tick(self) -> float:
         """Do what is due, and return when the next tick is."""

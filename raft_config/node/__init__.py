@@ -5,6 +5,6 @@ has its own `Node` object, and all of them work on that row. Every event takes t
 
     lock the row, load the state, step the core, save, COMMIT -> send messages, notify listeners
 
-`runtime` has that path, and `node` what can be asked of a node. The two engines are `raft`, and
+`runtime` has that path, and `node` the operations of a node. The two engines are `raft`, and
 `etcd/`, which leaves the agreement to an etcd cluster.
 """

@@ -1,8 +1,8 @@
-"""Tells a member's own database from a copy of it, such as a dump that was restored on staging.
+"""Distinguishes a member's own database from a copy, such as a dump restored on staging.
 
 A copy has the member's name, incarnation and log, and perhaps its secret. It must not act in its
-name. So before a process does anything as a member, it leaves a mark in the database and asks the
-URL that the cluster has agreed on for the marks there (`storage.home`):
+name. So before a process does anything as a member, it leaves a mark in the database and queries
+the URL that the cluster has agreed on for the marks there (`storage.database_identity`):
 
     the URL                             at its home   in another place
     has the mark                        original      original; this is its home from now on
@@ -14,9 +14,9 @@ So a node whose web server is down keeps working where it has worked before. A m
 member is a proof as well: it has come by that URL. With etcd no node has to have a URL, and the
 place alone decides.
 
-A process that has a proof does not ask again, so a healthy cluster pays nothing. But the node may
-be moved while the process runs. The driver calls the URL every few seconds anyway, and asks again
-if it shows other marks. Once any process has seen the original elsewhere, no proof counts.
+A process that has a proof does not query again, so a healthy cluster pays nothing. But the node may
+be moved while the process runs. The driver calls the URL every few seconds anyway, and queries
+again if it shows other marks. Once any process has seen the original elsewhere, no proof counts.
 
 A node without other members can harm nobody, and is never stopped.
 """
@@ -43,7 +43,7 @@ from ..storage.database_identity import ELSEWHERE, home_of, leave_mark, marks_in
 from .dispatcher import Transport
 
 ASK_AGAIN_SECONDS: Final = 2.0
-"""How often an unproven database asks its URL."""
+"""How often an unproven database queries its URL."""
 
 ASSUMED_SECONDS: Final = 1.0
 """How long a process without a proof relies on the stored home: another may find the original."""
@@ -79,13 +79,13 @@ class CopyCheck:
         self._assumed = "", 0.0
         """An incarnation, and until when it counts as the original because it is at home."""
         self._asked = "", 0.0
-        """An incarnation, and when the node's URL may be asked about it again."""
+        """An incarnation, and when the node's URL may be queried about it again."""
         self._refused = ""
         """The incarnation for which another site has answered at the node's URL."""
         self._proven_at = -math.inf
 
     def is_copy(self) -> bool:
-        """Whether the database may be a copy, of a single node too. It neither writes nor asks."""
+        """Whether the database may be a copy, of a single node too. Writes and sends nothing."""
         state = self._storage.load()
         if state is not None and state.is_alone:
             return home_of(self._alias) not in ("", place_of(self._alias))
@@ -112,7 +112,7 @@ class CopyCheck:
             if self._is_trusted(state):
                 return Standing.ORIGINAL
         home, place = home_of(self._alias), place_of(self._alias)
-        if follows_etcd and not home:  # after an upgrade; there is nobody to ask
+        if follows_etcd and not home:  # after an upgrade; there is no URL to query
             home = self._store_home(place) if may_ask else place
         if home == place:
             if may_ask:
@@ -149,7 +149,7 @@ class CopyCheck:
             self._settle(state)
 
     def ask_again(self, shown_marks: object = None) -> None:
-        """Let the next decision ask the URL, unless there is a proof: it may answer by now.
+        """Make the next decision query the URL, which may answer by now, unless there is a proof.
 
         A proof ends if the URL has just shown other marks than those here.
         """
@@ -166,7 +166,7 @@ class CopyCheck:
         return True
 
     def marks(self) -> str:
-        """The answer to a process that asks this node's URL."""
+        """The answer to a process that queries this node's URL."""
         return marks_in(self._alias)
 
     def _url_of(self, state: NodeState) -> str:
@@ -197,7 +197,7 @@ class CopyCheck:
         elif has_mark is False:
             self._store_home(ELSEWHERE)
         elif (home := home_of(self._alias)) != place_of(self._alias):
-            # Only a database away from home asks again. At home, a web server that hangs would
+            # Only a database away from home queries again. At home, a web server that hangs would
             # block the driver each time.
             is_copy = home and self._refused == state.incarnation
             due_at = math.inf if is_copy else self._monotonic() + ASK_AGAIN_SECONDS

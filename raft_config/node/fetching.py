@@ -2,7 +2,7 @@
 
 The leader posts its messages to the node's web server. If each worker there is busy with a change,
 none is free to receive what those changes wait for. So after a short silence, a thread of the
-waiting process asks the leader for its next message, and brings the reply with the next question.
+waiting process polls the leader for its next message, and sends its reply with the next poll.
 
 These are copies of the posted messages, and Raft allows any message to arrive twice. But a posted
 message proves that this database is the one at the member's URL, and a fetched one does not. Only a
@@ -114,11 +114,11 @@ class Fetcher:
             try:
                 if peer != state.node_id and answers_fetch(state, peer):
                     self._fetch_from(peer, state)
-            except (RaftConfigError, DatabaseFailure) as error:  # noqa: PERF203 - the next is asked
+            except (RaftConfigError, DatabaseFailure) as error:  # noqa: PERF203 - try the next one
                 logger.debug("Nothing was fetched from node %s: %s", peer, error)
 
     def _fetch_from(self, peer: str, state: NodeState) -> None:
-        """Ask until the peer has nothing new, or nobody here waits for it any more."""
+        """Poll until the peer has nothing new, or nobody here waits for it any more."""
         node, reply, is_news = self._node, b"", True
         url = node.addresses.find(peer, state.configuration.by_id[peer].address)
         seconds = node.config.rpc_timeout_seconds

@@ -14,10 +14,10 @@ from typing import TypeVar
 from ..core.state import NodeState
 
 FILE_POLL_SECONDS = 0.005
-"""How often one of the waiting threads looks at the version file."""
+"""How often one of the waiting threads polls the version file."""
 
 POLL_SECONDS = 0.05
-"""How often one of them asks the database, which knows more than the version file."""
+"""How often one of them polls the database, which knows more than the version file."""
 
 Loaded = TypeVar("Loaded", bound=NodeState | None)
 

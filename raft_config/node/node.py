@@ -1,4 +1,4 @@
-"""What can be asked of a node, in any of its processes and with either engine.
+"""The operations of a node, in any of its processes and with either engine.
 
 An engine agrees on the log: `raft.RaftNode` with the other nodes, `etcd.node.EtcdNode` through an
 etcd. It provides the abstract methods of `Node`. Both hand the entries to `receive`, or to
@@ -88,7 +88,7 @@ class Node(BaseNode):
 
     @abstractmethod
     def leader_or_self(self) -> str:
-        """Who is asked for a change now. Raises CopiedDatabaseError if this node may not ask."""
+        """The node to send a change to. Raises CopiedDatabaseError if this one may send none."""
 
     @abstractmethod
     def store(self, command: AnyCommand, seconds: float, /) -> int:

@@ -89,7 +89,7 @@ class RaftNode(Node):
         self._fetcher = Fetcher(self)
         self.reachability = ReachabilityCheck(self)
         self.before_founding: Callable[[NodeState], bool] = lambda _state: True
-        """Asked before this node campaigns without a log: the others may have a cluster already."""
+        """Called before this node campaigns without a log: the others may already be a cluster."""
 
     def close(self) -> None:
         self._fetcher.close()
@@ -101,8 +101,8 @@ class RaftNode(Node):
     def leader_or_self(self) -> str:
         """Wake the cluster; return its leader, or this node if no leader is known.
 
-        If this node led a moment ago, the database is not asked again. The step finds out under the
-        row's lock if that has changed.
+        If this node led a moment ago, the database is not queried again. The step finds out under
+        the row's lock if that has changed.
         """
         seen = self.latest.seen_within(FRESH_SECONDS)
         if seen is not None and seen.is_leader and not seen.is_resting:
@@ -437,7 +437,7 @@ class RaftNode(Node):
 
     def _send(self, envelope: Envelope, state: NodeState, *, may_wait: bool = False) -> None:
         if self.copies.standing(state) is not Standing.ORIGINAL:
-            return  # a dump was restored since this process last looked
+            return  # a dump was restored since this process last read the row
         member = state.configuration.by_id.get(envelope.recipient)
         if member is not None and (url := self.addresses.find(member.node_id, member.address)):
             self.dispatcher.post(envelope, url, may_wait=may_wait)

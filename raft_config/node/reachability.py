@@ -2,7 +2,7 @@
 
 If the web server of a node is down, its driver still sends heartbeats. So it could lead, although
 the other nodes cannot send it a change. The driver finds that out by calling the node's own URL. A
-web server that is only busy is no reason to step down: its clients would then wait for another
+web server that is only busy is not a reason to step down: its clients would then wait for another
 leader, and hold the threads that its messages need.
 """
 

@@ -61,7 +61,7 @@ class LinearizableReads:
         while not shared.is_over.wait(OTHERS_ASKED_SECONDS):
             if self._monotonic() > deadline:
                 raise _too_late()
-            if self._monotonic() >= shared.ask_again_at:  # another read may have just asked
+            if self._monotonic() >= shared.ask_again_at:  # another read may have just sent them
                 self._ask(shared, self._retry_seconds)
         if not shared.round.is_confirmed:
             raise NotLeaderError(None, shared.round.state.current_term)
@@ -102,7 +102,7 @@ class LinearizableReads:
         shared = self._last = _Shared(self._load(), self._begun)
         self._rounds[shared.round.read_id] = shared
         self._ask(shared, OTHERS_ASKED_SECONDS)
-        if shared.round.is_confirmed:  # there is nobody to ask
+        if shared.round.is_confirmed:  # there is no peer to query
             shared.is_over.set()
         return shared
 

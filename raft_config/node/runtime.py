@@ -2,7 +2,7 @@
 
     one transaction: lock the row, load, step, save    then: send to peers, notify listeners
 
-What may *not* live here: what can be asked of a node (`node`), rules of Raft (`core`), SQL
+Not here: the operations of a node (`node`), rules of Raft (`core`), SQL
 (`storage`), bytes on the wire (`transport`).
 """
 
@@ -210,7 +210,7 @@ class BaseNode(ABC):
                 performed = query_in_thread(self.config.database, perform, seconds=None)
             instruments.COMMITS[likely_durable].observe(time.perf_counter() - begun)
             before, after, _ = performed
-            # Before it is published: the threads that this wakes need not ask the database then.
+            # Before it is published: the threads that this wakes then need no query.
             self.latest.note(after)
             if after.last_applied != before.last_applied:
                 tokens = refresher_of(self.config).publish(after.last_applied, after.incarnation)

@@ -106,6 +106,6 @@ def is_stock(backend: type) -> bool:
 
 
 def _is_pool(backend: type) -> bool:
-    """Django has no way to ask, so this goes by the names of the class's module and attributes."""
+    """Django has no API for this, so guess from the class's module and attribute names."""
     names = (backend.__module__, *vars(backend))
     return not is_stock(backend) and any("pool" in name.lower() for name in names)

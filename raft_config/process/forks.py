@@ -1,4 +1,4 @@
-"""Tells the app when its process has forked, also under uWSGI, which forks behind Python's back."""
+"""Detects that the process has forked, even under uWSGI, which bypasses Python's fork hooks."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ class ForkGate:
             self._inside.discard(mine)
 
     def close(self) -> None:
-        """Wait until nobody is inside, and then let nobody in until `open`.
+        """Wait until nobody is inside, and then block entry until `open`.
 
         The gate stays open during the wait, so that a slow receiver holds up no read.
         """
@@ -97,7 +97,7 @@ def is_about_to_fork() -> bool:
 
 @cache
 def warn_without_threads() -> None:
-    """Before 2.0.27, uWSGI lets other threads run only during a request, unless it is told to."""
+    """Before 2.0.27, uWSGI lets other threads run only during a request, unless configured to."""
     if not getattr(sys.modules.get("uwsgi"), "has_threads", True):
         logger.warning(
             "uWSGI runs without threads. Reads are current, but scheduled changes, roll-outs, "

@@ -1,4 +1,4 @@
-"""The two queries of a process that reads settings, and what they have found last.
+"""The two queries of a process that reads settings, and their latest results.
 
 A *poll* reads the node's row. It shows changes by processes that do not share the version file,
 and tables that were replaced by a dump. A *load* reads the values, once the token has changed.

@@ -1,4 +1,4 @@
-"""Logs one line when a process can no longer ask its database, and one when it can again."""
+"""Logs one line when a process can no longer query its database, and one when it can again."""
 
 from __future__ import annotations
 

@@ -323,7 +323,7 @@ class Refresher:
         now, patience = time.monotonic(), self._patience()
         begun_at = min(attempt.queried_at, attempt.started_at + patience.connect_seconds)
         if isinstance(self.state, Silent) and now >= begun_at + patience.seconds:
-            return self.state  # a late answer is no reason to let reads wait again
+            return self.state  # a late answer is not a reason to let reads wait again
         if error is None:
             return Answering()
         if now >= attempt.started_at + POLL_SECONDS:

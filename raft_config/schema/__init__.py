@@ -6,11 +6,11 @@ releases with different declarations can run side by side during an upgrade.
 
 That gives three rules:
 
-- **A stored text names its type.** A release that cannot read it uses its own default, and keeps
-  the text for the release that can.
-- **A text has one meaning.** The admin, the API, the command line, files, environment variables and
-  code share one parser and one writer per type. The visitor's language plays no part, and only
-  the admin reads a datetime in the editor's time zone, which it names at the input.
+- **An encoded value names its type.** A release that cannot read it uses its own default, and keeps
+  the value for the release that can.
+- **A typed-in string has one meaning.** The admin, the API, the command line, files, environment
+  variables and code share one parser and one writer per type. The visitor's language plays no part,
+  and only the admin reads a datetime in the editor's time zone, which it names at the input.
 - **A secret stays hidden.** It is encrypted in the log, masked wherever values are shown, and left
   out of error messages.
 

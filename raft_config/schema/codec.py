@@ -8,15 +8,15 @@
 Python values, and `clean_json` what programs send as JSON. All of them validate, and raise
 ValidationError.
 
-**The log** is strict, because every node must read it alike. A stored text names the type that it
-was written as, since another release may declare another type. `decode` reads exactly what `encode`
-writes, of the declared type or of a narrower one (an int as a float). Anything else is a
-SchemaError: the reader then uses the declared default and keeps the stored text, which an older
+**The log** is strict, because every node must read it alike. An encoded value names the type that
+it was written as, since another release may declare another type. `decode` reads exactly what
+`encode` writes, of the declared type or of a narrower one (an int as a float). Anything else is a
+SchemaError: the reader then uses the declared default and keeps the encoded value, which an older
 release can still read after a downgrade. Validators and choices are not checked again: an accepted
 value stays in force until somebody changes it.
 
-A secret is stored as the type "secret", with such a text encrypted in it. A setting may become a
-secret later, or stop being one: both forms are readable in both cases.
+A secret is stored as the type "secret", with such an encoded value encrypted in it. A setting may
+become a secret later, or stop being one: both forms are readable in both cases.
 
 Nothing here unpickles or imports. Only a project's own choices, form fields and validators may
 query the database, and only when a value is entered: a read cleans its values `offline`.
@@ -194,9 +194,9 @@ class Codec(Generic[T]):
     # -- text
 
     def encode(self, value: Any) -> str:
-        """The text to replicate and store. Raises SchemaError unless the value is cleaned.
+        """The string to replicate and store. Raises SchemaError unless the value is cleaned.
 
-        A secret's text differs each time: to compare two, use `encode_plain`.
+        A secret's encoding differs each time: to compare two, use `encode_plain`.
         """
         return self.seal(self.encode_plain(value))
 
@@ -205,7 +205,7 @@ class Codec(Generic[T]):
         return self._round_trip(value)[1]
 
     def seal(self, text: str) -> str:
-        """Encrypt the text if the setting is secret. Raises SchemaError if there is no key."""
+        """Encrypt the encoded value if the setting is secret. Raises SchemaError without a key."""
         return schema.encryption.sealed(text) if self.secret else text
 
     def _round_trip(
@@ -219,7 +219,7 @@ class Codec(Generic[T]):
         return cast("T", self.decode_given(text) if cases else self._decode_plain(text)), text
 
     def decode(self, text: str) -> T:
-        """The value in a stored text, ignoring conditions. Raises only SchemaError."""
+        """Decode an encoded value, ignoring conditions. Raises only SchemaError."""
         from ..state_machine import inner_texts, is_off  # noqa: PLC0415 - not with settings.py
 
         if is_off(text):
@@ -230,7 +230,7 @@ class Codec(Generic[T]):
         return self._decode_plain(text)
 
     def _decode_plain(self, text: str) -> T:
-        """The value in a text that is not switched off."""
+        """Decode an encoded value that is not switched off."""
         token = schema.encryption.token_of(text)
         if token is None and not self.secret:
             return self.default if self._keeps_default(text) else self._load(*parse_typed(text))
@@ -245,9 +245,9 @@ class Codec(Generic[T]):
     def decode_given(self, text: str) -> T | schema.Conditional:
         """The value with its conditions, to be set again or shown.
 
-        The text may be from a file or the history. It may only be encrypted if the setting is a
-        secret. Otherwise anybody with an encrypted text could show it in another setting.
-        Of a setting that is switched off, this is what resuming brings back.
+        The encoded value may be from a file or the history. It may only be encrypted if the setting
+        is a secret. Otherwise anybody with an encrypted text could show it in another setting. Of a
+        setting that is switched off, this is what resuming brings back.
         """
         from ..state_machine import inner_texts, is_off  # noqa: PLC0415 - not with settings.py
 
@@ -268,7 +268,8 @@ class Codec(Generic[T]):
     def _keeps_default(self, text: str) -> bool:
         """Whether this is a roll-out over a translated default.
 
-        The text has that default in one language only, so readers must use the declared one.
+        The encoded value has that default in one language only, so readers must use the declared
+        one.
         """
         if f'"{ROLLOUT}":' not in str(text) or not has_translation(self.default):
             return False
@@ -277,7 +278,7 @@ class Codec(Generic[T]):
         return isinstance(rollout, dict) and rollout.get("before") is None
 
     def decode_or_default(self, text: str) -> T:
-        """The value, or the default if the text cannot be decoded: what readers get."""
+        """The value, or the default if it cannot be decoded: what readers get."""
         try:
             return self.decode(text)
         except SchemaError:
@@ -292,7 +293,7 @@ class Codec(Generic[T]):
         return True
 
     def needs_rewriting(self, text: str) -> bool:
-        """Whether the text must be encrypted, encrypted with the first key, or decrypted.
+        """Whether the value must be encrypted, encrypted with the first key, or decrypted.
 
         Raises SchemaError if no key decrypts it.
         """
@@ -340,7 +341,7 @@ class Codec(Generic[T]):
     # -- people and programs
 
     def write(self, value: Any) -> str:
-        """The text for people, which `parse` reads again; a secret is not masked here."""
+        """The readable string that `parse` accepts; a secret is not masked here."""
         if isinstance(value, schema.Conditional):
             return value.written(self.write)
         if self.kind.stored == "json":
@@ -373,7 +374,7 @@ class Codec(Generic[T]):
         return self.clean_with_text(value)[0]
 
     def clean_with_text(self, value: Any) -> tuple[T, str]:
-        """Like `clean`, but also return the text that `encode_plain` would."""
+        """Like `clean`, but also return the string that `encode_plain` would."""
         with self._masking_errors(value):
             return self._clean(plain_value(value))
 

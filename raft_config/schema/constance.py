@@ -34,7 +34,7 @@ def named_field(name: str | type, spec: FieldSpec) -> Callable[[], forms.Field]:
     widget_class = load(given.pop("widget", None), place)
     widget_options = given.pop("widget_kwargs", None) or {}
     if isinstance(field_class, type) and issubclass(field_class, forms.FileField):
-        # Constance stores an upload on one machine and its path as the value. The path is a text.
+        # Constance stores an upload on one machine and its path as the value. The path is a string.
         field_class, widget_class = forms.CharField, None
         given = {key: value for key, value in given.items() if key in _PATH_OPTIONS}
 

@@ -53,7 +53,7 @@ class SettingsType(type):
 
     def __setattr__(cls, name: str, value: object) -> None:
         if attribute := cls._attribute_for_mock(name):
-            if value is attribute:  # the mock puts back what it has found
+            if value is attribute:  # the mock restores the original
                 delattr(_config(), attribute.name)
             else:
                 setattr(_config(), attribute.name, value)
@@ -73,7 +73,7 @@ class SettingsType(type):
         raise TypeError(f"{cls.__name__} has no instances: read {cls.__name__}.NAME.")
 
     def _attribute_for_mock(cls, name: str) -> Attribute | None:
-        """The setting of this name, if any. Raises AttributeError unless `mock.patch` asks."""
+        """The setting of this name, if any. Raises AttributeError unless `mock.patch` calls."""
         found = next((vars(base)[name] for base in cls.__mro__ if name in vars(base)), None)
         if not isinstance(found, Attribute):
             return None

@@ -1,4 +1,4 @@
-"""What differs between two values: by key for JSON objects, by word for long texts."""
+"""What differs between two values: by key for JSON objects, by word for long strings."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class Part(NamedTuple):
 
 
 def difference(old: str, new: str) -> list[Part]:
-    """Both values in one text; a whole replacement where marks would only confuse."""
+    """Both values in one string; a whole replacement where marks would only confuse."""
     whole = [Part(OLD, old), Part(NEW, new)]
     has_file = isinstance(old, SafeString) or isinstance(new, SafeString)
     if old == new or has_file or max(len(old), len(new)) <= SHORT_CHARACTERS:

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from cryptography.fernet import Fernet
 
 STORED: Final = "secret"
-"""The type that the text states."""
+"""The type name in an encoded secret."""
 _CONTEXT: Final = b"raft_config secret settings 1"
 """So that the same secret, used for something else, gives another key."""
 
@@ -39,7 +39,7 @@ def key_ids() -> tuple[str, ...]:
 
 
 def key_id_of(text: str) -> str | None:
-    """The fingerprint of a stored text's key; None if it is not encrypted. Raises as `decrypt`."""
+    """The fingerprint of an encoded value's key; None if not encrypted. Raises as `decrypt`."""
     token = token_of(text)
     return None if token is None else key_ids()[_open(token)[0]]
 
@@ -50,7 +50,7 @@ def encrypt(text: str) -> str:
 
 
 def sealed(text: str) -> str:
-    """The stored text of a secret. Raises SchemaError if there is no key."""
+    """The encoded value of a secret. Raises SchemaError if there is no key."""
     return typed_text(STORED, encrypt(text))
 
 
@@ -60,7 +60,7 @@ def decrypt(token: str) -> str:
 
 
 def _open(token: str) -> tuple[int, str]:
-    """The position of the key that decrypts the token, and the text."""
+    """The position of the key that decrypts the token, and the plaintext."""
     data, ring = require_text(token).encode(), _ring(DecryptionError)
     from cryptography.fernet import InvalidToken  # noqa: PLC0415 -- optional
 
@@ -75,9 +75,9 @@ def _open(token: str) -> tuple[int, str]:
 
 
 def token_of(text: str) -> str | None:
-    """The encrypted part of a stored text; None if it is not encrypted."""
+    """The encrypted part of an encoded value; None if it is not encrypted."""
     if f'"{STORED}"' not in str(text):
-        return None  # nearly always, so most texts are parsed only once
+        return None  # nearly always, so most values are parsed only once
     try:
         stored, token = parse_typed(text)
     except SchemaError:
@@ -86,7 +86,7 @@ def token_of(text: str) -> str | None:
 
 
 def needs_reencryption(text: str) -> bool:
-    """Whether a stored text is encrypted, but not with the first key.
+    """Whether an encoded value is encrypted, but not with the first key.
 
     Raises SchemaError if no key of the ring decrypts it.
     """

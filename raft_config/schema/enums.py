@@ -1,7 +1,7 @@
 """Settings whose values are members of an Enum.
 
 The log has a member's value, under that value's type. So a release that declares the setting
-without the Enum reads and writes the same text.
+without the Enum reads and writes the same encoded value.
 """
 
 from __future__ import annotations

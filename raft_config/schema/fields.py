@@ -1,8 +1,9 @@
 """The form fields that edit and clean values. All of them parse text in the same way.
 
-Django reads a text by the visitor's language and time zone. A setting has one value for everybody,
-so `setting_field` makes any field read by the one parser of its type (`text`), and by the time zone
-of the site, unless the admin gives it the editor's. Below are the fields that Django does not have.
+Django parses a string according to the visitor's language and time zone. A setting has one value
+for everybody, so `setting_field` makes any field read by the one parser of its type (`text`), and
+by the time zone of the site, unless the admin gives it the editor's. Below are the fields that
+Django does not have.
 
 The types of settings themselves are in `kinds`: add a new one there.
 """
@@ -107,7 +108,7 @@ class SettingField(forms.Field):
     parser_message: ClassVar[Any] = None
     last_validators: tuple[Callable[[Any], None], ...] = ()
     holds_container = False
-    """Whether its values are lists or dicts. A text is then what somebody has typed."""
+    """Whether its values are lists or dicts. A string is then raw user input."""
     time_zone: tzinfo | None = None
     """The zone in which it reads and shows a datetime; None for that of the site."""
 
@@ -380,7 +381,7 @@ class SecretField(forms.Field):
 
 
 def _submitted_text(value: Any) -> str:
-    """The text that a browser submits for this choice."""
+    """The string that a browser submits for this choice."""
     return "" if value is None else str(plain_value(value))
 
 

@@ -6,8 +6,8 @@
 The log, the values in memory and the history only have what identifies a file. Its content is
 replicated once, before the value (see `writing.files`), no matter how many settings have it.
 
-As text, a file is a data URL (RFC 2397) that also has the name. So it works wherever text is
-accepted: the command line, the API, a form's hidden field, an export.
+As a string, a file is a data URL (RFC 2397) that also has the name. So it works wherever a string
+is accepted: the command line, the API, a form's hidden field, an export.
 """
 
 from __future__ import annotations

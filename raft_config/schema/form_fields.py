@@ -1,6 +1,6 @@
 """Any form field as the type of a setting: type=forms.GenericIPAddressField, or a factory.
 
-The field edits and cleans. The default decides how values are stored, because every stored text
+The field edits and cleans. The default decides how values are stored, because every encoded value
 names its type. A field whose values cannot be stored (a file, a row of the database) is refused.
 
 Every read needs the type, so that is found with a `sample_field`, which has no database.
@@ -102,7 +102,7 @@ def kind_with_field(factory: Factory, name: str) -> Kind:
     def build(*, nullable: bool, **options: Any) -> forms.Field:
         field: Any = _make_field(factory)
         if kind.stored == "json" and _is_plain_text(field):
-            # It would turn a list into the text that Python prints for it.
+            # It would turn a list into its `str()`.
             return kind.field(nullable=nullable, widget=field.widget, **options)
         required = options.pop("required") and not isinstance(field, forms.BooleanField)
         field.required = field.widget.is_required = field.required and required
@@ -118,7 +118,7 @@ def kind_with_field(factory: Factory, name: str) -> Kind:
         return cast("forms.Field", found)
 
     accepts = (*kind.accepts, list, tuple, dict) if kind.stored == "json" else kind.accepts
-    # Earlier releases stored a text for a list or dict with such a field.
+    # Earlier releases stored a string for a list or dict with such a field.
     was_text = kind.stored == "json" and _is_plain_text(sample)
     reads = {**kind.reads, **KINDS["str"].reads} if was_text else kind.reads
     return replace(kind, field=build, accepts=accepts, reads=reads, may_be_blank=False)
@@ -139,7 +139,7 @@ def is_none_when_empty(factory: Factory, kind_name: str) -> bool:
 
 
 def cleaned(field: forms.Field, value: object, kind_name: str = "str") -> Any:
-    """The value, cleaned. A field that takes only text gets the text that it shows for it."""
+    """The value, cleaned. A field that takes only strings gets the string that it would display."""
     if isinstance(field, forms.MultiValueField):
         return _compressed(field, _whole_value(value, kind_name))
     if isinstance(field, forms.MultipleChoiceField):
@@ -157,7 +157,7 @@ def cleaned(field: forms.Field, value: object, kind_name: str = "str") -> Any:
 
 
 def _whole_value(value: object, name: str) -> object:
-    """A text read as the kind of that name, for a form field that accepts no text."""
+    """Parse a string as the named kind, for a form field that does not accept strings."""
     kind = KINDS[name]
     if not isinstance(value, str) or kind.stored in {"text", "json"}:
         return value
@@ -194,7 +194,7 @@ def sample_field(factory: Factory) -> forms.Field | None:
 
 
 def without_lazy_choices(field: forms.Field) -> forms.Field:
-    """Let the field take any choice, if it would have to ask the project for its choices."""
+    """Let the field take any choice, if it would have to call the project's code for them."""
     if isinstance(field, forms.ChoiceField) and are_lazy(field.choices):
         field.valid_value = lambda value: True  # type: ignore[method-assign]  # noqa: ARG005
     return field
@@ -211,7 +211,7 @@ def _make_field(factory: Factory) -> forms.Field:
 
 
 def _is_plain_text(field: forms.Field | None) -> bool:
-    """Whether the field gives the text as it was typed."""
+    """Whether the field returns the string as it was typed."""
     given = forms.Field if field is None else type(field)
     return given.to_python is forms.CharField.to_python and given.clean is forms.Field.clean
 
@@ -225,7 +225,7 @@ def _takes_only_lists(field: forms.MultipleChoiceField) -> bool:
 
 
 def _makes_list(field: forms.Field) -> bool:
-    """Whether the field splits a text into a list, which an empty default does not show."""
+    """Whether the field splits a string into a list, which an empty default does not show."""
     try:
         with refusing_queries():
             return isinstance(field.clean("a"), list)

@@ -41,7 +41,7 @@ def display(setting: Setting, value: object) -> str:
     choices, value = setting.offered_choices, plain_value(value)
     if is_factory(setting.type):  # a form field has its own, if any
         choices = getattr(sample_field(setting.type), "choices", None)
-    if are_lazy(choices) or not choices:  # lazy ones are asked for only where a value is entered
+    if are_lazy(choices) or not choices:  # lazy ones are evaluated only where a value is entered
         return _plain(value)
     labels = {str(key): str(label) for key, label in choice_pairs(choices)}
     keys = value if isinstance(value, list) else [value]
@@ -61,7 +61,7 @@ def json_value(setting: Setting, value: Any) -> Any:
 
 
 def display_text(name: str, text: str | None) -> str:
-    """Display a stored text, even if its setting was renamed, removed or given another type.
+    """Display an encoded value, even if its setting was renamed, removed or given another type.
 
     None stands for the default. An encrypted value stays masked, even where it can be decrypted.
     """
@@ -79,7 +79,7 @@ def described_text(name: str, text: str, write: Callable[[Setting, object], str]
 
 
 def written_text(name: str, text: str, write: Callable[[Setting, object], T]) -> T | str:
-    """The value in a stored text as `write` gives it; the mask or the raw value if it cannot be."""
+    """An encoded value as `write` formats it; failing that, the mask or the raw value."""
     setting = setting_of(name)
     inner = inner_texts(text)[1] or "null"
     if token_of(inner) is not None or (setting is not None and setting.is_secret):

@@ -1,8 +1,8 @@
 """The types of settings: how each is stored, what it accepts, and how it is edited.
 
-To add one, add a `Kind` to BUILTIN, and its Python type to PYTHON_TYPES. If text may have to be
-read as this type, give it a parser in `text`, and name it in `fields`. Projects add types of their
-own with `register_kind`.
+To add one, add a `Kind` to BUILTIN, and its Python type to PYTHON_TYPES. If strings may have to be
+parsed as this type, give it a parser in `text`, and name it in `fields`. Projects add types of
+their own with `register_kind`.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ class Kind:
     """One type. `reads` has a strict reader for each stored type that can be read as this one."""
 
     stored: str
-    """The type that the text states: renaming it would lose stored values."""
+    """The type name in encoded values: renaming it would lose stored values."""
     reads: Mapping[str, Callable[[Any], Any]]
     dump: Callable[[Any], Any] = lambda value: value
     """Converts what the form field has cleaned to JSON. `reads` must accept the result."""

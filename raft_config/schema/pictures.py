@@ -1,4 +1,4 @@
-"""What a picture is, whether it is whole, and where it was taken: all read from its bytes.
+"""Reads from an image's bytes its format, whether it is complete, and where it was taken.
 
 A name says nothing about a file, and a picture is never encoded again: that would cost quality.
 """

@@ -1,7 +1,7 @@
 """Which value is in force: the environment's, the stored one, or the declared default.
 
-In that order. A stored value may still be under a former name of its setting. The stored texts are
-arguments here; `live.cache` reads them.
+In that order. A stored value may still be under a former name of its setting. The encoded values
+are arguments here; `live.cache` reads them.
 """
 
 from __future__ import annotations
@@ -125,11 +125,11 @@ def clean_together(
     in_force: Callable[[], Mapping[str, Any]],
     rolled_out: Callable[[], Mapping[str, Any]] = dict,
 ) -> None:
-    """Ask the project whether the values fit together. Raises ValidationError, by name.
+    """Run the project's checks that the values fit together. Raises ValidationError, by name.
 
     `changed` are the new values, with the default for a reset. `in_force` gives the current values
     of all settings with their conditions, and `rolled_out` the values of running roll-outs; both
-    are called only if there is a check. RAFT_CONFIG["CLEAN"] is always asked, the `clean` of a
+    are called only if there is a check. RAFT_CONFIG["CLEAN"] is always called, the `clean` of a
     class when one of its settings changes.
 
     A value that only some visitors get, of any setting, is checked against the values for

@@ -245,7 +245,7 @@ class Setting(Codec[T]):
             return True
         if self.kind.stored != "text" or self.secret:
             return False
-        if schema.fields.are_lazy(self.choices):  # a read does not ask for them
+        if schema.fields.are_lazy(self.choices):  # a read does not need them
             return self.nullable or self.default == ""
         return not self._is_required
 

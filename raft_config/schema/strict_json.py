@@ -21,10 +21,10 @@ MAX_JSON_DEPTH: Final = 32
 MAX_INTEGER: Final = 2**63 - 1
 
 SALT: Final = "hash_salt"
-"""It sorts first among the keys of a stored text, where the state machine looks for it."""
+"""It sorts first among the keys of an encoded value, where the state machine looks for it."""
 
 ROLLOUT: Final = "rollout"
-"""The key of a roll-out in a stored text. It is no part of the value, so it is never set again."""
+"""The key of a roll-out in an encoded value. Not part of the value, so never set again."""
 
 
 def plain_value(value: Any, depth: int = 0) -> Any:
@@ -136,7 +136,7 @@ def parse_json(text: str) -> Any:
         found = _DECODER.decode(text)
     except RecursionError as error:
         raise too_deep() from error
-    # Not JSON, or an integer of thousands of digits; no text at all.
+    # Not JSON, or an integer of thousands of digits; not a string at all.
     except (ValueError, TypeError) as error:
         raise SchemaError(noop("is not valid JSON")) from error
     require_json(found)
@@ -144,14 +144,14 @@ def parse_json(text: str) -> Any:
 
 
 def typed_text(stored: str, raw: Any, cases: Sequence[tuple[str, Any]] = (), salt: str = "") -> str:
-    """The text of a value in the log: it states the type, and other values by their conditions."""
+    """Encode a value for the log, with its type and its conditional values."""
     conditional = {"if": [list(case) for case in cases]} if cases else {}
     salted = {SALT: salt} if cases and salt else {}
     return _stored_text({**salted, **conditional, "type": stored, "value": raw})
 
 
 def _stored_text(content: dict[str, Any]) -> str:
-    """Our own keys are sorted, because readers search the text. A value keeps its order."""
+    """Our own keys are sorted, because readers search the string. A value keeps its order."""
     return _ENCODER.encode(sorted_keys(content))
 
 
@@ -163,7 +163,7 @@ def sorted_keys(content: Any, levels: int = 1) -> Any:
 
 
 def salt_in(text: str) -> str:
-    """The salt of the shares in a stored text; "" if it names none."""
+    """The salt of the shares in an encoded value; "" if it names none."""
     return require_text(parse_json(text).get(SALT, "")) if f'"{SALT}"' in text else ""
 
 
@@ -181,7 +181,7 @@ def without_rollout(text: str) -> dict[str, Any]:
 
 
 def parse_typed(text: str) -> tuple[Any, Any]:
-    """The type and the raw value in a stored text, ignoring conditions."""
+    """The type and the raw value in an encoded value, ignoring conditions."""
     stored, raw, _cases = parse_cases(text)
     return stored, raw
 

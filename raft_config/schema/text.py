@@ -1,12 +1,12 @@
-"""How a value is written as text, and read from it: one parser and one writer for each type.
+"""Formats values as strings and parses them: one parser and one writer for each type.
 
-Every text is read here: from the admin, the API, the command line, files, environment variables,
+All input is parsed here: from the admin, the API, the command line, files, environment variables,
 defaults in code and `config.NAME = "..."`. So it has the same meaning everywhere, and in every
-language. A text with two meanings is refused, and the message gives both ways to write
+language. A string with two meanings is refused, and the message gives both ways to write
 it: `1.000` is a thousand in Germany and one in England. Dates are written with the year first,
 because `03/04/2026` is in March or in April. The parser of a type reads what `write` has written.
 
-A parser raises ValueError for text of another type; the form field has the message for it.
+A parser raises ValueError for a string of another type; the form field has the message for it.
 """
 
 from __future__ import annotations
@@ -148,7 +148,7 @@ def as_earlier_duration(text: str) -> str:
 
 
 def _two_durations(text: str) -> tuple[str, str] | None:
-    """What a person may mean, and what Django reads, if the text can be either."""
+    """What a person may mean, and what Django reads, if the string can be either."""
     if found := _SHORT_CLOCK.fullmatch(text):
         before, large, small = found.groups()
         if before:
@@ -203,7 +203,7 @@ def _ambiguous(text: str, first: str, second: str) -> ValidationError:
 
 
 def write(value: Any) -> str:
-    """The text of a value; a datetime is in the time zone of the site, and names it."""
+    """Format a value; a datetime is in the time zone of the site, and names it."""
     if value is None:
         return ""
     if isinstance(value, bool):

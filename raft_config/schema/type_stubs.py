@@ -1,4 +1,4 @@
-"""The types of `config.NAME` for type checkers and editors, as the text of a .pyi file."""
+"""The types of `config.NAME` for type checkers and editors, as the content of a .pyi file."""
 
 from __future__ import annotations
 

@@ -56,7 +56,7 @@ FIRE_PREFIX = "fire-"
 
 @dataclass(frozen=True, slots=True)
 class Command:
-    """Set `values` (JSON texts) and reset the names in `reset`, if `expected` still holds.
+    """Set `values` (JSON strings) and reset the names in `reset`, if `expected` still holds.
 
     `expected` maps a name to the index that last set it, or to 0 if it is not set. With `apply_at`
     (seconds since the epoch) the change is made then; `expected` is checked now. With `expires_at`
@@ -131,7 +131,7 @@ class Rewrite:
 
     request_id: str
     texts: Mapping[str, str] = field(default_factory=dict)
-    """New texts, keyed by the `text_key` of the old ones. Each occurrence is replaced."""
+    """New encoded values, keyed by the `text_key` of the old ones. Each occurrence is replaced."""
     renamed: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """Present names, each with its former ones in the order in which they are read."""
     removed: Mapping[str, int] = field(default_factory=dict)

@@ -28,7 +28,7 @@ class ChangeRequest:
 
     number: int
     texts: Mapping[str, str | None]
-    """The requested values, as stored texts; None is a reset."""
+    """The requested values, encoded; None is a reset."""
     encoded_command: str
     """The requested command without its values. They are in `texts`, for `Rewrite` to find."""
     deadline: float

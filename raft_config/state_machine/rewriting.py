@@ -19,7 +19,7 @@ from .values import Value
 
 
 def text_key(name: str, text: str) -> str:
-    """The key of a text in `Rewrite.texts`. It is a hash, because the text may be a secret."""
+    """The key of an encoded value in `Rewrite.texts`. It is a hash: the value may be a secret."""
     return hashlib.sha256(json.dumps([name, text]).encode()).hexdigest()
 
 

@@ -1,9 +1,9 @@
 """What the commands act on. All of it is replicated, and part of each snapshot.
 
-Values are JSON texts. Each has the index of the entry that set it, which a compare-and-set checks.
-Answers to recent requests are kept so that a retry with the same request id has no second effect
-and gets the first answer. Scheduled changes and the history are kept here too, so they outlive the
-log and are the same on every node.
+Values are JSON strings. Each has the index of the entry that set it, which a compare-and-set
+checks. Answers to recent requests are kept so that a retry with the same request id has no second
+effect and gets the first answer. Scheduled changes and the history are kept here too, so they
+outlive the log and are the same on every node.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ class Note:
     """Seconds since the epoch, by the clock of the node that received the change."""
     user: str = ""
     origin: str = ""
-    """An `Origin`, or a text of the project's own."""
+    """An `Origin`, or a string that the project chooses."""
     node: str = ""
     """The node that received the change."""
     comment: str = ""
@@ -111,7 +111,7 @@ class Scheduled:
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """One changed setting in the history: JSON texts, or None where it was not set."""
+    """One changed setting in the history: JSON strings, or None where it was not set."""
 
     index: int
     name: str
@@ -198,7 +198,7 @@ class State:
         }
 
     def texts(self) -> Iterator[tuple[str, str]]:
-        """Each text that is in force, kept while switched off, or scheduled, with its name."""
+        """Each encoded value in force, kept while switched off, or scheduled, with its name."""
         for name, value in self.values.items():
             yield from ((name, text) for text in dict.fromkeys(inner_texts(value.text)) if text)
         for planned in self.scheduled.values():

@@ -1,6 +1,6 @@
 """A setting that is switched off for everybody, and what it keeps for later.
 
-Its stored text then wraps two ordinary stored texts. In both, null means the default:
+Its encoded value then wraps two ordinary encoded values. In both, null means the default:
 
     held        restored on resume. Every change is written here, so no change turns the setting on.
     meanwhile   in force while the setting is off, without its conditions; a flag is false instead.
@@ -18,7 +18,7 @@ _OFF = '{"held":'
 
 
 def is_off(text: object) -> bool:
-    """Whether the text is that of a setting that is switched off."""
+    """Whether the encoded value is that of a setting that is switched off."""
     return isinstance(text, str) and text.startswith(_OFF)
 
 
@@ -28,7 +28,7 @@ def off_text(kept: str | None, meanwhile: str | None) -> str:
 
 
 def inner_texts(text: str | None) -> tuple[str | None, str | None]:
-    """Return (`held`, `meanwhile`). For a setting that is on, both are its text."""
+    """Return (`held`, `meanwhile`). For a setting that is on, both are its encoded value."""
     if text is None or not is_off(text):
         return text, text
     found = json.loads(text)
@@ -36,12 +36,12 @@ def inner_texts(text: str | None) -> tuple[str | None, str | None]:
 
 
 def kept_text(text: str | None) -> str | None:
-    """The text that the setting has when it is on."""
+    """The encoded value that the setting has when it is on."""
     return inner_texts(text)[0]
 
 
 def changed_text(before: str | None, new: str | None, *, is_direct: bool) -> str | None:
-    """The text to store after a change to `new`. `is_direct`: it is immediate and permanent."""
+    """The string to store after a change to `new`. `is_direct`: it is immediate and permanent."""
     return off_text(new, new if is_direct else inner_texts(before)[1]) if is_off(before) else new
 
 

@@ -21,11 +21,11 @@ ROLLOUTS = "raft_config:rollouts"
 So one row shows whether there is a roll-out to supervise. A command that sets this name gets a
 conflict if one of its settings is switched off.
 
-Its text is `true`. The guard sets it to `{"waits": NAME}`, which triggers a notification.
+Its value is `true`. The guard sets it to `{"waits": NAME}`, which triggers a notification.
 """
 
 SALTED = '{"hash_salt":'
-"""How a stored text begins if its shares have a salt of their own."""
+"""How an encoded value begins if its shares have a salt of their own."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,5 +42,5 @@ def is_internal(name: str) -> bool:
 
 
 def has_conditions(text: object) -> bool:
-    """Whether a stored text has conditions or is switched off. Only its first key is checked."""
+    """Whether an encoded value has conditions or is switched off. Only its first key is checked."""
     return is_off(text) or (isinstance(text, str) and text.startswith(('{"if":', SALTED)))

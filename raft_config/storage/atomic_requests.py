@@ -13,7 +13,7 @@ View = TypeVar("View", bound=Callable[..., Any])
 def exempt_from_atomic_requests(view: View) -> View:
     """Exempt a view from ATOMIC_REQUESTS of every database: a node commits before it answers.
 
-    This must be the outermost decorator, because Django looks at the view in the URLs.
+    This must be the outermost decorator, because Django inspects the view in the URLconf.
     """
     for alias in connections:
         view = transaction.non_atomic_requests(using=alias)(view)

@@ -2,7 +2,7 @@
 
 With the SQLite entry of `startproject`, a transaction of the site that has read fails at once if
 somebody else is writing. Counts are written every few seconds, so their table is then moved to a
-second SQLite file beside the database. Once that exists it is used, whatever the entry says.
+second SQLite file beside the database. Once that exists it is used, regardless of the entry.
 """
 
 from __future__ import annotations

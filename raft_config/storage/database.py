@@ -3,7 +3,8 @@
     BEGIN (SQLite: IMMEDIATE) | SELECT the node's row FOR UPDATE | step, save, ... | COMMIT
 
 Any number of processes and threads may do this at once; the row's lock makes them one node. The
-returned messages may be sent, because all is committed. What may *not* live here: rules of Raft.
+returned messages may be sent, because all is committed. The rules of Raft belong in `core`, not
+here.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Where a node's database is at home, and the marks that tell it from its copies.
+"""Identifies a node's database, by its place and by marks, to distinguish it from copies.
 
 A copy has every row of the original. So the node's row names the *place* at which the database was
 last known to be the node's own: something that a dump or a copied file does not take along.
@@ -7,8 +7,8 @@ last known to be the node's own: something that a dump or a copied file does not
     PostgreSQL   the identifier of the server's data, which a standby shares, and the database's oid
     MySQL        the database's name, and the time at which one of its tables was created
 
-A clone of a whole disk has the same place. Only a *mark* tells it apart: a random text that is
-written into one of the two, and then looked for. `node.copies` decides what follows from both.
+A clone of a whole disk has the same place. Only a *mark* distinguishes it: a random string that is
+written into one of the two, and then searched for. `node.copies` decides what follows from both.
 """
 
 from __future__ import annotations
@@ -63,5 +63,5 @@ def leave_mark(alias: str) -> str:
 
 
 def marks_in(alias: str) -> str:
-    """The latest marks, as one text."""
+    """The latest marks, as one string."""
     return Node.objects.using(alias).values_list("marks", flat=True).first() or ""

@@ -9,10 +9,10 @@ of the site reaches only the site. Linux then treats the pages as written. If th
 commits, the WAL has a gap, and after a power cut SQLite does not read the durable commits behind
 it.
 
-So each process opens the WAL itself, and asks Linux after each durable commit, before any message
-is sent. Linux reports every failure once to each open file, no matter which process caused it. A
-failure before this process opened the file is not reported, so the WAL is written again then.
-A server ends itself instead, and starts again with what it has flushed.
+So each process opens the WAL itself, and checks with Linux for a failed flush after each durable
+commit, before any message is sent. Linux reports every failure once to each open file, no matter
+which process caused it. A failure before this process opened the file is not reported, so the WAL
+is written again then. A database server shuts down instead, and restarts with what it has flushed.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The node's row: a `NodeState` as columns, read and written in plain SQL.
 
-What is not a number, a text or a boolean is JSON there (`core.encoding`). A new field of a role or
-of a configuration needs only a default; one of `NodeState` also needs a column.
+What is not a number, a string or a boolean is JSON there (`core.encoding`). A new field of a role
+or of a configuration needs only a default; one of `NodeState` also needs a column.
 """
 
 from __future__ import annotations

@@ -32,7 +32,7 @@ MAX_ROWS = 64
 """The maximum number of rows in one INSERT. An old SQLite allows 999 parameters."""
 
 MAX_CHARACTERS = 512 * 1024
-"""The maximum size of the texts in an INSERT of several rows. MySQL limits a statement's size."""
+"""The maximum size of the strings in an INSERT of several rows. MySQL limits a statement's size."""
 
 
 class _Kept(threading.local):
@@ -150,7 +150,7 @@ def name_of(model: type[Model]) -> str:
     return f'"{model._meta.db_table}"'  # noqa: SLF001 - Django's own API
 
 
-# -- what a reader of settings asks
+# -- the queries of a process that reads settings
 
 
 class Identity(NamedTuple):
@@ -162,7 +162,7 @@ class Identity(NamedTuple):
 
 
 class PollResult(NamedTuple):
-    """What a process asks once a second."""
+    """The result of the query that a process runs once a second."""
 
     identity: Identity = Identity()
     work_at: float = math.inf

@@ -74,7 +74,8 @@ def begin_from_backup(
 ) -> None:
     """Forget everything, and begin with this state machine, as of the state's snapshot_index.
 
-    `entries` follow it, and are not committed yet. `muted` is the text of the record MUTED, if any.
+    `entries` follow it, and are not committed yet. `muted` is the value of the record MUTED, if
+    any.
     """
     with node_transaction(alias, durable=True):
         NodeRow(alias).lock()

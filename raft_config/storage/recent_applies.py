@@ -1,4 +1,4 @@
-"""What a process knows from the entries that it has applied itself. Each fact spares a query.
+"""What a process knows from the entries that it has applied itself. Each fact saves a query.
 
 Other processes of the node apply entries too. So a fact holds only for an unbroken run of indexes
 that this process has applied.
@@ -13,7 +13,7 @@ MAX_ANSWERS = 1000
 
 
 class RecentApplies:
-    """One thread at a time notes something; any thread may ask."""
+    """One thread at a time writes; any thread may read."""
 
     def __init__(self) -> None:
         self.answers: dict[str, Answer] = {}

@@ -28,7 +28,7 @@ from .queries import insert_if_missing
 COUNTS, GUARD = "/counts", "/guard"
 
 CURRENT_SECONDS: Final = 30.0
-"""A node that has not looked at a roll-out for longer may be unable to store its counts."""
+"""A node that has not checked a roll-out for longer may be unable to store its counts."""
 
 NEWER_RELEASE: Final = "(a newer release)"
 """A made-up node, whose counts the previous release is made to wait for."""
@@ -60,7 +60,7 @@ class Hold:
 
 @dataclass(frozen=True, slots=True)
 class Progress:
-    """What a node found when it last looked at a roll-out."""
+    """What a node found when it last checked a roll-out."""
 
     total: Tally = field(default_factory=Tally)
     others: tuple[Tally, ...] = ()
@@ -73,7 +73,7 @@ class Progress:
     problem: str = ""
     """Why the take-back, or else the next step, has failed."""
     hold: Hold | None = None
-    """It stays until a person takes the next step, whatever the counts say later."""
+    """It stays until a person takes the next step, regardless of later counts."""
     notices: tuple[str, ...] = ()
     """The ids of the notices that are in the history already."""
     outdated: tuple[str, ...] = ()

@@ -1,7 +1,7 @@
 """What an event reads and writes in the database: the `Storage` that `core.pipeline` needs.
 
 It exists for one transaction, which holds the lock on the node's row, and writes only what has
-changed. What may *not* live here: when the transaction begins and ends.
+changed. The caller begins and ends the transaction.
 """
 
 from __future__ import annotations

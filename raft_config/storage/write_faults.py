@@ -43,7 +43,7 @@ def fault_of(error: DatabaseFailure) -> WriteFault:
 
 
 def fault_in(alias: str, error: DatabaseFailure) -> WriteFault:
-    """What an error means, with a look at the files: SQLite opens none on a read-only disk."""
+    """Classify an error, checking the files too: SQLite opens none on a read-only disk."""
     fault = fault_of(error)
     if fault is WriteFault.AWAY and vendor_of(alias).is_file:
         path = Path(database_file(alias))

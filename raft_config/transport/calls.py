@@ -11,7 +11,7 @@
     ping         Question           -> the term, which nobody reads
 
 A reply may get new fields, with defaults. A request may not: an earlier release refuses it rather
-than do something else than was asked.
+than do something other than what was requested.
 """
 
 from __future__ import annotations

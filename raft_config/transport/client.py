@@ -210,7 +210,7 @@ class HttpTransport:
             raise PeerRejectedError(f"Node {receiver_id!r} at {url!r}: {error}") from error
         headers = {**tracing.headers(), **signed}
         if name == "operate" and (language := get_language()):
-            headers["Accept-Language"] = language  # the answer is a text for the operator
+            headers["Accept-Language"] = language  # the answer is a message for the operator
         try:
             response = sessions.post(self._session(base_url), url, body, headers, timeout_seconds)
         except sessions.SEND_ERRORS as error:
@@ -246,7 +246,7 @@ def _failure(own_id: str, url: str, error: Exception) -> PeerError:
     if kind is PeerSilentError:
         return kind(f"{url} does not answer in time.")
     if any(isinstance(argument, ssl.SSLCertVerificationError) for argument in cause.args):
-        # By name, because other nodes show this text too.
+        # By name, because other nodes show this message too.
         return kind(
             f"Node {own_id} does not trust the certificate of {url}: {cause}. "
             f"Renew it, or name its issuer in SSL_CERT_FILE on node {own_id}."
@@ -295,7 +295,7 @@ def _unsigned(
 
 
 def _shown(content: bytes) -> str:
-    """Return the detail of a node's refusal, the title of a page, or else the text; escaped."""
+    """Return the detail of a node's refusal, the title of a page, or else the body; escaped."""
     try:
         detail = load_json(content)["detail"]
     except (InvalidMessageError, KeyError, TypeError):

@@ -1,6 +1,6 @@
 """Errors as signed replies, and back into the same errors on the node that sent the request.
 
-A reply has the name of the error, its text, and the arguments to make it again:
+A reply has the name of the error, its message, and the arguments to make it again:
 `{"error": "NotLeaderError", "detail": "Node b leads term 7; ...", "leader_id": "b", "term": 7}`.
 Unsigned replies are handled in `client`.
 """
@@ -44,7 +44,7 @@ TRAVELLING: Final[Mapping[str, tuple[int, Mapping[str, Any]]]] = {
     "UnavailableError": (503, {}),
     "OutcomeUnknownError": (504, {"request_id": str}),
 }
-"""Errors that the sender raises again: the status, the types of the arguments; {} for a text."""
+"""Errors that the sender raises again: status and argument types; {} for only a message."""
 
 
 def reply_for(error: Exception) -> tuple[int, bytes] | None:
@@ -66,7 +66,7 @@ def reply_for(error: Exception) -> tuple[int, bytes] | None:
 
 
 def error_in(peer: str, status: int, content: bytes) -> RaftConfigError:
-    """Return the error that a peer's signed reply names, or a PeerError with its text."""
+    """Return the error that a peer's signed reply names, or a PeerError with its message."""
     try:
         found = load_json(content)
         name = found.get("error") if isinstance(found, dict) else None
@@ -93,7 +93,7 @@ def peer_error(peer: str, status: int, content: bytes) -> PeerError:
 
 
 def _detail(content: bytes) -> str:
-    """Return the text of one of our replies, or the first characters of any other."""
+    """Return the message of one of our replies, or the first characters of any other."""
     try:
         found = load_json(content)
         return read(str, found.get("detail") if isinstance(found, dict) else None)

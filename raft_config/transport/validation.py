@@ -1,7 +1,7 @@
 """Reads JSON from other hosts strictly, as values of a given type; or raises InvalidMessageError.
 
 A field that is unknown or of another type makes the whole message invalid. So does a missing one
-that has no default, a number outside 0 <= n < 2**63, a text that a database cannot store, and a
+that has no default, a number outside 0 <= n < 2**63, a string that a database cannot store, and a
 value that no node could have made. Only a sender of a newer release may add fields, which are
 ignored: nodes rely on them once all members know them.
 """

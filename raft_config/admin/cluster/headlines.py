@@ -1,6 +1,6 @@
 """What the cluster page says first, for readers who know nothing of Raft.
 
-They ask whether all is well, and whether a machine may be switched off.
+It tells them whether the cluster is healthy, and whether a machine is safe to stop.
 """
 
 from __future__ import annotations

@@ -88,7 +88,7 @@ def _with_commas(text: str) -> str:
 
 
 def _built(sent: str) -> tuple[Clause, ...]:
-    """The clauses that rules.js has sent; none for any other text."""
+    """The clauses that rules.js has sent; none for any other input."""
     with suppress(SchemaError, IndexError, TypeError, ValueError):
         clauses = tuple(
             Clause(

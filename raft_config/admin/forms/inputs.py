@@ -32,7 +32,7 @@ PICKERS: Final = {
     "time": f"({_CLOCK})?",
     "datetime-local": f"({_DAY}[T ]{_CLOCK})?",
 }
-"""The input types that have a picker, each with a pattern of the texts that it can hold."""
+"""The input types that have a picker, each with a pattern of the strings that it can hold."""
 
 CONSTRAINTS: Final = ("min", "max", "minlength", "maxlength", "pattern", "required")
 """Removed from each input: they would truncate pasted text, or reject an untouched value."""
@@ -125,7 +125,7 @@ def _fit(field: forms.Field, setting: Setting[Any], sent: str) -> None:
 
 
 def _holding(widget: Any, texts: list[str]) -> forms.Widget:
-    """The widget, or a plainer one that holds each of the texts."""
+    """The widget, or a plainer one that can hold each of the strings."""
     for name in CONSTRAINTS:
         widget.attrs.pop(name, None)
     kind = getattr(widget, "input_type", None)
@@ -165,7 +165,7 @@ def _is_never_negative(field: forms.Field) -> bool:
 
 
 def _texts(field: forms.Field) -> list[str]:
-    """The initial value as it is rendered: one text for each input of the field."""
+    """The initial value as it is rendered: one string for each input of the field."""
     widget, value = field.widget, field.prepare_value(field.initial)
     if not isinstance(widget, forms.MultiWidget):
         texts = [widget.format_value(value)]
@@ -185,7 +185,7 @@ def is_untouched(
 ) -> bool:
     """Whether the input of `value` came back as it was shown, or was not sent at all.
 
-    The texts are compared first: reading one back may change it (white space at its ends, parts of
+    The strings are compared first: parsing one may change it (white space at its ends, parts of
     a second), and an untouched field must never be saved.
     """
     field = field_of("", setting, value, key, with_editor=with_editor)

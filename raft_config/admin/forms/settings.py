@@ -1,9 +1,9 @@
 """A form over some settings, which knows what was changed since it was shown.
 
-The page carries what it showed: the text of each setting, and the index of the entry that set it.
-So a save contains only what this person changed, and says what they saw when they changed it. If
-somebody else changed the same setting in the meantime, nothing is overwritten: the form knows the
-value before, theirs and yours, and asks which one to keep.
+The page carries what it showed: the encoded value of each setting, and the index of the entry that
+set it. So a save contains only what this person changed, and says what they saw when they changed
+it. If somebody else changed the same setting in the meantime, nothing is overwritten: the form
+knows the value before, theirs and yours, and asks which one to keep.
 
 What the page carries is not trusted. It decides what is compared, never what a user may see or
 change.

@@ -15,9 +15,9 @@ from ...schema.strict_json import MAX_INTEGER, parse_json
 
 @dataclass(frozen=True, slots=True)
 class Shown:
-    """What a page showed of a setting. The index is 0 for a default; a secret has no text.
+    """What a page showed of a setting. The index is 0 for a default; a secret has no `text`.
 
-    A default has its text too: a deployment may change it while the page is open.
+    A default is recorded too: a deployment may change it while the page is open.
     """
 
     index: int
@@ -59,5 +59,5 @@ def shown_of(setting: Setting[Any], state: SettingState) -> Shown:
 
 
 def value_of(setting: Setting[Any], text: str | None) -> Any:
-    """The value in a text, the default for None."""
+    """Decode an encoded value; None gives the default."""
     return setting.default if text is None else setting.decode_or_default(text)

@@ -1,4 +1,4 @@
-"""What stands beside Save: the comment, and the choice of now, later or temporarily."""
+"""The fields beside Save: the comment, and the choice of now, later or temporarily."""
 
 from __future__ import annotations
 

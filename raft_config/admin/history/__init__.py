@@ -1,1 +1,1 @@
-"""What was changed and what will be, and the ways back: undo, restore and cancel."""
+"""The pages for past and scheduled changes, with undo, restore and cancel."""

@@ -1,7 +1,7 @@
-"""The history: what was changed, what differs between two points, and going back.
+"""The history: what was changed, what differs between two points, undo and restore.
 
-Going back is a change like any other: one entry, made of what the person has seen and confirmed. It
-touches only what they may change; what they may not see is not mentioned.
+An undo or restore is a change like any other: one entry, made of what the person has seen and
+confirmed. It touches only what they may change; what they may not see is not mentioned.
 """
 
 from __future__ import annotations

@@ -34,7 +34,7 @@ MAX_NAMES_IN_QUERY: Final = 100
 
 @dataclass(frozen=True)
 class SettingDetails:
-    """One setting; the texts are for display, and mask secrets."""
+    """One setting; the strings are for display, and mask secrets."""
 
     state: SettingState
     setting: Setting[Any]

@@ -1,4 +1,4 @@
-"""Where the forms of a roll-out are sent: the review before its start, and its buttons."""
+"""The views for the forms of a roll-out: the review before its start, and its buttons."""
 
 from __future__ import annotations
 

@@ -89,7 +89,7 @@ class ListForm(forms.Form):
         ]
 
     def search(self) -> list[SettingDetails]:
-        """The settings of all groups that contain each word in one of their searched texts."""
+        """The settings of all groups that contain each word in one of the searched fields."""
         words, found = self.cleaned_data["q"].lower().split(), list(self.details.values())
         texts = searched_texts(found) if words else {}
         return [details for details in found if all(word in texts[details.name] for word in words)]

@@ -1,4 +1,4 @@
-"""Operations on the node that does them: the leader, or the node that is named.
+"""Runs an operation on the node responsible for it: the leader, or the node that it names.
 
 `operations` brings them here from any node, and `plans` says what each one does to the quorum.
 """
@@ -62,12 +62,12 @@ def plan_here(node: Node, operation: Operation) -> OperationPlan:
 
 
 def note_event(node: Node, operation: Operation, text: str) -> None:
-    """Add it to the events of this node, which did it or was asked for it."""
+    """Record the operation as an event of this node, which ran it or received it."""
     node.journal.note("operator", subject=operation.node_id, detail=text, user=operation.user)
 
 
 def view_of(node: Node) -> QuorumView:
-    """Ask every member: the leader alone would still count one that died a moment ago."""
+    """Query every member: the leader alone would still count one that died a moment ago."""
     observed = combine(
         node, ask_others(node), trial=node.config.may_have_peers, with_rollouts=False
     )

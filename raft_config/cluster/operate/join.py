@@ -38,7 +38,7 @@ RETRY_SECONDS = 10.0
 """How often a member retries steps that are not urgent."""
 
 POLL_SECONDS = 1.0
-"""How often an empty node asks again while it waits for a peer."""
+"""How often an empty node polls while it waits for a peer."""
 
 PAUSE_SECONDS = 3.0
 """The pause after a peer has timed out, so that requests do not pile up on an overloaded one."""
@@ -83,7 +83,7 @@ class Joining:
         if not state.configuration.members:
             return self._ask_to_be_added(state)
         if not state.last_log_index:
-            return True  # the next election asks `_found_or_join`
+            return True  # the next election calls `_found_or_join`
         if not self._has_compared_peers:
             self._has_compared_peers = True
             for difference in differences(node.config, state.configuration):
@@ -98,7 +98,7 @@ class Joining:
         return True
 
     def _log_once(self, level: int, text: str) -> None:
-        """Log a text once, until there is another one: this runs each second."""
+        """Log a message only when it changes, because this runs every second."""
         if self._problems.begins("joining", text):
             logger.log(level, "%s", text)
 
@@ -116,7 +116,7 @@ class Joining:
         for url in urls:
             try:
                 ask_to_be_added(self._node, self._member_at(url, generation), url)
-            except RaftConfigError as error:  # noqa: PERF203 - the next one is asked
+            except RaftConfigError as error:  # noqa: PERF203 - try the next one
                 problems.append(f"through {url}: {error}")
                 if not isinstance(error, NotLeaderError):
                     level = logging.WARNING
@@ -158,7 +158,7 @@ class Joining:
         self._log_once(logging.WARNING, f"Node {state.node_id} cannot join {why}")
 
     def _ask_peers(self) -> tuple[Founded, Unknown]:
-        """Ask the nodes in PEERS. Those that are in neither result have answered, and are empty."""
+        """Query the nodes in PEERS. A node that is in neither result has answered, and is empty."""
         config, asked_at = self._node.config, self._node.monotonic()
         founded: Founded = {}
         unknown: Unknown = {}
@@ -174,10 +174,10 @@ class Joining:
         return founded, unknown
 
     def _log_waiting(self, unknown: Unknown) -> None:
-        """Say whom this node waits for, and why. A node that is still starting is no warning."""
+        """Log which peers this node waits for, and why. One that is starting causes no warning."""
         refuses = any(answer.refuses for answer in unknown.values())
         names = ", ".join(unknown)
-        # The texts of errors vary, so they do not decide whether this is news.
+        # Error messages vary, so a different message alone is not logged again.
         if self._problems.begins("joining", f"waits for {names}, refused: {refuses}"):
             logger.log(
                 logging.WARNING if refuses else logging.INFO,
@@ -228,7 +228,7 @@ class Joining:
     def _join_one_of(self, founded: Founded, unknown: Unknown, state: NodeState) -> None:
         """Join the one cluster that is in use; if none is, that of the first node by name.
 
-        `state` is that of this node when the others were asked.
+        `state` is that of this node when the others were queried.
         """
         node = self._node
         own = state.configuration.generation
@@ -350,7 +350,7 @@ def add_joining_node(
     except (MembershipError, UnavailableError):
         if node_id not in node.state.configuration.by_id:
             raise
-        # Another process of the newcomer asked at the same time, and was faster.
+        # Another process of the new node sent the same request at the same time, and was faster.
         return add_joining_node(node, node_id, address, incarnation, promote=promote)
 
 

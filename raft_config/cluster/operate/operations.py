@@ -1,4 +1,4 @@
-"""Operations from any node: sent to the node that decides, until done or out of time."""
+"""Sends an operation from any node to the one that decides, and retries until the timeout."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def perform(
     """
     found = _ask(operation, only_plan=False, force=force, timeout_seconds=timeout_seconds)
     if found.index and operation.node_id != get_node().node_id:
-        # The caller will look at this node next.
+        # The caller will query this node next.
         get_node().wait_until_applied(found.index, MIN_ATTEMPT_SECONDS)
     return found
 
@@ -54,7 +54,7 @@ def _ask(
     def attempt(seconds: float) -> OperationPlan:
         nonlocal operation
         if operation.name == "transfer" and not operation.node_id and first_leader:
-            # A new leader is what was asked for. Asked again, it would transfer leadership too.
+            # A new leader is the requested result. If we retried, it would transfer leadership too.
             leader_id = node.state.leader_id
             if leader_id not in (None, first_leader):
                 operation = replace(operation, node_id=str(leader_id))

@@ -17,7 +17,7 @@ from ...core.configuration import Configuration, Member
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """What an operator asks for; `name` is a key of `PLANS`."""
+    """An operator's request; `name` is a key of `PLANS`."""
 
     name: str
     node_id: str = ""

@@ -78,7 +78,7 @@ def restore_backup(node: Node, backup: Backup, *, user: str = "") -> NodeState:
 
 
 def _mark_after_restore(node: Node) -> str:
-    """The text of the MUTED record after a restore; "" if notifications go on.
+    """The value of the MUTED record after a restore; "" if notifications go on.
 
     A database that was sending notifications keeps sending them. Any other is muted, unless the
     site's settings show that it is the same site in a new place.

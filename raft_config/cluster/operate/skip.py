@@ -1,7 +1,7 @@
 """Skips a command of a state machine that has stopped every node.
 
 The skip is an entry of the log, so all nodes act on it alike. It needs a leader, but a node that
-has stopped does not lead, so that a healthy one can. Here this node leads all the same, briefly.
+has stopped does not lead, so that a healthy one can. Here this node leads anyway, briefly.
 """
 
 from __future__ import annotations

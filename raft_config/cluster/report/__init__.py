@@ -1,7 +1,7 @@
 """What is known of all nodes, and what is wrong with them.
 
-No node knows the whole cluster: only the leader hears from all members. So any node asks each
-member for its facts, and believes the leader about who is up.
+No node knows the whole cluster: only the leader hears from all members. So any node queries each
+member for its facts, and trusts the leader about who is up.
 
     `status` of each node -> its `facts` -> `observation` of all -> `diagnosis` -> `overview`
 

@@ -42,7 +42,7 @@ LONGEST_INTERVAL_SECONDS: Final = 600.0
 
 
 class ConsistencyCheck:
-    """One per process. It never waits: the answers are looked at on the next call."""
+    """One per process. It never waits: the answers are read on the next call."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -52,7 +52,7 @@ class ConsistencyCheck:
         self._under_way: dict[str, Future[PeerAnswer]] = {}
 
     def run_if_due(self) -> None:
-        """Ask when it is time, and compare when all have answered."""
+        """Query the members when due, and compare when all have answered."""
         node = get_node()
         with self._lock:
             if time.monotonic() >= self._next_digests_at and names_of_machines():
@@ -98,7 +98,7 @@ def hashes_of(node: Node) -> dict[int, int]:
 def compare_hashes(
     node: Node, before: Mapping[int, int], answers: Mapping[str, PeerAnswer]
 ) -> None:
-    """Compare with the hashes from before and after asking; raise or clear the alarm."""
+    """Compare with the hashes from before and after the query; raise or clear the alarm."""
     ours = {**before, **hashes_of(node)}
     known = node.journal.rings.disagreement()
     generation = node.state.configuration.generation

@@ -3,7 +3,7 @@
     Observation (the answers of all members)  --+
     Probes (only raft_doctor takes the time)  --+-->  diagnose  -->  findings, a summary first
 
-`findings` has their texts; `observation` and `doctor` find out the facts.
+`findings` has their messages; `observation` and `doctor` collect the facts.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ class ReverseProbe:
 
 @dataclass(frozen=True, slots=True)
 class Probes:
-    """What only raft_doctor finds out; the defaults mean that it was not asked."""
+    """What only raft_doctor finds out; the defaults mean that the probe did not run."""
 
     queue: Queue | None = None
     own_url: RaftConfigError | None = None
@@ -142,7 +142,7 @@ def _before_founding(observed: Observation, probes: Probes) -> list[Finding]:
 
 
 def _outsiders(observed: Observation) -> Iterator[Finding]:
-    """The nodes in PEERS that are no members, and will not join by themselves."""
+    """The nodes in PEERS that are not members, and will not join by themselves."""
     if not observed.voters:
         return  # this node is still joining
     for node_id, url, facts in other_clusters(observed):
@@ -369,7 +369,7 @@ def _clock(observed: Observation, node_id: str, offset: float, uncertain: float)
 
 def _member(observed: Observation, seen: MemberOverview, probes: Probes) -> Iterator[Finding]:
     if seen.node_id == ETCD:
-        return  # the summary is about it, and raft_doctor asks each endpoint
+        return  # the summary is about it, and raft_doctor queries each endpoint
     subject = observed.subject_of(seen.node_id)
     names = {"node": seen.node_id, "url": seen.member.address}
     facts = seen.facts

@@ -1,6 +1,6 @@
 """What raft_doctor finds out beyond the cluster page, in a few seconds more.
 
-It runs the system checks, and looks at the driver, its queue, this node's own URL and the network
+It runs the system checks, and inspects the driver, its queue, this node's own URL and the network
 from every peer back to this node. `diagnosis` turns that into findings.
 """
 

@@ -29,7 +29,7 @@ class Queue:
 
 
 def inspect_queue(name: str) -> Queue | None:
-    """Ask the broker; None if that is inside the driver, where no other process can ask it."""
+    """Query the broker; None if that is inside the driver, where no other process can reach it."""
     from celery import current_app  # noqa: PLC0415 - a page that shows the status needs no Celery
 
     if str(current_app.conf.broker_url or "memory:").startswith("memory:"):

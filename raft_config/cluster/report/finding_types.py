@@ -33,7 +33,7 @@ class Finding:
     stops_changes: bool = False
     """No setting can be changed from this node while this lasts."""
     plain_text: str = ""
-    """The text without the system's own error, where that only helps an administrator."""
+    """The message without the system's error, where that only helps an administrator."""
 
     def __str__(self) -> str:
         line = f"{self.level.value.upper():8}{self.code}: {self.text}"

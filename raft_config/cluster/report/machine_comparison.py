@@ -1,4 +1,4 @@
-"""Which nodes have another state in a state machine of the project than most of them."""
+"""Finds the nodes on which a project's state machine differs from the majority."""
 
 from __future__ import annotations
 

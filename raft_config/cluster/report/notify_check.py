@@ -68,7 +68,7 @@ def _held_by(node: Node, older: set[str]) -> Finding:
 
 
 def notification_gauges(node: Node) -> tuple[bool, dict[str, bool]]:
-    """Whether the node is muted, and by name whether a target fails. No other node is asked."""
+    """Whether the node is muted, and by name whether a target fails. No other node is queried."""
     failing = {WRONG_ENTRIES: True} if wrong_targets() else {}
     if not node.config.notify:
         return False, failing

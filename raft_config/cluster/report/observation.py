@@ -74,7 +74,7 @@ class Observation:
 
     @property
     def peers(self) -> list[tuple[str, str, PeerAnswer]]:
-        """The id, URL and answer of each other node that was asked, member or not."""
+        """The id, URL and answer of each other node that was queried, member or not."""
         return [
             *((peer.node_id, peer.member.address, peer) for peer in self.others),
             *((name, self.config.peers[name], peer) for name, peer in self.outsiders.items()),

@@ -1,6 +1,6 @@
 """The cluster as the cluster page and raft_status show it.
 
-All members are asked at once, for less than a second. A member that does not answer is shown with
+All members are queried at once, for less than a second. A member that does not answer is shown with
 what this node knows about it from its own database.
 """
 
@@ -72,9 +72,9 @@ class ClusterOverview(Observation):
 
 
 def read(*, trial: bool = True) -> ClusterOverview:
-    """Ask all members, and combine the answers with what this node knows.
+    """Query all members, and combine the answers with what this node knows.
 
-    Without `trial`, this node does not try a write to find out whether its database takes one.
+    Without `trial`, this node does not try a write to find out whether its database accepts one.
     """
     node = get_node()
     require_readable(node.config.database)

@@ -94,7 +94,7 @@ class ClusterStatus:
 
 
 def read() -> ClusterStatus:
-    """The status from this node's own database; no other node is asked."""
+    """The status from this node's own database; no other node is queried."""
     node = get_node()
     return from_summary(node, node.summary())
 
@@ -163,7 +163,7 @@ def is_single_site() -> bool:
 
 
 def is_copy() -> bool:
-    """Whether this database may be a copy of another site's, as on staging. Nobody is asked."""
+    """Whether this database may be a copy of another site's, as on staging. Sends no request."""
     return get_node().copies.is_copy()
 
 

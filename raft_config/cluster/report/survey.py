@@ -1,7 +1,7 @@
-"""Asks all members at once for their `Facts`, each in a thread of its own.
+"""Queries all members at once for their `Facts`, each in a thread of its own.
 
-A page waits less than a second even if a node hangs, and each process asks at most once a second.
-An operation waits for every answer.
+A page waits less than a second even if a node hangs, and each process queries them at most once a
+second. An operation waits for every answer.
 """
 
 from __future__ import annotations
@@ -81,7 +81,7 @@ def _ask_timed(node: Node, node_id: str, address: str, seconds: float) -> PeerAn
 def begin_survey(
     node: Node, seconds: float, urls: Mapping[str, str] | None = None
 ) -> dict[str, Future[PeerAnswer]]:
-    """Ask every other member, or the nodes at `urls`; `collect` has the answers."""
+    """Query every other member, or the nodes at `urls`; `collect` has the answers."""
     if urls is None:
         urls = {node_id: node.address_of(node_id) for node_id in node.state.configuration.by_id}
     peers = {node_id: url for node_id, url in urls.items() if node_id != node.node_id}
@@ -115,12 +115,12 @@ def collect(
 
 
 def ask_others(node: Node, urls: Mapping[str, str] | None = None) -> dict[str, PeerAnswer]:
-    """Ask every other member, or the nodes at `urls`; wait until each has answered or failed."""
+    """Query every other member, or the nodes at `urls`; wait for each answer or failure."""
     return collect(begin_survey(node, node.config.rpc_timeout_seconds, urls))
 
 
 def members_and_peers(node: Node) -> dict[str, str]:
-    """The URLs that a diagnosis asks: a node in PEERS that is no member may have a cluster too."""
+    """The URLs to query for a diagnosis: a non-member in PEERS may have a cluster too."""
     state, config = node.state, node.config
     members = {node_id: node.address_of(node_id) for node_id in state.configuration.by_id}
     if config.engine == ETCD or ETCD in members:
@@ -151,7 +151,7 @@ _last = _LastSurvey()
 
 def recent_survey(node: Node) -> dict[str, PeerAnswer]:
     """The answers of `members_and_peers`, at most a second old; takes less than a second."""
-    with _last.lock:  # others who ask meanwhile get the same answers
+    with _last.lock:  # concurrent callers get the same answers
         if _last.node is not node or time.monotonic() - _last.at > REPEAT_SECONDS:
             node.wake()
             futures = begin_survey(node, PAGE_SECONDS, members_and_peers(node))

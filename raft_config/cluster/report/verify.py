@@ -76,7 +76,7 @@ def verify(
 
 
 def check(found: Examined, on_progress: ProgressListener = ignore_progress) -> list[Finding]:
-    """Check this node without asking its peers."""
+    """Check this node without querying its peers."""
     tables = _wrong_tables(found, on_progress)
     checks = (
         ("indexes", _wrong_indexes(found), _("in order")),

@@ -1,4 +1,4 @@
-"""Runs an action, and turns each error into one line and an exit code."""
+"""Runs a subcommand, and turns each error into one line and an exit code."""
 
 from __future__ import annotations
 

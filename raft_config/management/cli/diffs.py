@@ -23,7 +23,7 @@ from .terminal import one_line
 
 
 def value_text(setting: Setting, value: Any) -> str:
-    """The text that `set` takes for this value."""
+    """The string that `set` takes for this value."""
     return MASK if setting.is_secret else setting.write(value)
 
 
@@ -38,7 +38,7 @@ def value_line(setting: Setting, value: Any) -> str:
 
 
 def text_line(name: str, text: str | None) -> str:
-    """A stored text, also of a name that is no longer declared, or has another type now."""
+    """Format an encoded value, even if its setting was removed or has another type now."""
     return _("(not set)") if text is None else one_line(described_text(name, text, value_line))
 
 
@@ -52,7 +52,7 @@ def present_line(name: str, loaded: Loaded) -> str:
 
 
 def text_data(name: str, text: str) -> Any:
-    """A stored text as JSON."""
+    """An encoded value as JSON."""
     found = written_text(name, text, json_value)
     if setting_of(name) is None and found != MASK:
         with suppress(SchemaError):

@@ -1,4 +1,4 @@
-"""What the commands about the cluster share: show the plan, ask, act, report.
+"""What the commands about the cluster share: show the plan, confirm, act, report.
 
 Their exit codes: 0 done, or nothing to do; 1 refused, with the reason; 2 wrong usage, or not
 confirmed; 3 no leader, no majority or no answer, so try again; 4 the outcome is unknown, so repeat
@@ -37,7 +37,7 @@ def yes_option(parser: ArgumentParser) -> None:
 
 
 def operate(terminal: Terminal, options: Namespace, operation: Operation) -> Exit:
-    """Show what the operation will do, ask, do it, and report."""
+    """Show what the operation will do, get confirmation, run it, and report."""
     operation = replace(operation, user=login_name())
     force = bool(getattr(options, "force", False))
     plan = cluster.plan(operation, timeout_seconds=options.timeout)
@@ -57,7 +57,7 @@ def operate(terminal: Terminal, options: Namespace, operation: Operation) -> Exi
 
 
 def confirm(text: str, *, yes: bool) -> None:
-    """Ask a person; a script has to add --yes."""
+    """Prompt for confirmation; a script has to pass --yes."""
     if yes:
         return
     # The letters are the same in every language, because people type them without reading.

@@ -1,4 +1,4 @@
-"""How an action talks to people and to scripts: exit codes, output, and questions."""
+"""Input and output of a subcommand, for people and scripts: exit codes, output and prompts."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ class Terminal:
         """Write `data` as one line of JSON, or the lines for people. Return `code`.
 
         Only a pipe gets `exact` lines as they are: a terminal would obey the control characters in
-        a text that somebody has saved.
+        a value that somebody has saved.
         """
         if self.as_json:
             text = json.dumps(data, ensure_ascii=not self.writes_unicode)

@@ -186,7 +186,7 @@ def _is_text(path: Path) -> bool:
 
 
 def _words_in(node: ast.AST, *, declares: bool = False) -> Iterator[str]:
-    """What the code reads, and the words in its texts; without docstrings and declarations."""
+    """Names that the code reads, and words in its strings; skips docstrings and declarations."""
     match node:
         case ast.Expr(value=ast.Constant()):
             return

@@ -232,7 +232,7 @@ def _ending(options: Namespace, index: int) -> str:
 
 
 def _assignments(words: Sequence[str]) -> dict[str, str | None]:
-    """The text for each name; None where the value was left out."""
+    """The string for each name; None where the value was left out."""
     if "=" not in words[0]:
         if len(words) > len(("NAME", "VALUE")):
             raise CommandError(
@@ -276,8 +276,8 @@ def given_text(setting: Setting, name: str, text: str | None) -> str:
 
 
 def _with_file_content(setting: Setting, text: str) -> str:
-    """The content, if the setting is a file and the text is the path of one; otherwise the text."""
-    # Path.is_file() raises an error for a text that is too long for a path, such as a data URL.
+    """The file's content if a file setting is given a path; otherwise the string itself."""
+    # Path.is_file() raises an error for a string that is too long for a path, such as a data URL.
     is_path = setting.kind.stored == "file" and os.path.isfile(text)  # noqa: PTH113
     return _data_url_of(text) if is_path else text
 

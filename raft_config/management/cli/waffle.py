@@ -128,7 +128,7 @@ def _languages(flag: Any) -> tuple[list[str], list[str]]:
 
 
 def _conditions(flag: Any) -> Iterator[str]:
-    """In the order in which waffle asks them."""
+    """In the order in which waffle evaluates them."""
     languages, _others = _languages(flag)
     users = [user.get_username() for user in flag.users.all()] if hasattr(flag, "users") else []
     groups = [group.name for group in flag.groups.all()] if hasattr(flag, "groups") else []

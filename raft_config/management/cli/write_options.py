@@ -1,4 +1,4 @@
-"""The options of every action that changes a setting, and how the change is proposed."""
+"""The options of every subcommand that changes a setting, and how the change is proposed."""
 
 from __future__ import annotations
 

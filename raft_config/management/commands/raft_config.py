@@ -1,4 +1,4 @@
-"""`manage.py raft_config ACTION`: show and change settings; the actions are in `management/cli`."""
+"""`manage.py raft_config ACTION`: show and change settings, with the subcommands in `cli`."""
 
 from __future__ import annotations
 

@@ -7,5 +7,5 @@ tables. Only the messages differ:
 
     a change            one transaction in etcd appends it after the last entry, or fails
     new entries         are read from etcd, and handled as if the leader had sent them
-    a linearizable read asks etcd for the last index
+    a linearizable read queries etcd for the last index
 """

@@ -6,7 +6,7 @@ is called like a peer (`transport.sessions`): no redirect is followed, and no re
 A member that hangs still accepts connections, and a request to it would cost the whole timeout. So
 a process that has not heard from etcd lately first finds a member that answers, with a read.
 
-What may *not* live here: what the keys mean (`log`).
+The meaning of the keys is in `log`.
 """
 
 from __future__ import annotations
@@ -107,7 +107,7 @@ class EtcdClient:
         for place in range(self._preferred, self._preferred + len(endpoints)):
             try:
                 answer = self._ask(endpoints[place % len(endpoints)], path, content)
-            except PeerUnavailableError as error:  # noqa: PERF203 - the next one is asked
+            except PeerUnavailableError as error:  # noqa: PERF203 - try the next one
                 problems.append(error)
             except RaftConfigError as error:
                 if _all_unreached(problems):
@@ -160,7 +160,7 @@ class EtcdClient:
     def status(self, endpoint: str) -> Answer:
         """The state of the member at one endpoint; raises as `request`.
 
-        Empty if only root may ask, as in etcd 3.5.28 and 3.6.0, and some releases after them.
+        Empty if only root may query it, as in etcd 3.5.28 and 3.6.0, and some releases after them.
         """
         try:
             return self._ask(endpoint, "maintenance/status", {})

@@ -1,4 +1,4 @@
-"""Whether a node has caught up with etcd. For health checks, which must be cheap and not hang."""
+"""Whether a node has caught up with etcd. For health checks, which must be cheap and never hang."""
 
 from __future__ import annotations
 

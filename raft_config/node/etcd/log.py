@@ -156,7 +156,7 @@ class EtcdLog:
     def publish_hash(self, index: int, values_hash: int) -> None:
         """Publish a hash for other nodes to compare, unless a later one is there."""
         content = f"{_number(index)} {values_hash}".encode()
-        # etcd compares texts, so the numbers have leading zeros.
+        # etcd compares strings, so the numbers have leading zeros.
         is_later = {**self._is("hash", _number(index).encode()), "result": "LESS"}
         self._txn([is_later], [self._put("hash", content)])
 

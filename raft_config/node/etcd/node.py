@@ -295,7 +295,7 @@ class EtcdNode(Node):
         return state.is_resting and abs(self.clock() - (heard_at or 0.0)) < seconds
 
     def _send(self, envelope: Envelope, state: NodeState, *, may_wait: bool = False) -> None:
-        """Drop what a learner would ask its leader: the driver keeps asking etcd anyway."""
+        """Drop a learner's requests to its leader: the driver polls etcd anyway."""
 
     def _look(self, state: NodeState) -> LogPage:
         if state.last_log_index and ETCD not in state.configuration.by_id:

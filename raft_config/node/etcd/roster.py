@@ -4,8 +4,9 @@
     PREFIX/leader         the id of a node that announces nothing; deleted in the same way
     PREFIX/all_announce   there is no such node, and none was about to take that key
 
-A command enters the log only if every node here can apply it. A node that is gone is not asked. If
-it comes back too old, it stops before the first such entry, and says so, until it is upgraded.
+A command enters the log only if every node here can apply it. A node that is gone is not
+considered. If it comes back too old, it stops before the first such entry, and says so, until it is
+upgraded.
 
 Releases before protocol 3 announce nothing. But their drivers take the key `leader` whenever it is
 free, and later releases never do. So that key exists while one of them runs, except for a moment
@@ -36,7 +37,7 @@ RENEWED_SECONDS: Final = 2.0
 TAKEOVER_SECONDS: Final = 3.0
 """An earlier release tries to take `leader` every 2 s, at the next tick of its driver."""
 FRESH_SECONDS: Final = 1.0
-"""How long a process relies on the nodes that it has seen, so that not each command has to ask."""
+"""How long a process relies on the nodes that it has seen, to save a query for each command."""
 ROSTER_POLL_SECONDS: Final = 0.25
 
 _DECODER: Final = Decoder(ignores_unknown=True)
@@ -114,7 +115,7 @@ class Roster:
 
     @property
     def agreed_version(self) -> int:
-        """The protocol version that all nodes spoke when this process last looked."""
+        """The protocol version that all nodes spoke when this process last queried etcd."""
         return min(
             (announcement.version for announcement in self._seen.nodes.values()),
             default=FIRST_VERSION,

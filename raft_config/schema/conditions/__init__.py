@@ -1,8 +1,8 @@
 """Other values for some visitors.
 
 `conditional` has the language of conditions, and decides which one holds, with the help of
-`comparisons`. `checks` refuses conditions that cannot do what they seem to, and `words` puts them
-into the reader's language.
+`comparisons`. `checks` refuses conditions that cannot do what they seem to, and `localized` puts
+them into the reader's language.
 """
 
 from .checks import distinct_conditions

@@ -1,7 +1,7 @@
-"""Compares an attribute of a visitor with the operands of a condition, which are texts.
+"""Compares an attribute of a visitor with the operands of a condition, which are strings.
 
 The attribute's type says how an operand is read: as a flag, a number or a date. An attribute that
-is a text itself, as from a header, is read like the operand. Dotted numbers are then versions:
+is a string itself, as from a header, is parsed like the operand. Dotted numbers are then versions:
 "2.10" comes after "2.9". What cannot be compared does not match.
 """
 
@@ -56,7 +56,7 @@ _YEAR_LAST: Final = re.compile(r"\d{1,2}\.\d{1,2}\.(19|20)\d\d")
 
 
 def is_true(value: Any) -> bool:
-    """Whether a flag is set; a text may say "no"."""
+    """Whether a flag is set; a string may say "no"."""
     if value is True or value is False:
         return value
     value = value.value if isinstance(value, Enum) else value
@@ -67,7 +67,7 @@ def is_true(value: Any) -> bool:
 
 
 def text_of(value: Any, *, is_exact: bool = False) -> str:
-    """The value as it is compared with a text."""
+    """The value as it is compared with a string."""
     text = write(value.value if isinstance(value, Enum) else value)
     return text if is_exact else text.casefold()
 

@@ -7,9 +7,9 @@
     10 %                           a share of the visitors; `10 % of tenant`: of their tenants
     staff and language is de       all of them hold
 
-People type this text, programs send it, and the log stores it. An operand with a comma or one of
-the words "and" and "or" in it is written in quotes, as in JSON. A text that a release could read
-must keep its meaning, so `orders is more than 10` compares with the text "more than 10".
+People type this syntax, programs send it, and the log stores it. An operand with a comma or one of
+the words "and" and "or" in it is written in quotes, as in JSON. A condition that a release could
+parse must keep its meaning, so `orders is more than 10` compares with the string "more than 10".
 `writing.advice` warns of that.
 
 A share is stable. A salt that is stored with the value (at first the name of the setting) and the
@@ -44,7 +44,7 @@ ALL: Final = 100
 NODE: Final = "node"
 WAFFLE_COOKIE: Final = "waffle_cookie"
 EXACT: Final = frozenset({"user", "group"})
-"""Django keeps the accounts ada and ADA apart. Other attributes match in any letter case."""
+"""To Django, ada and ADA are different accounts. Other attributes match in any letter case."""
 FLAGS: Final = ("authenticated", "staff", "superuser")
 
 QUOTED: Final = r'"(?:[^"\\]|\\.)*"|[“„][^“”„]*[“”]'
@@ -98,7 +98,7 @@ class VisitorFacts(Protocol):
 
     @property
     def visitor_id(self) -> str:
-        """The same text for the same person, which decides who belongs to a share; "" for none."""
+        """A stable string for each person, which decides who belongs to a share; "" for none."""
 
     def attribute(self, name: str) -> Any:
         """The attribute's value: a list if there are several, None if it is unknown."""
@@ -199,7 +199,7 @@ class Condition:
 
     @cached_property
     def attributes(self) -> frozenset[str]:
-        """All that it asks about a visitor; `SHARE` too, if it has one."""
+        """The visitor's attributes that it tests; `SHARE` too, if it has one."""
         return frozenset({self.share_of, *(clause.attribute for clause in self.clauses)} - {""})
 
     @cached_property
@@ -232,7 +232,7 @@ class Condition:
 
 @lru_cache(maxsize=10_000)
 def parse_condition(text: str) -> Condition:
-    """The condition that the text means. Raises SchemaError."""
+    """Parse a condition. Raises SchemaError."""
     clauses: list[Clause] = []
     at = 0
     while at < len(text) or not clauses:
@@ -291,7 +291,7 @@ class Conditional:
 
     @cached_property
     def for_nodes(self) -> Conditional | None:
-        """Only its conditions that ask for nothing but the node; None if it has none."""
+        """Only its conditions that test nothing but the node; None if it has none."""
         try:
             cases = [
                 (text, value)

@@ -1,4 +1,4 @@
-"""Where the files of a node are, also those of SQLite, and how their words are mapped."""
+"""The paths of a node's files, including SQLite's, and their mapping into shared memory."""
 
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
 """Digests of the project's state machines, by which the nodes find out that they differ.
 
-A digest costs as much as a snapshot, so no command pays for one. A node takes them when it is asked
-to, which lets idle nodes be compared. Under steady writes no two nodes are at the same index, so
-each also takes them at every multiple of CHECKED_ENTRIES.
+A digest costs as much as a snapshot, so no command pays for one. A node takes them on request,
+which lets idle nodes be compared. Under steady writes no two nodes are at the same index, so each
+also takes them at every multiple of CHECKED_ENTRIES.
 """
 
 from __future__ import annotations

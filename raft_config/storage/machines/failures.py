@@ -1,7 +1,7 @@
 """Whether an error in `apply` is the fault of the command, or may be that of this node alone.
 
 The class of a database's error does not say: PostgreSQL raises OperationalError both for a full
-disk and for a text that is too long for an index. Its code does. In doubt the node stops, which
+disk and for a string that is too long for an index. Its code does. In doubt the node stops, which
 loses nothing, while a wrong answer would let the nodes differ from then on.
 """
 
@@ -25,5 +25,5 @@ def is_local_database_error(error: BaseException) -> bool:
 
 
 def described(error: BaseException) -> str:
-    """Its class and its text, on one line."""
+    """Its class and its message, on one line."""
     return " ".join(f"{type(error).__name__}: {error}".split())

@@ -22,7 +22,7 @@ class FileContents:
     {"digest": "9f86...", "at": 1766300000.0, "offset": 0, "data": "iVBOR..."}
     {"drop": ["9f86..."], "before": 1766300000.0}
 
-    A file that was asked for since `before` is kept: a change that names it may be on its way.
+    A file that was requested since `before` is kept: a change that names it may be on its way.
     """
 
     def apply(self, index: int, command: dict[str, Any]) -> None:  # noqa: ARG002 - not needed

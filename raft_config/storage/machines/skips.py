@@ -2,7 +2,7 @@
 
 The entry that says so comes later in the log than the command. So a node looks ahead, through what
 is committed, before it applies a command. It cannot always see that far: a node that catches up
-with corrected code may apply the command first. It finds out at the skip, and takes it back.
+with corrected code may apply the command first. It finds out at the skip, and undoes it.
 """
 
 from __future__ import annotations

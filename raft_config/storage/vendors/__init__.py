@@ -1,4 +1,4 @@
-"""What differs between the databases, in one class each. No other module asks for the vendor."""
+"""What differs between the databases, in one class each. No other module checks the vendor."""
 
 from __future__ import annotations
 

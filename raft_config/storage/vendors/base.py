@@ -172,7 +172,7 @@ class Vendor:
 
     @staticmethod
     def code_of(error: DatabaseFailure) -> Any:  # noqa: ARG004
-        """The code of an error of this database; None for others. Its text may be translated."""
+        """The code of an error of this database; None for others. Its message may be translated."""
         return None
 
     @classmethod

@@ -1,8 +1,8 @@
 """MySQL 8 and MariaDB, with mysqlclient or PyMySQL.
 
 A table gets the collation of its database, for which "limit", "LIMIT" and "limit " are usually the
-same key, and which may not have all of Unicode. This node would then store something else than the
-others. So `migrate` converts our tables, also those that a later release adds.
+same key, and which may not have all of Unicode. This node would then store something different from
+the others. So `migrate` converts our tables, also those that a later release adds.
 
 Only the whole server can commit without a flush, so every commit that changes a row has one.
 """
@@ -40,7 +40,7 @@ CAUSED_BY_COMMAND: Final = frozenset(
     }
 )
 _CAUSED_BY_COMMAND_IF: Final = {
-    # Not "string": a text may be invalid only in the character set of this node's table.
+    # Not "string": a value may be invalid only in the character set of this node's table.
     1366: r"^[^']*(integer|double|decimal)",
     1064: r"'\d{20}",  # a LIMIT or OFFSET beyond 64 bits
 }

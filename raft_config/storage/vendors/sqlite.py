@@ -60,7 +60,7 @@ _CAUSED_BY_COMMAND: Final = (
 
 
 class SQLite(Vendor):
-    """Its errors are known by their texts, which are never translated."""
+    """Its errors are recognised by their messages, which are never translated."""
 
     read_only_query: ClassVar = "PRAGMA query_only"
     is_file = True

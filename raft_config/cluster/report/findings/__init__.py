@@ -1,8 +1,8 @@
 """Everything that can be found out about a node and its cluster, in the words that people read.
 
 To change what a finding says, change it here: the cluster page, `raft_status` and `raft_doctor`
-show the same one. `diagnosis` decides which of them are true. The system checks keep their texts in
-`raft_config.checks`; `raft_doctor` shows those as findings too.
+show the same one. `diagnosis` decides which of them are true. The system checks keep their messages
+in `raft_config.checks`; `raft_doctor` shows those as findings too.
 
 A finding has a level (`ok`, `warning`, `error`); a code, which never changes and is never used for
 anything else; a text, which says what was found; and a remedy, which says what to do. A command in

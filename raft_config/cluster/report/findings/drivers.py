@@ -19,7 +19,7 @@ NOT_DRIVEN: Final = error(
 )
 """As long as requests reach the node's web server, its processes do the most urgent work. If the
 server stops as well, the node sends no heartbeats and begins no election. With `RAFT_DRIVER=web`, a
-web process begins to drive with its first request: start the web server, and ask its `health/live`.
+web process begins to drive with its first request: start the web server and get its `health/live`.
 """
 DRIVER_LATE: Final = warning(
     "driver-late",

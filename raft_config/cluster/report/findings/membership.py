@@ -45,7 +45,7 @@ JOIN_FAILS: Final = error(
     noop("Start the node at %(url)s, or correct RAFT_CONFIG['JOIN'] and restart this node."),
     stops_changes=True,
 )
-"""The node keeps asking, and joins as soon as that URL answers. Do not remove `JOIN`: a new node
+"""The node keeps trying, and joins as soon as that URL answers. Do not remove `JOIN`: a new node
 without it is a cluster of its own.
 """
 NAME_IN_USE: Final = error(

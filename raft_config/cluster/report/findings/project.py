@@ -40,9 +40,9 @@ NOTIFY_FAILS: Final = warning(
         '"NAME": "%(target)s". To try again at once: `manage.py raft_config notify --send`'
     ),
 )
-"""The messages wait in order, and are tried again at least every five minutes, or when the receiver
-has asked for. If it refuses only the first of them, `notify --skip-one NAME` drops that one. Do not
-use `notify --skip` for this: it drops all that wait.
+"""The messages wait in order, and are tried again at least every five minutes, or at the time that
+the receiver has requested. If it refuses only the first of them, `notify --skip-one NAME` drops
+that one. Do not use `notify --skip` for this: it drops all that wait.
 """
 NOTIFY_GONE: Final = error(
     "notify-gone",

@@ -1,4 +1,4 @@
-"""Whether settings can be changed: one of these comes first."""
+"""Whether settings can be changed. Every report begins with one of these findings."""
 
 from __future__ import annotations
 
