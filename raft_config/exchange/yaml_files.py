@@ -135,7 +135,7 @@ def _typed(value: Any, *, is_among_texts: bool = False) -> Any:
         return int(value) if found["whole"] else float(value)
     if _DOUBTFUL.fullmatch(value) and not is_among_texts:
         problem = _(
-            "“%(text)s” has two meanings in YAML. Put a text in quotes; otherwise write true, "
+            "“%(text)s” has two meanings in YAML. Put a string in quotes; otherwise write true, "
             "false or a plain number."
         )
         raise ValidationError(problem, code="ambiguous", params={"text": value})
