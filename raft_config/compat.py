@@ -197,6 +197,14 @@ def send_noting_refusals(
         return backend.send_messages([mail]) != 0, refusals
 
 
+def socket_of(response: Any) -> Any:
+    """The socket of a response of urllib3 whose body is not read yet.
+
+    The response still has it after "Connection: close", unlike the connection.
+    """
+    return response._fp.fp.raw._sock  # noqa: SLF001 - no public way
+
+
 def is_uvicorn_stopping() -> bool:
     """Whether uvicorn was asked to stop, which it does only after the last response."""
     # Its signal handler is a method of the server.

@@ -3,9 +3,12 @@
 import ast
 import importlib
 import signal
+import socket
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+import requests
 from django.db import close_old_connections, connection
 from django.dispatch import Signal
 from rest_framework.request import Request
@@ -66,6 +69,16 @@ def test_uvicorn_is_known_to_stop():
         assert not compat.is_uvicorn_stopping()
         signal.getsignal(signal.SIGTERM).__self__.should_exit = True
         assert (compat.is_uvicorn_stopping(), server.should_exit) == (True, True)
+
+
+def test_response_of_urllib3_has_its_socket():
+    with socket.create_server(("127.0.0.1", 0)) as server, ThreadPoolExecutor(1) as pool:
+        address = server.getsockname()
+        asked = pool.submit(requests.get, f"http://127.0.0.1:{address[1]}", stream=True, timeout=60)
+        with server.accept()[0] as accepted:
+            accepted.sendall(b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n")
+            with asked.result() as response:
+                assert compat.socket_of(response.raw).getpeername() == address
 
 
 def foreign_names(path):

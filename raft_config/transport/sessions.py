@@ -29,6 +29,7 @@ from requests.adapters import HTTPAdapter
 from requests.exceptions import ProxyError, SSLError
 from urllib3 import exceptions as urllib3_errors
 
+from ..compat import socket_of
 from ..conf import RaftConfig, name_of
 from ..exceptions import (
     ConfigurationError,
@@ -178,10 +179,8 @@ def certificate_expiry(response: Response) -> float | None:
 
     Call it before the body is read.
     """
-    raw: Any = response.raw
     try:
-        # The connection no longer has its socket after "Connection: close", but the response does.
-        certificate = raw._fp.fp.raw._sock.getpeercert()  # noqa: SLF001 - no public way
+        certificate = socket_of(response.raw).getpeercert()
         return ssl.cert_time_to_seconds(certificate["notAfter"])
     except (AttributeError, KeyError, TypeError):  # no TLS, or a session with its own adapter
         return None
