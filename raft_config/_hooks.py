@@ -15,7 +15,7 @@ _paths: Final[dict[str, str]] = {}
 
 
 def register(**paths: str) -> None:
-    """Give each named hook the dotted path of its function."""
+    """Register each hook by name, with the dotted path of its function."""
     _paths.update(paths)
 
 

@@ -132,7 +132,7 @@ def driver_of(connection: Any) -> str:
 
 @contextmanager
 def locking_at_begin(connection: Any, mode: str = "IMMEDIATE") -> Iterator[None]:
-    """Let SQLite's transactions in the block begin with the lock, regardless of OPTIONS."""
+    """Make SQLite's transactions in the block lock at BEGIN, regardless of OPTIONS."""
     connection.ensure_connection()  # this sets the mode
     before, connection.transaction_mode = connection.transaction_mode, mode
     try:
@@ -142,7 +142,7 @@ def locking_at_begin(connection: Any, mode: str = "IMMEDIATE") -> Iterator[None]
 
 
 def connect_like_pool(connection: Any, pool: Mapping[str, Any]) -> None:
-    """Let a connection outside psycopg's pool log in as those of the pool do, as with a token."""
+    """Make a connection outside psycopg's pool log in like pooled ones, e.g. with a token."""
     driver = connection.Database
 
     def connect(**parameters: Any) -> Any:

@@ -164,7 +164,7 @@ class InvalidImportError(CommandError):
     """A file to import is malformed, or a value in it is not valid. Nothing was imported."""
 
     def __init__(self, problems: Mapping[str, str] | str) -> None:
-        """`problems` maps names to messages. The key "", or a plain text, is about the file."""
+        """`problems` maps names to messages. The key "", or a plain string, is about the file."""
         self.problems = {"": problems} if isinstance(problems, str) else dict(problems)
         listed = "; ".join(
             f"{name}: {problem}" if name else problem for name, problem in self.problems.items()

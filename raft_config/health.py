@@ -74,7 +74,7 @@ def check_state() -> Readiness:
         is_overdue = any(
             apply_at < node.clock() - OVERDUE_SECONDS for apply_at, _ in node.storage.due_times(1)
         )
-        is_copy = node.copies.standing(state, may_ask=False) is not Standing.ORIGINAL
+        is_copy = node.copies.standing(state, may_query=False) is not Standing.ORIGINAL
         differs = not state.is_alone and node.journal.rings.disagreement() == node.node_id
     except (DatabaseFailure, RaftConfigError):
         return Readiness(("database",))

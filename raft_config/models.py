@@ -178,7 +178,7 @@ class SnapshotChunk(models.Model):
 
 
 class StoredValue(models.Model):
-    """The JSON text of a setting, and the index of the entry that set it."""
+    """The JSON-encoded value of a setting, and the index of the entry that set it."""
 
     name = models.CharField(max_length=MAX_NAME_CHARACTERS, primary_key=True)
     text = models.TextField()

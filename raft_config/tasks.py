@@ -216,7 +216,7 @@ def _has_one_beat(app: Celery) -> bool:
 
 
 def _name_sender(sender: str, headers: dict[str, Any], **_: Any) -> None:
-    """Let a `leader_only` task say which node has sent it."""
+    """Record in a `leader_only` task which node has sent it."""
     if hasattr(getattr(current_app.tasks.get(sender), "run", None), _MARK):
         headers[SENDER_HEADER] = get_config().node_id
 

@@ -29,7 +29,7 @@ class Offer(NamedTuple):
 
 
 def offers_for(preview: ChangePreview) -> list[Offer]:
-    """To let the longer value go on afterwards, and to replace the other plan."""
+    """The offers to continue the longer value afterwards, and to replace the other plan."""
     plan, offers = preview.plan, []
     clashes = [said.clash for said in preview.consequences if said.clash]
     # Each continuation would be a request of its own, which could be approved without the others.

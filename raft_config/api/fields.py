@@ -55,7 +55,7 @@ class StrictSerializer(Serializer):
         return found
 
     def _single(self, query: QueryDict) -> dict[str, Any]:
-        """A query's parameters: those that may be repeated as lists, the others as text."""
+        """A query's parameters: those that may be repeated as lists, the others as strings."""
         found: dict[str, Any] = {}
         for name, texts in query.lists():
             is_list = isinstance(self.fields.get(name), s.ListField)
@@ -98,7 +98,7 @@ class Index(StrictField, s.IntegerField):
 
 
 class Number(s.IntegerField):
-    """A number in a query, where everything is text."""
+    """A number in a query, where everything is a string."""
 
     def __init__(self, help_text: str, *, least: int = 0, most: int = MAX_INDEX) -> None:
         super().__init__(help_text=help_text, min_value=least, max_value=most, required=False)

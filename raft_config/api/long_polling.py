@@ -44,7 +44,7 @@ POLL_SECONDS: Final = 0.05
 WINDOW_ENTRIES: Final = 1000
 """The most log entries that one response covers."""
 
-ASK_SECONDS: Final = 2.0
+READ_INDEX_SECONDS: Final = 2.0
 """How long to wait for the leader to confirm that an index belongs to this cluster."""
 
 NO_LIMIT: Final = 10**9
@@ -124,7 +124,7 @@ def require_of_this_cluster(index: int) -> None:
     if index <= latest().version:
         return
     try:
-        newest = delivery.read_index(ASK_SECONDS)
+        newest = delivery.read_index(READ_INDEX_SECONDS)
     except (ProposalError, PeerError):
         return
     if index > newest:

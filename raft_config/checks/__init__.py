@@ -47,7 +47,7 @@ from django.db import Error as DatabaseFailure
 
 TAG: Final = "raft_config"
 NODE_TAG: Final = "raft_config_node"
-"""What a driver needs to know. The others import the project's URLs, and so all of its pages."""
+"""Tags the checks that a driver runs. The others import the project's URLs and all its pages."""
 
 
 @register(TAG, NODE_TAG)

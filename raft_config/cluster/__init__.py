@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from .operate.operations import check, perform, plan
     from .operate.plans import NODE_OPERATIONS, Operation, OperationPlan
     from .report.facts import Facts, describe
-    from .report.survey import ask_all
+    from .report.survey import query_all
 
 __all__ = [
     "NODE_OPERATIONS",
@@ -20,13 +20,13 @@ __all__ = [
     "Operation",
     "OperationPlan",
     "answer_here",
-    "ask_all",
     "check",
     "describe",
     "note_event",
     "perform",
     "plan",
     "prepare_to_stop",
+    "query_all",
     "resume",
 ]
 
@@ -36,7 +36,7 @@ _MODULES = {
     ".operate.operations": ("check", "perform", "plan"),
     ".operate.plans": ("NODE_OPERATIONS", "Operation", "OperationPlan"),
     ".report.facts": ("Facts", "describe"),
-    ".report.survey": ("ask_all",),
+    ".report.survey": ("query_all",),
 }
 
 # Lazy, so that importing one module of the package does not load all operations and reports.

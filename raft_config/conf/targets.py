@@ -42,7 +42,7 @@ class TargetKind:
     """A kind of target. `notify.channels` has the code that delivers to each kind."""
 
     read: Callable[[Any], Address]
-    """Raises WrongValueError, whose text follows the name of the kind."""
+    """Raises WrongValueError, whose message follows the name of the kind."""
     is_secret: bool
     """Whether Django's error pages must not show the address."""
     keys: tuple[str, ...] = ()

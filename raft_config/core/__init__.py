@@ -25,7 +25,7 @@ what comes out: `events`, `effects`. Each subject of the paper has a module: `ro
 `replication`, `commit`, `snapshot`, `membership`, `transfer`, `read_index`; `rest` is not from
 the paper. They are called by `step`, in `raft`, and work on one `step_context`. `pipeline` (alias
 `corridor`) takes an event through a storage, and `coalescing` says which messages can wait.
-`encoding` writes these values as JSON. Only the standard library is imported.
+`encoding` writes these values as JSON. Only the standard library and `exceptions` are imported.
 
 "Raft §5.2" cites the extended paper by Ongaro and Ousterhout, "thesis §6.4" Ongaro's dissertation.
 docs/architecture.md lists where this implementation differs, and why.

@@ -42,7 +42,7 @@ from ..storage import DatabaseStorage
 from ..storage.database_identity import ELSEWHERE, home_of, leave_mark, marks_in, place_of, set_home
 from .dispatcher import Transport
 
-ASK_AGAIN_SECONDS: Final = 2.0
+QUERY_AGAIN_SECONDS: Final = 2.0
 """How often an unproven database queries its URL."""
 
 ASSUMED_SECONDS: Final = 1.0
@@ -72,13 +72,13 @@ class CopyCheck:
         self._storage = storage
         self._transport = transport
         self._monotonic = monotonic
-        self._asking = threading.Lock()
+        self._query_lock = threading.Lock()
         # Each of these holds an incarnation, because a dump may be restored while the process runs.
         self._proven = ""
         """The incarnation for which the node's URL has shown our mark."""
         self._assumed = "", 0.0
         """An incarnation, and until when it counts as the original because it is at home."""
-        self._asked = "", 0.0
+        self._next_query = "", 0.0
         """An incarnation, and when the node's URL may be queried about it again."""
         self._refused = ""
         """The incarnation for which another site has answered at the node's URL."""
@@ -89,7 +89,7 @@ class CopyCheck:
         state = self._storage.load()
         if state is not None and state.is_alone:
             return home_of(self._alias) not in ("", place_of(self._alias))
-        return self.standing(state, may_ask=False) is not Standing.ORIGINAL
+        return self.standing(state, may_query=False) is not Standing.ORIGINAL
 
     def require_original(self, state: NodeState | None = None) -> None:
         """Raise CopiedDatabaseError unless this database may act as a member."""
@@ -97,25 +97,27 @@ class CopyCheck:
         if found is not Standing.ORIGINAL:
             raise CopiedDatabaseError(is_certain=found is Standing.COPY)
 
-    def standing(self, state: NodeState | None = None, *, may_ask: bool = True) -> Standing:
+    def standing(self, state: NodeState | None = None, *, may_query: bool = True) -> Standing:
         """Decide as in the table above. A `state` that is at hand saves a query."""
         if state is not None and self._is_trusted(state):
             return Standing.ORIGINAL
         state = self._storage.load()
         if state is None or self._is_trusted(state):
             return Standing.ORIGINAL
-        may_ask = may_ask and not connections[self._alias].in_atomic_block  # it may hold the lock
+        may_query = (
+            may_query and not connections[self._alias].in_atomic_block
+        )  # it may hold the lock
         follows_etcd = ETCD in state.configuration.voters
-        if may_ask and not follows_etcd:
-            with self._asking:  # the other threads wait for the answer
-                self._ask_if_due(state)
+        if may_query and not follows_etcd:
+            with self._query_lock:  # the other threads wait for the answer
+                self._query_if_due(state)
             if self._is_trusted(state):
                 return Standing.ORIGINAL
         home, place = home_of(self._alias), place_of(self._alias)
         if follows_etcd and not home:  # after an upgrade; there is no URL to query
-            home = self._store_home(place) if may_ask else place
+            home = self._store_home(place) if may_query else place
         if home == place:
-            if may_ask:
+            if may_query:
                 self._assumed = state.incarnation, self._monotonic() + ASSUMED_SECONDS
             return Standing.ORIGINAL
         is_copy = home == ELSEWHERE or (home and self._refused == state.incarnation)
@@ -144,16 +146,16 @@ class CopyCheck:
         if state is None or refusal_of(state, envelope) or not is_known_database(state, envelope):
             return
         if home_of(self._alias) == ELSEWHERE:
-            self.ask_again()  # the node may have moved here since
+            self.query_again()  # the node may have moved here since
         else:
             self._settle(state)
 
-    def ask_again(self, shown_marks: object = None) -> None:
+    def query_again(self, shown_marks: object = None) -> None:
         """Make the next decision query the URL, which may answer by now, unless there is a proof.
 
         A proof ends if the URL has just shown other marks than those here.
         """
-        self._assumed = self._asked = "", 0.0
+        self._assumed = self._next_query = "", 0.0
         if shown_marks is not None and shown_marks != self.marks():
             self._proven = self._storage.created = ""
 
@@ -185,8 +187,8 @@ class CopyCheck:
         has_no_peers = state.is_alone or not state.configuration.members
         return has_no_peers or self._has_proof(state.incarnation)
 
-    def _ask_if_due(self, state: NodeState) -> None:
-        incarnation, due_at = self._asked
+    def _query_if_due(self, state: NodeState) -> None:
+        incarnation, due_at = self._next_query
         if self._is_trusted(state) or (
             incarnation == state.incarnation and self._monotonic() < due_at
         ):
@@ -200,8 +202,8 @@ class CopyCheck:
             # Only a database away from home queries again. At home, a web server that hangs would
             # block the driver each time.
             is_copy = home and self._refused == state.incarnation
-            due_at = math.inf if is_copy else self._monotonic() + ASK_AGAIN_SECONDS
-        self._asked = state.incarnation, due_at
+            due_at = math.inf if is_copy else self._monotonic() + QUERY_AGAIN_SECONDS
+        self._next_query = state.incarnation, due_at
 
     def _find_mark(self, state: NodeState) -> bool | None:
         """Whether the node's URL shows a new mark of this database; None if it shows no marks."""

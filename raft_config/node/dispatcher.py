@@ -147,7 +147,7 @@ class PeerDispatcher:
     # -- sending
 
     def _send(self, envelope: Envelope, base_url: str) -> None:
-        """Give a message to a thread, or drop it."""
+        """Pass a message to a thread, or drop it."""
         peer = envelope.recipient
         if self._is_closed or self._under_way.get(peer, 0) >= MAX_UNDER_WAY:
             return
@@ -159,7 +159,7 @@ class PeerDispatcher:
         try:
             pool.submit(tracing.carried(self._exchange), envelope, base_url)
         except RuntimeError as error:
-            # The pool has queued the message all the same, for a thread that does not exist.
+            # The pool has queued the message anyway, for a thread that does not exist.
             pool.shutdown(wait=False, cancel_futures=True)
             del self._pools[peer]
             self._under_way[peer] = 0
@@ -272,7 +272,7 @@ class PeerDispatcher:
             self._on_replies(replies)
         except Exception as error:
             if len(replies) > 1:
-                self.step_apart(replies)
+                self.step_separately(replies)
                 return
             # A database that restarts or is locked is not a bug, so there is no traceback.
             is_ours = not is_fault_of_database(error)
@@ -280,7 +280,7 @@ class PeerDispatcher:
             text = "A reply of node %s could not be stepped: %s"
             logger.log(level, text, replies[0].sender, error, exc_info=error if is_ours else None)
 
-    def step_apart(self, replies: Sequence[Envelope]) -> None:
+    def step_separately(self, replies: Sequence[Envelope]) -> None:
         """Step each reply alone: nothing was stored, and one must not spoil the others."""
         for reply in replies:
             self._step_together([reply])

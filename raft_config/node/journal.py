@@ -168,9 +168,9 @@ class Journal:
             self._is_empty = False
         self.flush()
 
-    def flush(self, *, is_asked: bool = False) -> None:
-        """Finish the current sample if it is due or `is_asked`, and store what has to be stored."""
-        if self._is_early() and not is_asked:
+    def flush(self, *, force: bool = False) -> None:
+        """Finish the current sample if it is due or `force`, and store what has to be stored."""
+        if self._is_early() and not force:
             return
         with self._lock:
             now = self.clock()
@@ -178,7 +178,7 @@ class Journal:
                 self._samples.append((now, self._measured))
                 self._measured, self._is_empty, self._sampled_at = Measured(), True, now
             # abs: as in `_is_early`
-            is_due = is_asked or abs(now - self._stored_at) >= IDLE_SECONDS
+            is_due = force or abs(now - self._stored_at) >= IDLE_SECONDS
             if not (
                 is_due or any(sample.writes or sample.late_ticks for _, sample in self._samples)
             ):

@@ -51,7 +51,7 @@ class LatestState:
             if self._waiting:
                 self._changed.notify_all()
 
-    def look_up(self, load: Callable[[], Loaded]) -> Loaded:
+    def reload(self, load: Callable[[], Loaded]) -> Loaded:
         """Load the stored state, and remember it for all threads."""
         before, asked_at = self.seen, self.monotonic()
         state = load()
@@ -76,11 +76,11 @@ class LatestState:
             return seen
         deadline = self.monotonic() + seconds
         while True:
-            is_last_look = self.monotonic() >= deadline
-            state = self._current(0.0 if is_last_look else poll_seconds)
+            is_last_poll = self.monotonic() >= deadline
+            state = self._current(0.0 if is_last_poll else poll_seconds)
             if condition(state):
                 return state
-            if is_last_look:
+            if is_last_poll:
                 return None
             self._sleep(state)
 
@@ -89,7 +89,7 @@ class LatestState:
             before = self.seen_within(max_age_seconds)
             if before is not None and before.last_applied >= self._published():
                 return before
-            state = self.look_up(self._load)
+            state = self.reload(self._load)
         if before is not None and state.last_applied > before.last_applied:
             self.notify()
         return state

@@ -219,7 +219,7 @@ class Node(BaseNode):
 
     def _known_state(self) -> NodeState:
         """The state now or a moment ago, for decisions that a step checks again."""
-        return self.latest.seen_within(POLL_SECONDS) or self.latest.look_up(lambda: self.state)
+        return self.latest.seen_within(POLL_SECONDS) or self.latest.reload(lambda: self.state)
 
     # -- the driver
 

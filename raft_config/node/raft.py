@@ -73,7 +73,7 @@ class RaftNode(Node):
     def __init__(self, config: RaftConfig, transport: Transport, **options: Any) -> None:
         super().__init__(config, transport, **options)
         self._reads = LinearizableReads(
-            lambda: self.latest.look_up(self._state_to_read_in),
+            lambda: self.latest.reload(self._state_to_read_in),
             self._send,
             self.monotonic,
             config.timing.append_retry_seconds,
@@ -194,7 +194,7 @@ class RaftNode(Node):
         try:
             self.process(event)
         except (DatabaseFailure, InvariantViolatedError) as error:
-            # It is committed all the same, and the leader's next message says so again.
+            # It is committed anyway, and the leader's next message says so again.
             logger.debug("Entry %d is committed, but not here yet: %s", event.index, error)
 
     def wake(self) -> None:
@@ -267,7 +267,7 @@ class RaftNode(Node):
         version = self._check(commands)
         self._drive_if_alone()
         if version > FIRST_VERSION and version > self._known_state().configuration.agreed_version:
-            return self._ask(Propose(tuple(commands), version))
+            return self._submit(Propose(tuple(commands), version))
         return self._accepted(*self._proposals.propose(commands))
 
     def _wait_for_commands(self, accepted: Accepted, count: int, timeout_seconds: float) -> None:
@@ -286,7 +286,7 @@ class RaftNode(Node):
 
     def change_members(self, change: MembershipChange, *, timeout_seconds: float) -> Accepted:
         """Change the members as leader, and wait until that is applied; raises as `propose`."""
-        accepted = self._ask(change)
+        accepted = self._submit(change)
         self._wait_for_entry(accepted.index, accepted.term, timeout_seconds)
         return accepted
 
@@ -308,7 +308,7 @@ class RaftNode(Node):
         if outcome is Outcome.COMPACTED:  # perhaps another leader's entry was there
             raise OutcomeUnknownError
 
-    def _ask(self, event: Propose | MembershipChange) -> Accepted:
+    def _submit(self, event: Propose | MembershipChange) -> Accepted:
         """Step a proposal or a change of the members. Raises an error if it is refused."""
         state, effect = self._step_proposal(event)
         is_too_new = isinstance(effect, Refused) and effect.refusal is Refusal.UNSUPPORTED
@@ -365,7 +365,7 @@ class RaftNode(Node):
     # -- the driver
 
     def tick(self) -> float:
-        state = self.latest.look_up(self.storage.load)
+        state = self.latest.reload(self.storage.load)
         if state and not state.may_lead and not self.reachability.is_checked(state):
             # It was left alone, or PEERS or JOIN was removed, while the URL did not answer.
             state, _ = self.process(AllowLeadership(allowed=True))
@@ -425,7 +425,7 @@ class RaftNode(Node):
         except InvariantViolatedError:
             if not replies:
                 raise
-            self.dispatcher.step_apart(replies)
+            self.dispatcher.step_separately(replies)
             return self.process(event)
 
     def _patience(self, reply: Envelope) -> float:
@@ -446,7 +446,7 @@ class RaftNode(Node):
 def raft_node(config: RaftConfig) -> RaftNode:
     if config.may_have_peers:
         return RaftNode(config, _transport_for(config))
-    # It calls nobody, unless its database is that of a member.
+    # It sends nothing, unless its database is that of a member.
     return RaftNode(config, cast("Transport", SimpleLazyObject(lambda: _transport_for(config))))
 
 

@@ -58,9 +58,9 @@ class ReachabilityCheck:
             return
         if seen.is_resting and seen.may_lead and not seen.is_leader:
             return  # the leader's heartbeats arrive at this URL
-        is_reachable = self._look(seen.rest_seconds)
+        is_reachable = self._poll(seen.rest_seconds)
         if is_reachable:  # the one that answers may be the original of this database
-            node.copies.ask_again(self.marks)
+            node.copies.query_again(self.marks)
         if is_reachable and node.storage.halted_by() and not self._leads_for_skip():
             if node.state.may_lead:
                 logger.warning("This node does not lead, because it cannot apply its log")
@@ -84,7 +84,7 @@ class ReachabilityCheck:
         node = self._node
         return node.journal.rings.happened_since("skipping", node.clock() - SKIP_SECONDS)
 
-    def _look(self, rest_seconds: float) -> bool | None:
+    def _poll(self, rest_seconds: float) -> bool | None:
         """Return what the last ping found, or None if there is nothing new; begin the next in time.
 
         A thread of its own makes the call: a web server that hangs must not stop the ticks.

@@ -15,8 +15,8 @@ from ..core.read_index import ReadRound
 from ..core.state import NodeState
 from ..exceptions import NotLeaderError, UnavailableError, noop
 
-OTHERS_ASKED_SECONDS = 0.02
-"""A round first asks only as many peers as it needs, and after this time the others too."""
+WIDEN_ROUND_SECONDS = 0.02
+"""A round first queries only as many peers as it needs, and after this time the others too."""
 
 
 class _Shared:
@@ -25,7 +25,7 @@ class _Shared:
     def __init__(self, state: NodeState, number: int) -> None:
         self.round = ReadRound(state, uuid.uuid4().hex)
         self.number = number
-        self.ask_again_at = 0.0
+        self.resend_at = 0.0
         self.is_over = threading.Event()
 
 
@@ -58,11 +58,11 @@ class LinearizableReads:
         """
         deadline = self._monotonic() + timeout_seconds
         shared = self._begin_or_share(timeout_seconds)
-        while not shared.is_over.wait(OTHERS_ASKED_SECONDS):
+        while not shared.is_over.wait(WIDEN_ROUND_SECONDS):
             if self._monotonic() > deadline:
                 raise _too_late()
-            if self._monotonic() >= shared.ask_again_at:  # another read may have just sent them
-                self._ask(shared, self._retry_seconds)
+            if self._monotonic() >= shared.resend_at:  # another read may have just sent them
+                self._send_requests(shared, self._retry_seconds)
         if not shared.round.is_confirmed:
             raise NotLeaderError(None, shared.round.state.current_term)
         shared.round.require_known_saves(self._load)
@@ -101,13 +101,13 @@ class LinearizableReads:
         self._begun += 1
         shared = self._last = _Shared(self._load(), self._begun)
         self._rounds[shared.round.read_id] = shared
-        self._ask(shared, OTHERS_ASKED_SECONDS)
+        self._send_requests(shared, WIDEN_ROUND_SECONDS)
         if shared.round.is_confirmed:  # there is no peer to query
             shared.is_over.set()
         return shared
 
-    def _ask(self, shared: _Shared, patience_seconds: float) -> None:
-        shared.ask_again_at = self._monotonic() + patience_seconds
+    def _send_requests(self, shared: _Shared, patience_seconds: float) -> None:
+        shared.resend_at = self._monotonic() + patience_seconds
         for envelope in shared.round.requests():
             self._send(envelope, shared.round.state)
 

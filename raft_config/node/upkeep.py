@@ -60,7 +60,7 @@ def corrections(
         listed = {MACHINES: json.dumps(sorted([*own.used_machines, *lost]))}
         expected = {MACHINES: own.index_of(MACHINES)}
         found.append(Command(uuid.uuid4().hex, listed, expected=expected, note=note))
-    with suppress(ConfigurationError):  # the checks report it, and the driver must go on
+    with suppress(ConfigurationError):  # the checks report it, and the driver must keep running
         if due_ids:
             state = machine.touched_by(
                 {schedule_id: FireSchedule.of(schedule_id, now) for schedule_id in due_ids}

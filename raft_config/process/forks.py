@@ -50,7 +50,7 @@ class ForkGate:
 
     @contextmanager
     def passing(self) -> Iterator[None]:
-        """Let no fork happen during the block, unless it takes longer than `FORK_SECONDS`."""
+        """Delay forks during the block, unless it takes longer than `FORK_SECONDS`."""
         mine = object()
         with self._lock:
             self._inside.add(mine)

@@ -84,7 +84,7 @@ class Loader:
         self._file.follow(self._seen[0].incarnation)
 
     def poll_in_any_case(self) -> None:
-        """Let the next poll query SQLite, even if nothing was written."""
+        """Make the next poll query SQLite, even if nothing was written."""
         self._last_write = None
 
     def load(self, run: RunQuery) -> Keep:

@@ -27,7 +27,7 @@ from .listening import Listener, listen
 from .threads import has_green_threads, run_blocking
 
 UNUSED_SECONDS = 10.0
-"""A connection that has had no query for so long is closed. A firewall may have cut it, too."""
+"""A connection that has had no query for this long is closed. A firewall may have cut it, too."""
 
 RENEW_SECONDS = 60.0
 """The greatest age of a connection: the database's name may lead to another server by now."""

@@ -112,7 +112,7 @@ class Poller:
         return done.is_set()
 
     def stop(self, seconds: float = 0.0) -> None:
-        """Let the thread close its connection and end after its tasks; wait so long for that."""
+        """Make the thread finish its tasks, close its connection and end; wait up to `seconds`."""
         if (thread := self._thread) is not None:
             thread.stop()
             if seconds and not is_polling.get():

@@ -145,7 +145,7 @@ class Refresher:
     # -- any thread: invalidation
 
     def expire(self) -> None:
-        """Let the next read poll first."""
+        """Make the next read poll first."""
         with self._lock:
             self.fresh_until = 0.0
             if self._attempt is not None:

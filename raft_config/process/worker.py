@@ -79,7 +79,7 @@ class Worker:
         self._woken.set()
 
     def stop(self) -> None:
-        """Let the thread end after its turn, and forget the jobs."""
+        """Make the thread end after this round, and forget the jobs."""
         self._turns, self.jobs = None, {}
 
     def _run(self, turns: object, delay_seconds: float) -> None:

@@ -17,7 +17,8 @@ That gives three rules:
 Start with `setting` and `codec`; to add a type of setting, start in `kinds`.
 
 Every process imports `Setting` with the project's settings, and many never read one. So that import
-loads only `setting` and `codec`; the other modules are loaded when they are first used.
+loads only `setting`, `codec` and their helpers; the other modules are loaded when they are first
+used.
 """
 
 from typing import TYPE_CHECKING

@@ -191,7 +191,7 @@ class Codec(Generic[T]):
         """Whether this is a boolean that can be switched off. A secret cannot be."""
         return self.kind.stored == "bool" and not self.secret
 
-    # -- text
+    # -- strings
 
     def encode(self, value: Any) -> str:
         """The string to replicate and store. Raises SchemaError unless the value is cleaned.
@@ -201,7 +201,7 @@ class Codec(Generic[T]):
         return self.seal(self.encode_plain(value))
 
     def encode_plain(self, value: Any) -> str:
-        """Like `encode`, without encryption. A secret's plain text must not leave the process."""
+        """Like `encode`, without encryption. A secret's plaintext must not leave the process."""
         return self._round_trip(value)[1]
 
     def seal(self, text: str) -> str:
@@ -211,7 +211,7 @@ class Codec(Generic[T]):
     def _round_trip(
         self, value: Any, cases: Sequence[tuple[str, Any]] = (), salt: str = ""
     ) -> tuple[T, str]:
-        """The value as every reader will decode it, and its plain text."""
+        """The value as every reader will decode it, and its unencrypted encoding."""
         raw = self.to_json(value)
         raw_cases = [(condition, self.to_json(case_value)) for condition, case_value in cases]
         require_json([raw, raw_cases])
@@ -315,7 +315,7 @@ class Codec(Generic[T]):
     # -- JSON
 
     def to_json(self, value: Any) -> Any:
-        """The value as JSON holds it in the log: a decimal is text, a timedelta microseconds.
+        """The value as JSON holds it in the log: a decimal is a string, a timedelta microseconds.
 
         One with conditions is {"value": ..., "when": [{"if": "staff", "value": ...}]}.
         """
@@ -353,7 +353,7 @@ class Codec(Generic[T]):
     def clean_json(self, raw: Any) -> T:
         """The value of JSON that a program sent. Raises ValidationError.
 
-        It may be what `to_json` gives, what JavaScript makes of such a value, or text as typed.
+        It may be what `to_json` gives, what JavaScript makes of such a value, or a typed-in string.
         """
         is_duration = self.kind.stored == "timedelta" and not isinstance(raw, str)
         with self._masking_errors(raw):
@@ -367,9 +367,10 @@ class Codec(Generic[T]):
                 return self.parse(raw) if isinstance(raw, str) else self.clean(raw)
 
     def clean(self, value: Any) -> T:
-        """The value as it will be stored, from Python or from text. Raises ValidationError.
+        """The value as it will be stored, from a Python value or a string. Raises ValidationError.
 
-        For a JSON, list or dict setting, text is a JSON string and is not parsed: see `parse`.
+        For a JSON, list or dict setting, a string is the value itself and is not parsed: see
+        `parse`.
         """
         return self.clean_with_text(value)[0]
 

@@ -41,7 +41,7 @@ class Attribute:
 
 
 def bind(read: Read) -> None:
-    """Let every attribute be read with `read(name)`."""
+    """Set the function that reads every attribute: `read(name)`."""
     Attribute.read = staticmethod(read)  # type: ignore[method-assign, assignment]
 
 

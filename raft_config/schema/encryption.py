@@ -29,7 +29,7 @@ _CONTEXT: Final = b"raft_config secret settings 1"
 
 
 class DecryptionError(SchemaError):
-    """This process lacks the key of an encrypted text."""
+    """This process lacks the key of an encrypted value."""
 
 
 def key_ids() -> tuple[str, ...]:
@@ -45,7 +45,7 @@ def key_id_of(text: str) -> str | None:
 
 
 def encrypt(text: str) -> str:
-    """The encrypted text. Raises SchemaError if there is no key."""
+    """Encrypt a string. Raises SchemaError if there is no key."""
     return _ring(SchemaError)[0].encrypt(text.encode()).decode()
 
 
@@ -55,7 +55,7 @@ def sealed(text: str) -> str:
 
 
 def decrypt(token: str) -> str:
-    """The decrypted text. Raises DecryptionError, or SchemaError for a malformed token."""
+    """Decrypt a token. Raises DecryptionError, or SchemaError for a malformed token."""
     return _open(token)[1]
 
 

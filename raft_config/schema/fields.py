@@ -75,7 +75,7 @@ _FORMATS: Final[Mapping[type[forms.Widget], str]] = {
 
 
 def setting_field(field: Field, *, last: Iterable[Callable[[Any], None]] = ()) -> Field:
-    """Let the field read text as every setting does; the validators `last` come last."""
+    """Make the field parse strings as every setting does; the validators `last` come last."""
     if not isinstance(field, SettingField):
         base: Any = type(field)
         field.__class__ = _setting_field_class(base)
@@ -305,7 +305,7 @@ class JSONField(forms.JSONField):
 
 
 class ChoiceField(forms.ChoiceField):
-    """Gives the choice itself, which need not be text."""
+    """Returns the choice itself, which need not be a string."""
 
     def to_python(self, value: Any) -> Any:
         found = next((key for key in choice_keys(self.choices) if str(key) == str(value)), None)
@@ -315,12 +315,12 @@ class ChoiceField(forms.ChoiceField):
         raise ValidationError(message, "invalid_choice", {"value": value})
 
     def has_changed(self, initial: Any, data: Any) -> bool:
-        """Compare as text, so that a value that is no longer a choice can stay unchanged."""
+        """Compare as strings, so that a value that is no longer a choice can stay unchanged."""
         return _submitted_text(initial) != _submitted_text(data)
 
 
 class MultipleChoiceField(forms.MultipleChoiceField):
-    """Gives the chosen keys themselves, which need not be text, in the order of the choices."""
+    """Returns the chosen keys, which need not be strings, in the order of the choices."""
 
     widget = forms.CheckboxSelectMultiple
 
@@ -348,7 +348,7 @@ class WriteOnlyTextarea(forms.Textarea):
 class SecretField(forms.Field):
     """Takes a secret and never shows it. Left blank, it is unchanged, and `clean` gives None.
 
-    `parse` turns the typed text into the value. `widget` is the one that it would otherwise have.
+    `parse` turns the typed string into the value. `widget` is the one that it would otherwise have.
     """
 
     def __init__(self, parse: Callable[[str], Any], *, widget: Any, **options: Any) -> None:

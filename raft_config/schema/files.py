@@ -261,7 +261,7 @@ class FileWidget(forms.FileInput):
     needs_multipart_form = True
 
     def format_value(self, value: Any) -> Any:
-        """Format a stored file as JSON; leave submitted text unchanged."""
+        """Format a stored file as JSON; leave a submitted string unchanged."""
         return json.dumps(asdict(value)) if isinstance(value, StoredFile) else value or ""
 
     def value_from_datadict(self, data: Any, files: Any, name: str) -> Any:

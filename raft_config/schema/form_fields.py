@@ -194,7 +194,7 @@ def sample_field(factory: Factory) -> forms.Field | None:
 
 
 def without_lazy_choices(field: forms.Field) -> forms.Field:
-    """Let the field take any choice, if it would have to call the project's code for them."""
+    """Make the field accept any choice, if it would have to call the project's code for them."""
     if isinstance(field, forms.ChoiceField) and are_lazy(field.choices):
         field.valid_value = lambda value: True  # type: ignore[method-assign]  # noqa: ARG005
     return field

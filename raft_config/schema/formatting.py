@@ -49,7 +49,7 @@ def display(setting: Setting, value: object) -> str:
 
 
 def json_value(setting: Setting, value: Any) -> Any:
-    """A value as JSON, or the mask; as text, if it is a default that cannot be stored."""
+    """A value as JSON, or the mask; as a string, if it is a default that cannot be stored."""
     if setting.is_secret:
         if not isinstance(value, Conditional):
             return MASK

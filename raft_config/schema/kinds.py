@@ -53,11 +53,11 @@ class Kind:
     dump: Callable[[Any], Any] = lambda value: value
     """Converts what the form field has cleaned to JSON. `reads` must accept the result."""
     accepts: tuple[type, ...] = ()
-    """The Python types that `clean` accepts besides text, which the form field parses."""
+    """The Python types that `clean` accepts besides strings, which the form field parses."""
     refuses: tuple[type, ...] = (bool,)
     """Subclasses of `accepts` that are refused: True is an int in Python."""
     field: Callable[..., forms.Field]
-    """Builds the form field, which must clean both text and the types in `accepts`."""
+    """Builds the form field, which must clean both strings and the types in `accepts`."""
     may_be_blank: bool = False
     """Whether an empty string is a valid value."""
 

@@ -108,7 +108,7 @@ def listeners(name: str) -> list[Callable[..., Any]]:
 
 
 def clean_each(values: Mapping[str, Any]) -> dict[str, tuple[Any, str]]:
-    """Each value cleaned, with its plain text. Raises ValidationError with all problems by name."""
+    """Each cleaned value and its plain encoding. Raises ValidationError with all errors by name."""
     settings, found, errors = declared(), {}, {}
     for name, value in values.items():
         try:

@@ -31,7 +31,7 @@ U = TypeVar("U")
 Listener = Callable[..., object] | str
 """Called after a change; or the dotted path to it."""
 TextKind = Literal["str", "text", "email", "url", "URL", "colour", "choice"]
-"""The names of kinds whose values are text, for type checkers."""
+"""The names of kinds whose values are strings, for type checkers."""
 
 
 class ValueReader:

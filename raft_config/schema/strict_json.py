@@ -28,7 +28,7 @@ ROLLOUT: Final = "rollout"
 
 
 def plain_value(value: Any, depth: int = 0) -> Any:
-    """An enumeration's member as its value, a translation as text; within lists and dicts too."""
+    """An enumeration's member as its value, a translation as a string; in lists and dicts too."""
     if isinstance(value, Enum):
         return value.value
     if isinstance(value, Promise):

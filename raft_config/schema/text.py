@@ -133,7 +133,7 @@ def parse_duration(text: str) -> dt.timedelta:
         found = dateparse.parse_duration(_number(text))
     except ArithmeticError as error:
         raise ValueError(text) from error
-    if found is None or not text:  # Django reads an empty text as 0 seconds
+    if found is None or not text:  # Django reads an empty string as 0 seconds
         raise ValueError(text)
     return found
 

@@ -30,7 +30,7 @@ SALTED = '{"hash_salt":'
 
 @dataclass(frozen=True, slots=True)
 class Value:
-    """The JSON text of a setting, and the index of the entry that set it."""
+    """The JSON-encoded value of a setting, and the index of the entry that set it."""
 
     text: str
     index: int

@@ -258,15 +258,17 @@ class DatabaseStorage:
         self._row.update(columns)
         return row | columns
 
-    def _look(self, columns: tuple[str, ...]) -> tuple[Columns | None, RolledBackError | None]:
+    def _read_checked(
+        self, columns: tuple[str, ...]
+    ) -> tuple[Columns | None, RolledBackError | None]:
         """Read these columns without the lock; with an error if the database is an older copy."""
-        row = self._row.look(columns)
+        row = self._row.read_committed(columns)
         if row is None or self._rollback_in(row) is None or self._may_begin_again(row):
             return row, None
         # Another process may have saved since the row was read, so read it again to be sure.
         incarnation = row["incarnation"]
         known = self._rollback_detector.saves(incarnation)
-        row = self._row.look(columns)
+        row = self._row.read_committed(columns)
         if row is None or row["incarnation"] != incarnation or row["durable_saves"] >= known:
             return row, None
         return row, RolledBackError(row["node_id"], row["durable_saves"], known)
@@ -275,7 +277,7 @@ class DatabaseStorage:
 
     def load(self) -> NodeState | None:
         """The state that was committed last; None if there is no row."""
-        row = self._row.look(LOCKED_COLUMNS)
+        row = self._row.read_committed(LOCKED_COLUMNS)
         return self._row.stored_in(row)[0] if row is not None else None
 
     @property
@@ -285,14 +287,14 @@ class DatabaseStorage:
 
     def load_sound(self) -> NodeState | None:
         """The state to send messages from. Raises RolledBackError if this is an older copy."""
-        row, error = self._look(LOCKED_COLUMNS)
+        row, error = self._read_checked(LOCKED_COLUMNS)
         if error is not None:
             raise error
         return self._row.stored_in(row)[0] if row is not None else None
 
     def load_with_halt(self) -> tuple[NodeState | None, bool]:
         """`load`, and whether there is a `halted_by`, in one query."""
-        row, error = self._look(LOCKED_COLUMNS)
+        row, error = self._read_checked(LOCKED_COLUMNS)
         if row is None:
             return None, False
         return self._row.stored_in(row)[0], bool(error or row["halted_by"])
@@ -308,7 +310,7 @@ class DatabaseStorage:
 
     def version(self) -> int:
         """last_applied of the stored values."""
-        row = self._row.look(("last_applied",))
+        row = self._row.read_committed(("last_applied",))
         return int(row["last_applied"]) if row is not None else 0
 
     def values(self, names: Iterable[str] | None = None) -> dict[str, Value]:
@@ -380,17 +382,17 @@ class DatabaseStorage:
 
     def applied_hash(self) -> tuple[int, int]:
         """last_applied, and the hash of the values at that index: the same on every node."""
-        row = self._row.look(("last_applied", "values_hash"))
+        row = self._row.read_committed(("last_applied", "values_hash"))
         return (row["last_applied"], row["values_hash"]) if row is not None else (0, 0)
 
     def checked_hash(self) -> tuple[int, int]:
         """The last index at which every node keeps its hash, and that hash; 0 if there is none."""
-        row = self._row.look(("checked_index", "checked_hash"))
+        row = self._row.read_committed(("checked_index", "checked_hash"))
         return (row["checked_index"], row["checked_hash"]) if row is not None else (0, 0)
 
     def halted_by(self) -> str:
         """Why this node applies no more entries; "" if nothing is wrong."""
-        row, error = self._look(("halted_by", *COUNTED_COLUMNS))
+        row, error = self._read_checked(("halted_by", *COUNTED_COLUMNS))
         return str(error or row["halted_by"]) if row is not None else ""
 
     def write_fault(self, *, trial: bool = True) -> tuple[WriteFault, str] | None:
@@ -408,4 +410,4 @@ class DatabaseStorage:
 
     def rolled_back(self) -> RolledBackError | None:
         """The error if the database is an older copy of itself; None if it is not known to be."""
-        return self._look(COUNTED_COLUMNS)[1]
+        return self._read_checked(COUNTED_COLUMNS)[1]

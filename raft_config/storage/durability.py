@@ -151,7 +151,7 @@ WAIT_BEFORE: Final = 1
 """SYNC_FILE_RANGE_WAIT_BEFORE: start no new flush, and report an earlier failure."""
 
 
-def _how_to_ask() -> Callable[[int], object]:
+def _flush_checker() -> Callable[[int], object]:
     """A function that raises OSError if a flush has failed. It takes 4 µs on Linux."""
     library = ctypes.CDLL(None, use_errno=True) if hasattr(os, "fork") else None  # not on Windows
     call = getattr(library, "sync_file_range", None)
@@ -166,7 +166,7 @@ def _how_to_ask() -> Callable[[int], object]:
     return ask
 
 
-ask_for_failures = _how_to_ask()
+check_flushes = _flush_checker()
 
 
 class FlushWatch:
@@ -211,7 +211,7 @@ class FlushWatch:
             if self._opened != (os.getpid(), path.stat().st_ino):
                 self._open(path)
                 return True
-            ask_for_failures(self._descriptor)
+            check_flushes(self._descriptor)
         except FileNotFoundError:
             return False  # in memory, or removed when the last connection was closed
         except OSError:

@@ -103,7 +103,7 @@ def decode_state(row: Mapping[str, Any]) -> NodeState:
 
 
 def decode_role(name: str, text: str) -> Role:
-    """The role of this name; `text` is what is known in it."""
+    """The role of this name; `text` holds its fields as JSON."""
     role: Role = _DECODER.decode(_ROLES[name], json.loads(text))
     return role
 
@@ -142,7 +142,7 @@ class NodeRow:
         has_locks = connection_of(self.alias).features.has_select_for_update
         return self._read(LOCKED_COLUMNS, "FOR UPDATE" if has_locks else "")
 
-    def look(self, columns: tuple[str, ...] = STATE_COLUMNS) -> Columns | None:
+    def read_committed(self, columns: tuple[str, ...] = STATE_COLUMNS) -> Columns | None:
         """These columns as they were committed last; None if there is no row."""
         return self._read(columns)
 

@@ -46,7 +46,7 @@ class Point:
     old: float | None
     requests: int = -1
     visitors: int = -1
-    """Those of both values together, to tell how fast they come; -1 from release 0.1.0."""
+    """The visitors of both values, to measure their arrival rate; -1 from release 0.1.0."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -220,7 +220,7 @@ class HttpTransport:
                 inspect(response)
             content = _read(url, response, MAX_BODY_BYTES if name in _LONG else MAX_REPLY_BYTES)
         finally:
-            response.close()  # a connection whose reply was read to its end is kept all the same
+            response.close()  # a connection whose reply was read to its end is kept anyway
         if "Signature" not in response.headers:
             raise _unsigned(receiver_id, url, response, content)
         # Headers that came twice are joined here, and then match no signature.

@@ -64,7 +64,7 @@ REPLY: Final = SignatureForm("raft-reply", '"@status"', '"signature";req')
 
 
 class Claims(NamedTuple):
-    """What well-formed headers say; proved or not."""
+    """The content of well-formed headers, whether verified or not."""
 
     digest: str
     cluster_id: str

@@ -45,7 +45,7 @@ MAX_CONNECTIONS: Final = 64
 """Idle connections that a session keeps to one host; more threads than that open new ones."""
 
 SEND_ERRORS: Final = (OSError, ValueError, urllib3_errors.HTTPError)
-"""What `post` raises; `failure_of` tells what it means."""
+"""What `post` raises; `failure_of` classifies it."""
 _FILE_ERRORS: Final = (FileNotFoundError, PermissionError, IsADirectoryError)
 _BROKEN_TLS: Final = ("BAD_RECORD_MAC", "UNEXPECTED_EOF_WHILE_READING", "(EOF)")
 """A connection that was damaged or cut says nothing about the certificates, or the request."""

@@ -15,7 +15,7 @@ from raft_config.exceptions import CopiedDatabaseError, PeerRejectedError, PeerU
 from raft_config.models import Change
 from raft_config.models import Node as NodeRow
 from raft_config.node import copies
-from raft_config.node.copies import ASK_AGAIN_SECONDS, Standing
+from raft_config.node.copies import QUERY_AGAIN_SECONDS, Standing
 from raft_config.state_machine import MUTED, Command
 from raft_config.storage import database_identity
 from raft_config.writing.delivery import read_index, submit
@@ -220,7 +220,7 @@ def test_moved_database_continues_when_its_web_server_is_started(restart, peers)
     node = restart("is down")
     assert node.copies.standing() is Standing.UNPROVEN
     peers.answers["ping"] = URL["leads here"]
-    node.clock.skipped += ASK_AGAIN_SECONDS
+    node.clock.skipped += QUERY_AGAIN_SECONDS
     assert node.copies.standing() is Standing.ORIGINAL
     assert restart("is down", "here").copies.standing() is Standing.ORIGINAL
 

@@ -54,7 +54,7 @@ def test_driver_counts_as_late_from_half_an_election_timeout_on(leader, share, i
     for now in (100.0, 100.0 + late):
         leader.journal.note_tick(now, wait_seconds=0.0)
     leader.journal.sample(leader.storage.load)
-    leader.journal.flush(is_asked=True)
+    leader.journal.flush(force=True)
     assert status.read().is_late is is_late
 
 
@@ -72,7 +72,7 @@ def test_time_that_a_new_node_spends_joining_does_not_make_its_driver_late(node,
         node.run_for(0.05)
         skip(5.0)
     node.journal.sample(node.storage.load)
-    node.journal.flush(is_asked=True)
+    node.journal.flush(force=True)
     assert status.read().is_late is has_log
 
 

@@ -8,7 +8,7 @@ from raft_config import replicate
 from raft_config.cluster import describe
 from raft_config.cluster.report import status
 from raft_config.cluster.report.consistency_check import ConsistencyCheck, compare_hashes
-from raft_config.cluster.report.survey import ask_all
+from raft_config.cluster.report.survey import query_all
 from raft_config.exceptions import OutcomeUnknownError
 from raft_config.models import MachineDigest
 from raft_config.storage.machines.digests import take_digests
@@ -60,7 +60,7 @@ def findings(command):
 )
 def test_doctor_and_verify_name_the_nodes_that_differ(leader, b, c, named, remedy):
     let_peers_have(leader, b=b, c=c)
-    compare_hashes(leader, {}, ask_all(leader))
+    compare_hashes(leader, {}, query_all(leader))
     for command in ("raft_doctor", "raft_verify"):
         (found,) = [finding for finding in findings(command) if finding["code"] in ALARMS]
         assert found["text"].endswith(f"words has another state on: {named}.")
@@ -79,7 +79,7 @@ def test_leader_raises_the_alarm_once_and_ends_it_after_the_repair(leader, caplo
         let_peers_have(leader, **digests)
         for name in "bc":
             leader.transport.facts[name]["last_applied"] = leader.state.last_applied
-        compare_hashes(leader, {}, ask_all(leader))
+        compare_hashes(leader, {}, query_all(leader))
         return status.read().disagreement
 
     assert [compare(b=None, c="other") for _ in range(2)] == ["c", "c"]

@@ -28,14 +28,14 @@ def written(leader):
 def wrong(node):
     return [
         (finding.subject, finding.text)
-        for finding in verify(node, ask_peers=False)
+        for finding in verify(node, query_peers=False)
         if finding.level is Level.ERROR
     ]
 
 
 def test_healthy_node_is_reported_line_by_line(written):
     assert wrong(written) == []
-    subjects = [finding.subject for finding in verify(written, ask_peers=False)]
+    subjects = [finding.subject for finding in verify(written, query_peers=False)]
     assert subjects == ["indexes", "log", "snapshot", "members", "tables"]
     assert run("--local", command="raft_verify").lines[-1] == "Everything is in order."
 
@@ -48,7 +48,7 @@ def test_progress_is_reported_entry_by_entry(written):
 
 def test_findings_are_reported_in_the_language_of_who_reads_them(written):
     with translation.override("de"):
-        found = verify(written, ask_peers=False)
+        found = verify(written, query_peers=False)
     assert [finding.text for finding in found[:3]] == [
         "in Ordnung",
         f"{LogEntry.objects.count()} Einträge, ohne Lücke",

@@ -61,7 +61,7 @@ def test_node_that_lacks_what_etcd_has_gets_no_visitors_unless_etcd_is_down(
     def problems():
         return client.get("/raft/health/values").json().get("problems", [])
 
-    monkeypatch.setattr(following, "ASK_SECONDS", 0.0)
+    monkeypatch.setattr(following, "POLL_SECONDS", 0.0)
     monkeypatch.setattr(following, "LATE_SECONDS", 0.0)
     config.set("LIMIT", 20)
     other = OtherNode(mortal)

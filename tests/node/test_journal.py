@@ -116,7 +116,7 @@ def test_tail_is_stored_when_the_page_asks_for_it(journal):
         with journal.timed_write():
             pass
     assert Sample.objects.get().writes == 1
-    journal.flush(is_asked=True)
+    journal.flush(force=True)
     assert Sample.objects.get().writes == 3
 
 

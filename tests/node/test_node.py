@@ -326,7 +326,7 @@ def test_command_that_no_node_could_apply_never_reaches_the_log(leader):
 
 def test_command_that_a_member_does_not_know_yet_says_which_version_it_needs(leader):
     with pytest.raises(UnsupportedCommandError) as caught:
-        leader._ask(Propose((put("X", "1"),), version=9))
+        leader._submit(Propose((put("X", "1"),), version=9))
     assert (caught.value.needed, caught.value.agreed) == (9, PROTOCOL_VERSION)
 
 

@@ -77,4 +77,4 @@ def test_wal_is_not_held_open_on_windows(monkeypatch):
     monkeypatch.delattr(os, "fork")
     monkeypatch.setattr(durability, "wal_path", pytest.fail)
     durability.FlushWatch("default").ensure_flushed()
-    assert durability._how_to_ask() is os.fsync
+    assert durability._flush_checker() is os.fsync

@@ -165,7 +165,7 @@ def test_error_reported_to_another_descriptor_is_checked_before_a_promise(
         if error := flush_errors.pop(0):
             raise error
 
-    monkeypatch.setattr(durability, "ask_for_failures", ask)
+    monkeypatch.setattr(durability, "check_flushes", ask)
     storage.perform(Propose((b"x",)), **AT, likely_durable=True)
     assert flushed == [wal]
     storage.perform(Propose((b"y",)), **AT, likely_durable=True)
@@ -173,7 +173,7 @@ def test_error_reported_to_another_descriptor_is_checked_before_a_promise(
 
 
 def test_nothing_is_promised_while_what_failed_cannot_be_written(storage, monkeypatch):
-    monkeypatch.setattr(durability, "ask_for_failures", broken)
+    monkeypatch.setattr(durability, "check_flushes", broken)
     monkeypatch.setattr(durability, "_write_again", broken)
     with pytest.raises(OperationalError, match="still fails"):
         storage.perform(Propose((b"x",)), **AT, likely_durable=True)
@@ -229,17 +229,17 @@ def test_database_without_a_wal_is_in_no_doubt(storage, tmp_path, flushed, monke
 
 def test_system_tells_of_no_failure_where_there_was_none(tmp_path):
     with (tmp_path / "file").open("wb") as file:
-        assert durability.ask_for_failures(file.fileno()) is None
+        assert durability.check_flushes(file.fileno()) is None
 
 
 def test_system_tells_of_what_cannot_be_asked():
     reading, writing = os.pipe()
     with pytest.raises(OSError, match="has failed"):
-        durability._how_to_ask()(reading)
+        durability._flush_checker()(reading)
     for descriptor in (reading, writing):
         os.close(descriptor)
 
 
 def test_system_without_that_call_is_asked_by_a_flush(monkeypatch):
     monkeypatch.setattr(ctypes, "CDLL", lambda *_, **__: object())
-    assert durability._how_to_ask() is os.fsync
+    assert durability._flush_checker() is os.fsync

@@ -53,7 +53,7 @@ def test_dump_replaces_values_and_history_as_a_whole(node, dump):
     assert [row.name for row in StoredValue.objects.all()] == ["LIMIT"]
     assert [change.comment for change in Change.objects.all()] == ["in the dump"]
     config.set("LIMIT", 60)
-    assert {finding.level for finding in verify(node, ask_peers=False)} == {Level.OK}
+    assert {finding.level for finding in verify(node, query_peers=False)} == {Level.OK}
 
 
 def test_node_that_a_dump_was_made_of_may_go_on_beside_the_one_that_loaded_it(node, dump):

@@ -122,17 +122,17 @@ def test_what_needs_no_flush_makes_no_older_copy(node):
 def test_node_that_saves_while_somebody_looks_is_no_older_copy(node, monkeypatch):
     elect(node)
     terms = iter(range(5, 9))
-    look = node.storage._row.look
+    look = node.storage._row.read_committed
 
     def look_and_save(*columns):
         """The row as it was before a save that comes in between."""
         with monkeypatch.context() as patch:
-            patch.setattr(node.storage._row, "look", look)
+            patch.setattr(node.storage._row, "read_committed", look)
             row = look(*columns)
             node.receive(from_peer(node, append(next(terms))))
         return row
 
-    monkeypatch.setattr(node.storage._row, "look", look_and_save)
+    monkeypatch.setattr(node.storage._row, "read_committed", look_and_save)
     assert node.storage.rolled_back() is None
     assert node.storage.halted_by() == ""
 
@@ -220,7 +220,7 @@ def test_node_that_was_always_alone_goes_on_from_a_restored_copy(lone_node):
     lone_node.propose([put("X", "2")], timeout_seconds=20)
     assert lone_node.state.incarnation != before
     assert lone_node.storage.values(["X"])["X"].text == "2"
-    assert {finding.level for finding in verify(lone_node, ask_peers=False)} == {Level.OK}
+    assert {finding.level for finding in verify(lone_node, query_peers=False)} == {Level.OK}
 
 
 def test_copy_of_a_single_node_on_a_server_does_not_count_in_the_originals_file(

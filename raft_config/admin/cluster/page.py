@@ -75,7 +75,7 @@ class ClusterPages(PageAdmin):
         may_write = not is_single
         found = _overview(trial=may_write)
         if may_write and node.storage.write_fault() is None:  # a flush would wait for a lock
-            node.journal.flush(is_asked=True)
+            node.journal.flush(force=True)
         rings, now = node.journal.rings, node.clock()
         entries = LogEntry.objects.using(node.config.database).order_by("-index")
         last = list(entries[: event_text.SHOWN_ENTRIES])

@@ -132,7 +132,7 @@ class ConditionsForm(SettingsForm):
         return None if any(key.startswith((IF, THEN)) for key in self.errors) else cases
 
     def _differ(self, *both: list[tuple[str, Any]]) -> bool:
-        # As text, because True == 1 in Python.
+        # Compared as strings, because True == 1 in Python.
         to_json = self.setting.to_json
         first, second = (repr([(text, to_json(value)) for text, value in cases]) for cases in both)
         return first != second

@@ -59,7 +59,7 @@ class LocalDateTimeField(WrappedField):
 
     @property
     def has_other_fold(self) -> bool:
-        """Whether the select was changed, which changes the value even if the text is the same."""
+        """Whether the select was changed, which changes the value even if the time is the same."""
         return bool(self.fold) and self.fold != self.shown_fold
 
     @property

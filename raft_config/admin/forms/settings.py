@@ -79,7 +79,7 @@ class SettingsForm(WhenForm):
         }
 
     def overtaken(self, names: Iterable[str]) -> list[str]:
-        """Those of the names that somebody has changed since the page was shown."""
+        """The names that somebody has changed since the page was shown."""
         present = self.present()
         return [name for name in names if present[name].index != self.seen[name].index]
 

@@ -73,7 +73,7 @@ class WrappedField(forms.Field):
 class JSONTextField(WrappedField):
     """A list of strings or of numbers has one item on each line; other JSON is indented.
 
-    The initial value is the text itself, so that a submitted text is shown again as it was typed.
+    The initial value is the raw string, so that submitted input is shown again as it was typed.
     """
 
     def __init__(self, inner: forms.Field, setting: Setting[Any]) -> None:

@@ -83,7 +83,7 @@ class SettingDetails:
 
     @cached_property
     def taken_back(self) -> Author | None:
-        """Who has lately taken a roll-out back, unless it was dismissed or changed since."""
+        """Who recently took a roll-out back, unless it was dismissed or changed since."""
         if self.last is None or time.time() - self.last.note.changed_at > TAKE_BACK_SECONDS:
             return None
         return self.author if is_take_back(self.last) and not self.is_dismissed else None

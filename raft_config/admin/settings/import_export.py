@@ -25,11 +25,11 @@ from ..plan_review import PlanReview
 from ..problems import PageProblem, not_stored
 
 MAX_BYTES: Final = 2_000_000
-"""The review page posts the file's text again, and Django limits a form to 2.5 MB by default."""
+"""The review page posts the file's content again, and Django limits a form to 2.5 MB by default."""
 
 
 class ImportForm(forms.Form):
-    """Asks for the file; the review then carries its text."""
+    """Asks for the file; the review then carries its content."""
 
     file = forms.FileField(
         label=gettext_lazy("File"),

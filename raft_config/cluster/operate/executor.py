@@ -17,7 +17,7 @@ from ...node.etcd.status import OWN_TOOLS
 from ...node.node import Node
 from ...node.raft import require_raft
 from ..report.observation import combine
-from ..report.survey import ask, ask_others, ping
+from ..report.survey import ping, query_facts, query_others
 from .join import add_learner
 from .leadership import transfer_to
 from .plans import NODE_OPERATIONS, Operation, OperationPlan, QuorumView, make_plan, transfer_target
@@ -69,7 +69,7 @@ def note_event(node: Node, operation: Operation, text: str) -> None:
 def view_of(node: Node) -> QuorumView:
     """Query every member: the leader alone would still count one that died a moment ago."""
     observed = combine(
-        node, ask_others(node), trial=node.config.may_have_peers, with_rollouts=False
+        node, query_others(node), trial=node.config.may_have_peers, with_rollouts=False
     )
     sound = [facts for facts in observed.survivors if not facts.is_rolled_back]
     return QuorumView(
@@ -93,7 +93,7 @@ def _problem_at(node: Node, operation: Operation) -> str:
         text = _("This node does not answer there. %(error)s")
         return text % {"error": localized_message(failure)}
     try:
-        found = ask(node, operation.node_id, operation.address)
+        found = query_facts(node, operation.node_id, operation.address)
     except PeerError as error:
         text = _("Node %(node)s was not found there. %(error)s")
         return text % {"node": operation.node_id, "error": localized_message(error)}
@@ -112,7 +112,7 @@ def _carry_out(node: Node, operation: Operation) -> int:
     match operation.name:
         case "add":
             # With its incarnation, so that no other database can take its place.
-            incarnation = ask(node, node_id, operation.address).incarnation
+            incarnation = query_facts(node, node_id, operation.address).incarnation
             newcomer = AddLearner(node_id, operation.address, incarnation, operation.promote)
             return add_learner(require_raft(node), newcomer).index
         case "promote":

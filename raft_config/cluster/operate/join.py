@@ -30,7 +30,7 @@ from ...storage.rebuild import begin_as_newcomer
 from ...transport.calls import Position, read_reply
 from ..report.facts import Facts
 from ..report.finding_types import as_sentence
-from ..report.survey import PeerAnswer, ask, ask_others
+from ..report.survey import PeerAnswer, query_facts, query_others
 
 logger = logging.getLogger("raft_config")
 
@@ -91,7 +91,7 @@ class Joining:
         if node.monotonic() >= self._retry_at:
             self._retry_at = node.monotonic() + RETRY_SECONDS
             if state.is_alone and new_peers(node.config, state.configuration):
-                founded, unknown = self._ask_peers()
+                founded, unknown = self._query_peers()
                 if founded:
                     self._join_one_of(founded, unknown, state)
             self._announce_url()
@@ -107,7 +107,7 @@ class Joining:
         config, generation = self._node.config, state.configuration.generation
         urls = [config.join]
         if not config.join:
-            founded, unknown = self._ask_peers()
+            founded, unknown = self._query_peers()
             urls = [url for url, peer in founded.items() if peer.generation == generation]
             if founded and not urls and (not unknown or not generation):
                 self._choose_again(founded, unknown, state)
@@ -132,7 +132,7 @@ class Joining:
     def _member_at(self, url: str, generation: str) -> str:
         """The id of the node there. JOIN may be out of date after `raft_recover --join`."""
         member_id = self._node.transport.identify(url)
-        if generation and ask(self._node, member_id, url).generation != generation:
+        if generation and query_facts(self._node, member_id, url).generation != generation:
             raise MembershipError(
                 noop(
                     "Node %(node)s is not in the cluster that this node is waiting for. Correct "
@@ -157,12 +157,12 @@ class Joining:
         )
         self._log_once(logging.WARNING, f"Node {state.node_id} cannot join {why}")
 
-    def _ask_peers(self) -> tuple[Founded, Unknown]:
+    def _query_peers(self) -> tuple[Founded, Unknown]:
         """Query the nodes in PEERS. A node that is in neither result has answered, and is empty."""
         config, asked_at = self._node.config, self._node.monotonic()
         founded: Founded = {}
         unknown: Unknown = {}
-        for node_id, answer in ask_others(self._node, config.peers).items():
+        for node_id, answer in query_others(self._node, config.peers).items():
             if answer.facts is None:
                 unknown[node_id] = answer
             elif answer.facts.has_cluster:
@@ -199,7 +199,7 @@ class Joining:
             # PEERS was changed before the first start.
             begin_as_newcomer(node.config.database, first, unused=state)
             return False
-        founded, unknown = self._ask_peers()
+        founded, unknown = self._query_peers()
         generation = state.configuration.generation
         if own := {url: peer for url, peer in founded.items() if peer.generation == generation}:
             # A peer is in this node's own cluster. Its leader will send the log, unless this node
@@ -269,7 +269,7 @@ class Joining:
             elif state.leader_id:
                 leader = state.leader_id, node.address_of(state.leader_id)
                 # The same request would add a node again that was removed while it was down.
-                if node.node_id in ask(node, *leader).members:
+                if node.node_id in query_facts(node, *leader).members:
                     ask_to_be_added(node, *leader)
         except RaftConfigError as error:
             text = f"The cluster has not accepted the new URL of node {node.node_id}, {url}"
@@ -342,7 +342,7 @@ def add_joining_node(
     if member is not None and member.address == address:
         return None
     if member is not None:
-        ask(node, node_id, address)  # raises unless that very node answers there
+        query_facts(node, node_id, address)  # raises unless that very node answers there
         seconds = node.config.write_timeout_seconds
         return node.change_members(ChangeAddress(node_id, address), timeout_seconds=seconds)
     try:

@@ -23,7 +23,9 @@ MIN_ATTEMPT_SECONDS = 0.5
 
 def plan(operation: Operation, *, timeout_seconds: float | None = None) -> OperationPlan:
     """What the operation would do. Raises UnavailableError, NotLeaderError, PeerError."""
-    return _ask(operation, only_plan=True, force=False, timeout_seconds=timeout_seconds)
+    return _send_with_retries(
+        operation, only_plan=True, force=False, timeout_seconds=timeout_seconds
+    )
 
 
 def perform(
@@ -33,14 +35,16 @@ def perform(
 
     Raises MembershipError (refused, nothing was done), InvalidCommandError, and as `plan`.
     """
-    found = _ask(operation, only_plan=False, force=force, timeout_seconds=timeout_seconds)
+    found = _send_with_retries(
+        operation, only_plan=False, force=force, timeout_seconds=timeout_seconds
+    )
     if found.index and operation.node_id != get_node().node_id:
         # The caller will query this node next.
         get_node().wait_until_applied(found.index, MIN_ATTEMPT_SECONDS)
     return found
 
 
-def _ask(
+def _send_with_retries(
     operation: Operation, *, only_plan: bool, force: bool, timeout_seconds: float | None
 ) -> OperationPlan:
     check(operation)

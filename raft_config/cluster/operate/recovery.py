@@ -45,7 +45,7 @@ from ...storage.rebuild import (
     ignore_progress,
 )
 from ..report.facts import Facts, survivors
-from ..report.survey import ask, ask_all
+from ..report.survey import query_all, query_facts
 from .backup import Backup
 from .engine_migration import without_seal
 from .join import ask_to_be_added, forget_all, require_same_id
@@ -138,7 +138,7 @@ def plan_recovery(node: Node) -> Recovery:
     """Which members are left, and whether this is the node to continue with."""
     _refuse_with_etcd(node)
     configuration = node.state.configuration
-    answers = ask_all(node)
+    answers = query_all(node)
     left = survivors(configuration, [answer.facts for answer in answers.values() if answer.facts])
     found = {facts.node_id: facts for facts in left}
     if node.node_id not in found:
@@ -293,7 +293,7 @@ def plan_joining(node: Node, url: str) -> Facts:
         raise MembershipError(
             noop("Set RAFT_CONFIG['URL'] to the URL at which the members reach this node.")
         )
-    found = ask(node, node.transport.identify(url), url)
+    found = query_facts(node, node.transport.identify(url), url)
     if found.is_newcomer:
         raise MembershipError(
             noop("Node %(node)s at %(url)s is not a member of a cluster itself."),
@@ -330,8 +330,8 @@ def join_again(node: Node, url: str) -> int:
     """
     state = node.state
     found = plan_joining(node, url)
-    # The driver may be joining at the same time, and members accept only the database that asked
-    # first. So a node that was waiting already keeps its own.
+    # The driver may be joining at the same time, and members accept only the database whose request
+    # came first. So a node that was waiting already keeps its own.
     waits_for = None if state.configuration.members else state.configuration.generation
     if waits_for not in ("", found.generation):
         is_new = not state.last_log_index and forget_all(node, found.generation, unused=state)

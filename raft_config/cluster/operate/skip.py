@@ -20,7 +20,7 @@ from ...storage.machines.commands import shortened
 from ...writing.command_builder import note_of
 from ...writing.delivery import submit
 from ..report.facts import Facts
-from ..report.survey import ask_all
+from ..report.survey import query_all
 
 
 def plan_skip(node: Node, index: int) -> SkipCommand:
@@ -54,7 +54,7 @@ def _require_all_stopped(node: Node, index: int) -> None:
             name for name in announced if not announced[name].is_halted and name != node.node_id
         ]
     else:
-        others = [answer.facts for answer in ask_all(node).values() if answer.facts]
+        others = [answer.facts for answer in query_all(node).values() if answer.facts]
         further = [facts.node_id for facts in others if facts.last_applied >= index]
     if further:
         raise InvalidCommandError(

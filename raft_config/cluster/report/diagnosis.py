@@ -400,7 +400,7 @@ def _no_answer(observed: Observation, node_id: str, url: str, answer: PeerAnswer
 
 
 def _condition(observed: Observation, facts: Facts, probes: Probes) -> Iterator[Finding]:
-    """What a node says is wrong with itself."""
+    """The problems that a node reports about itself."""
     is_self = facts.node_id == observed.own.node_id
     subject, node_id = observed.subject_of(facts.node_id), facts.node_id
     if facts.write_fault and not is_self:  # the summary is about this node's

@@ -36,7 +36,7 @@ from .finding_types import Finding, Level, as_sentence
 from .notify_check import check_notifications
 from .observation import Observation, combine
 from .overview import may_be_a_copy
-from .survey import ask, ask_all, ask_others, members_and_peers, ping
+from .survey import members_and_peers, ping, query_all, query_facts, query_others
 
 STUCK_SECONDS = 3.0
 CERTIFICATE_WARNING_SECONDS = 14 * 24 * 3600
@@ -57,7 +57,7 @@ def _examine(node: Node) -> list[Finding]:
     with suppress(*CANNOT_TAKE_PART):  # the findings say so
         node.lead_if_alone()
     node.wake_and_wait()
-    observed = combine(node, ask_others(node, members_and_peers(node)))
+    observed = combine(node, query_others(node, members_and_peers(node)))
     if observed.own.is_rolled_back:
         return diagnose(observed)
     found = [*diagnose(observed, _probe(node, observed)), *_check_project(node), *_check_values()]
@@ -123,7 +123,7 @@ def _probe(node: Node, observed: Observation) -> Probes:
     configuration = node.state.configuration
     queue = None if node.state.is_only_voter else inspect_queue(node.config.queue)
     if isinstance(node, EtcdNode):  # nobody calls a node that follows etcd
-        return Probes(queue=queue, join=None if configuration.members else _ask_etcd(node))
+        return Probes(queue=queue, join=None if configuration.members else _query_etcd(node))
     addresses = {  # read here, because a thread of the pool would leave its connection open
         member.node_id: node.address_of(member.node_id)
         for member in observed.others
@@ -137,7 +137,7 @@ def _probe(node: Node, observed: Observation) -> Probes:
         own_url=ping(node, node.config.node_id, node.config.url) if node.config.url else None,
         is_own_url_known=True,
         reverse_probes=reverse_probes,
-        join=_ask_member_to_join(node) if not configuration.members else None,
+        join=_query_join_target(node) if not configuration.members else None,
         stuck=_stuck_members(node, observed),
     )
 
@@ -154,7 +154,7 @@ def _stuck_members(node: Node, observed: Observation) -> tuple[str, ...]:
     deadline = time.monotonic() + STUCK_SECONDS
     while behind and time.monotonic() < deadline:
         time.sleep(STUCK_SECONDS / 10)
-        again = [answer.facts for answer in ask_all(node).values() if answer.facts]
+        again = [answer.facts for answer in query_all(node).values() if answer.facts]
         behind &= {(facts.node_id, facts.last_log_index) for facts in again}
     return tuple(node_id for node_id, _index in behind)
 
@@ -168,10 +168,10 @@ def _reverse_probe(node: Node, peer: str, address: str) -> ReverseProbe:
     return ReverseProbe(found.address, found.problem)
 
 
-def _ask_member_to_join(node: Node) -> Facts | RaftConfigError | None:
+def _query_join_target(node: Node) -> Facts | RaftConfigError | None:
     url = node.config.join
     if not url:
-        answers = ask_others(node, node.config.peers)
+        answers = query_others(node, node.config.peers)
         members = [
             answer.facts for answer in answers.values() if answer.facts and answer.facts.members
         ]
@@ -182,12 +182,12 @@ def _ask_member_to_join(node: Node) -> Facts | RaftConfigError | None:
         )
         return next((facts for facts in members if facts.generation == generation), refusal)
     try:
-        return ask(node, node.transport.identify(url), url)
+        return query_facts(node, node.transport.identify(url), url)
     except RaftConfigError as problem:
         return problem
 
 
-def _ask_etcd(node: EtcdNode) -> RaftConfigError | None:
+def _query_etcd(node: EtcdNode) -> RaftConfigError | None:
     try:
         node.last_index()
     except RaftConfigError as problem:

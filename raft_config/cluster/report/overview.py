@@ -80,7 +80,7 @@ def read(*, trial: bool = True) -> ClusterOverview:
     require_readable(node.config.database)
     if not node.config.has_peers and node.config.engine != ETCD:
         summary = node.summary()
-        if summary.state.is_alone and summary.state.is_leader:  # there is nobody to ask
+        if summary.state.is_alone and summary.state.is_leader:  # there is no peer to query
             observed = combine(node, {}, trial=trial, summary=summary)
             return overview_of(observed, *check_notifications(node))
     with suppress(*CANNOT_TAKE_PART):  # the findings say so
@@ -93,8 +93,8 @@ def read(*, trial: bool = True) -> ClusterOverview:
 def may_be_a_copy(node: Node, *, trial: bool = True) -> bool:
     """Whether the database may be a copy: the members are then not its peers."""
     # Finding out writes, and would wait for a database that is locked.
-    may_ask = trial and node.storage.write_fault() is None
-    return node.copies.standing(may_ask=may_ask) is not Standing.ORIGINAL
+    may_query = trial and node.storage.write_fault() is None
+    return node.copies.standing(may_query=may_query) is not Standing.ORIGINAL
 
 
 def overview_of(observed: Observation, *more: Finding) -> ClusterOverview:

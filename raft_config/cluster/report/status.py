@@ -145,7 +145,7 @@ def from_summary(node: Node, summary: NodeSummary) -> ClusterStatus:
         disagreement=differing if differing in state.configuration.by_id else "",
         next_change_in_seconds=None if next_change_at is None else next_change_at - now,
         contact_at=contact_of(state, now) or summary.lost_contact_at,
-        standing=node.copies.standing(state, may_ask=False).value,
+        standing=node.copies.standing(state, may_query=False).value,
         is_sealed=summary.is_sealed,
     )
 

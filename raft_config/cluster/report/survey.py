@@ -55,7 +55,7 @@ class PeerAnswer:
         return localized_message(self.error) if self.error else ""
 
 
-def ask(node: Node, node_id: str, address: str) -> Facts:
+def query_facts(node: Node, node_id: str, address: str) -> Facts:
     """The facts of one node. Raises the errors of `Transport.call`."""
     found = node.describe_member(node_id, address, node.config.rpc_timeout_seconds)
     return read_reply(Facts, node_id, found)
@@ -70,7 +70,7 @@ def ping(node: Node, node_id: str, url: str) -> RaftConfigError | None:
     return None
 
 
-def _ask_timed(node: Node, node_id: str, address: str, seconds: float) -> PeerAnswer:
+def _query_timed(node: Node, node_id: str, address: str, seconds: float) -> PeerAnswer:
     sent_at = time.time()
     found = node.describe_member(node_id, address, seconds)
     half = (time.time() - sent_at) / 2
@@ -90,7 +90,7 @@ def begin_survey(
     pool = ThreadPoolExecutor(len(peers), "raft-survey")
     try:
         return {
-            node_id: pool.submit(_ask_timed, node, node_id, address, seconds)
+            node_id: pool.submit(_query_timed, node, node_id, address, seconds)
             for node_id, address in peers.items()
         }
     finally:
@@ -114,7 +114,7 @@ def collect(
     return answers
 
 
-def ask_others(node: Node, urls: Mapping[str, str] | None = None) -> dict[str, PeerAnswer]:
+def query_others(node: Node, urls: Mapping[str, str] | None = None) -> dict[str, PeerAnswer]:
     """Query every other member, or the nodes at `urls`; wait for each answer or failure."""
     return collect(begin_survey(node, node.config.rpc_timeout_seconds, urls))
 
@@ -129,9 +129,9 @@ def members_and_peers(node: Node) -> dict[str, str]:
     return {**config.peers, **members} if state.last_log_index else {**members, **config.peers}
 
 
-def ask_all(node: Node) -> dict[str, PeerAnswer]:
+def query_all(node: Node) -> dict[str, PeerAnswer]:
     """The answers of all members, this node included."""
-    answers = ask_others(node)
+    answers = query_others(node)
     members = node.state.configuration.by_id
     if node.node_id in members:
         answers[node.node_id] = PeerAnswer(describe(node), offset_seconds=0.0)

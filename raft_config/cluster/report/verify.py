@@ -35,7 +35,7 @@ from ...transport.calls import Digest, read_reply
 from .facts import describe
 from .finding_types import Finding, Level
 from .machine_comparison import compare_machines
-from .survey import ask_all
+from .survey import query_all
 
 REJOIN = noop(
     "Keep a copy of this database for a bug report. Then, on another node, run `raft_members "
@@ -61,7 +61,7 @@ def unknown(subject: str, text: str, remedy: str = "") -> Finding:
 
 
 def verify(
-    node: Node, *, ask_peers: bool = True, on_progress: ProgressListener = ignore_progress
+    node: Node, *, query_peers: bool = True, on_progress: ProgressListener = ignore_progress
 ) -> list[Finding]:
     """Every finding, good ones included."""
     found = examine(node.config.database)
@@ -69,7 +69,7 @@ def verify(
         remedy = _("Start its driver: `raft_node` or `raft_tick`.")
         return [unknown("node", _("this node has stored nothing yet"), remedy)]
     findings = check(found, on_progress)
-    if ask_peers:
+    if query_peers:
         findings += check_peers(node, found)
         findings += check_machines(node)
     return findings
@@ -264,7 +264,7 @@ def check_machines(node: Node) -> Iterator[Finding]:
     if not names or node.state.is_alone:
         return
     take_digests(node.config.database)
-    others = (answer.facts for answer in ask_all(node).values())
+    others = (answer.facts for answer in query_all(node).values())
     own = describe(node)
     comparisons = compare_machines(own.generation, own.machine_digests, others)
     compared = {comparison.machine: comparison for comparison in comparisons}

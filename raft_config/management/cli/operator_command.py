@@ -61,7 +61,7 @@ def confirm(text: str, *, yes: bool) -> None:
     if yes:
         return
     # The letters are the same in every language, because people type them without reading.
-    if _ask(text, _("Do it? [y/N]")).lower() not in ("y", "yes"):
+    if _prompt(text, _("Do it? [y/N]")).lower() not in ("y", "yes"):
         raise CommandError(_("Nothing was done."), returncode=Exit.USAGE)
 
 
@@ -69,13 +69,13 @@ def confirm_by_typing(text: str, words: str, given: str | None) -> None:
     """Ask a person to type the words; a script gives them with --confirm."""
     if given is None:
         question = _('Type "%s" to do it:') % words
-        given = _ask(text, question, option=f'--confirm "{words}"')
+        given = _prompt(text, question, option=f'--confirm "{words}"')
     if given != words:
         problem = _('Nothing was done: "%s" was not typed.') % words
         raise CommandError(problem, returncode=Exit.USAGE)
 
 
-def _ask(plan: str, question: str, option: str = "--yes") -> str:
+def _prompt(plan: str, question: str, option: str = "--yes") -> str:
     """What a person at the terminal types. Raises CommandError where there is none."""
     if not sys.stdin.isatty():
         # That nothing happened comes first, because the plan reads like a report.

@@ -35,7 +35,7 @@ class Exit(enum.IntEnum):
 
 
 class Terminal:
-    """Where an action writes its answer, as text or as JSON."""
+    """The output of a subcommand, as text or as JSON."""
 
     def __init__(self, out: OutputWrapper, err: OutputWrapper, *, as_json: bool) -> None:
         self.out = out
@@ -64,7 +64,7 @@ class Terminal:
         return code
 
     def notify(self, text: str) -> None:
-        """Say what is happening, beside the answer: a script does not read it."""
+        """Report progress separately from the answer, so that a script does not read it."""
         self.err.write(text, style_func=str)
 
     @property

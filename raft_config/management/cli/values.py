@@ -251,7 +251,7 @@ def _assignments(words: Sequence[str]) -> dict[str, str | None]:
 
 
 def given_text(setting: Setting, name: str, text: str | None) -> str:
-    """The value as text: from the command line, from standard input, or typed at a prompt."""
+    """The value as a string: from the command line, from standard input, or typed at a prompt."""
     if text is None:
         return _with_file_content(setting, _typed_text(setting, name))
     if setting.kind.stored == "file" and not text.startswith("data:"):

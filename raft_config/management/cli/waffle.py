@@ -158,7 +158,7 @@ def _one_of(attribute: str, operands: list[str]) -> Clause:
 
 
 def _notes(name: str, stored: Any) -> Iterator[str]:
-    """Where somebody may get another answer than from waffle."""
+    """Notes on the cases in which a visitor may get a different answer than from waffle."""
     if name not in {stored.name, stored.name.upper().replace("-", "_")}:
         yield _("in waffle its name is %s") % stored.name
     if hasattr(stored, "everyone") and stored.everyone is None:

@@ -7,7 +7,7 @@ from typing import Any
 
 from django.utils.translation import gettext as _
 
-from ...cluster import Operation, ask_all
+from ...cluster import Operation, query_all
 from ...cluster.report.survey import PeerAnswer
 from ...core.configuration import Member
 from ...exceptions import noop
@@ -66,7 +66,7 @@ class Command(TerminalCommand):
 def show(terminal: Terminal) -> Exit:
     """List the members that this node knows, with the state that each one reports."""
     node = get_node()
-    answers = ask_all(node)
+    answers = query_all(node)
     members = [
         _member(member, answers[member.node_id]) for member in node.state.configuration.members
     ]

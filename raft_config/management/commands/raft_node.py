@@ -23,7 +23,7 @@ BROKER = "memory://localhost"
 """The host has no meaning, but kombu warns if there is none."""
 
 POLLING_SECONDS = 0.05
-"""How often the memory broker looks for messages. Its default of 1 s would delay ticks."""
+"""How often the memory broker polls for messages. Its default of 1 s would delay ticks."""
 
 INTERVALS = 10
 """How many tick intervals one task drives. This worker has no other tasks that would wait for it,

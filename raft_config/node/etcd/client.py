@@ -106,7 +106,7 @@ class EtcdClient:
             self._preferred = self._first_to_answer()
         for place in range(self._preferred, self._preferred + len(endpoints)):
             try:
-                answer = self._ask(endpoints[place % len(endpoints)], path, content)
+                answer = self._call(endpoints[place % len(endpoints)], path, content)
             except PeerUnavailableError as error:  # noqa: PERF203 - try the next one
                 problems.append(error)
             except RaftConfigError as error:
@@ -132,7 +132,7 @@ class EtcdClient:
             outcome: int | PeerUnavailableError = place
             try:
                 read = {"key": encoded(f"{self.options.prefix}/tail".encode())}
-                self._ask(endpoints[place], "kv/range", read)
+                self._call(endpoints[place], "kv/range", read)
             except PeerUnavailableError as error:
                 outcome = error
             except RaftConfigError:
@@ -163,7 +163,7 @@ class EtcdClient:
         Empty if only root may query it, as in etcd 3.5.28 and 3.6.0, and some releases after them.
         """
         try:
-            return self._ask(endpoint, "maintenance/status", {})
+            return self._call(endpoint, "maintenance/status", {})
         except _PermissionDeniedError:
             return {}
 
@@ -188,13 +188,13 @@ class EtcdClient:
     def close(self) -> None:
         self._session.close()
 
-    def _ask(self, endpoint: str, path: str, content: Mapping[str, Any]) -> Answer:
+    def _call(self, endpoint: str, path: str, content: Mapping[str, Any]) -> Answer:
         try:
-            return self._ask_once(endpoint, path, content)
+            return self._call_once(endpoint, path, content)
         except _TokenExpiredError:
             self._token = ""
         try:
-            return self._ask_once(endpoint, path, content)
+            return self._call_once(endpoint, path, content)
         except _TokenExpiredError as error:
             raise PeerRejectedError(
                 noop("etcd at %(endpoint)s refuses the login: %(error)s"),
@@ -202,7 +202,7 @@ class EtcdClient:
                 error=error,
             ) from error
 
-    def _ask_once(self, endpoint: str, path: str, content: Mapping[str, Any]) -> Answer:
+    def _call_once(self, endpoint: str, path: str, content: Mapping[str, Any]) -> Answer:
         response = self._post(endpoint, path, content, self.timeout_seconds)
         try:
             body = response.content
@@ -233,7 +233,7 @@ class EtcdClient:
 
     def _log_in(self, endpoint: str) -> str:
         login = {"name": self.options.user, "password": self.options.password}
-        self._token = str(self._ask_once(endpoint, "auth/authenticate", login)["token"])
+        self._token = str(self._call_once(endpoint, "auth/authenticate", login)["token"])
         return self._token
 
 

@@ -15,7 +15,7 @@ from ...exceptions import RaftConfigError
 from ...process.connections import own_connections
 from ...process.threads import run_in_thread
 
-ASK_SECONDS: Final = 1.0
+POLL_SECONDS: Final = 1.0
 """The least time between two questions to etcd."""
 
 WAIT_SECONDS: Final = 0.5
@@ -34,9 +34,9 @@ class Following:
         self._lock = threading.Lock()
         self._answered = threading.Event()
         self._answered.set()
-        self._asked_at = -math.inf
+        self._polled_at = -math.inf
         self._tail: int | None = 0
-        """What etcd said last."""
+        """etcd's latest answer."""
         self._wanted: tuple[int, float] | None = None
         """An index that etcd has and this node lacks, and since when that is known."""
         self._has_caught_up = False
@@ -64,18 +64,18 @@ class Following:
                 return "catching up"
             return "not following" if time.monotonic() > self._wanted[1] + LATE_SECONDS else ""
 
-    def ask_if_due(self) -> None:
+    def poll_if_due(self) -> None:
         """Call it before `problem`. It waits half a second at most."""
         with self._lock:
-            is_due = self._answered.is_set() and time.monotonic() > self._asked_at + ASK_SECONDS
+            is_due = self._answered.is_set() and time.monotonic() > self._polled_at + POLL_SECONDS
             if is_due:
-                self._asked_at = time.monotonic()
+                self._polled_at = time.monotonic()
                 self._answered.clear()
         if is_due:
-            run_in_thread(self._ask)
-        self._answered.wait(max(0.0, self._asked_at + WAIT_SECONDS - time.monotonic()))
+            run_in_thread(self._poll)
+        self._answered.wait(max(0.0, self._polled_at + WAIT_SECONDS - time.monotonic()))
 
-    def _ask(self) -> None:
+    def _poll(self) -> None:
         try:
             with suppress(RaftConfigError, DatabaseFailure), own_connections(self._alias):
                 self._tail = self._read_tail()

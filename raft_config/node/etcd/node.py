@@ -175,7 +175,7 @@ class EtcdNode(Node):
         if self._has_heard_within(state, silent_seconds):  # it rests only when it has everything
             self._following_check.note_caught_up()
             return ""
-        self._following_check.ask_if_due()
+        self._following_check.poll_if_due()
         applied = max(state.last_applied, (self.latest.seen or state).last_applied)
         return self._following_check.problem(applied)
 
@@ -267,7 +267,7 @@ class EtcdNode(Node):
     def _pull_some(self) -> bool:
         """Pull one page of the log; return whether it was the last."""
         state = self.state
-        page = self._look(state)
+        page = self._read_new_entries(state)
         require_same(state, self.storage.log, page, self.etcd)
         start = state.last_log_index + 1
         entries = tuple(
@@ -297,7 +297,7 @@ class EtcdNode(Node):
     def _send(self, envelope: Envelope, state: NodeState, *, may_wait: bool = False) -> None:
         """Drop a learner's requests to its leader: the driver polls etcd anyway."""
 
-    def _look(self, state: NodeState) -> LogPage:
+    def _read_new_entries(self, state: NodeState) -> LogPage:
         if state.last_log_index and ETCD not in state.configuration.by_id:
             raise PeerRejectedError(
                 noop(
@@ -314,7 +314,7 @@ class EtcdNode(Node):
             if state.configuration.by_id:
                 raise self.etcd.missing_log_error()
             self.etcd.create(LogIdentity(uuid.uuid4().hex, FIRST_TERM), EMPTY_SNAPSHOT)
-            return self._look(state)
+            return self._read_new_entries(state)
         return page
 
     def _install(self, page: LogPage) -> None:
@@ -369,7 +369,7 @@ class EtcdNode(Node):
             self._next_pull_at = self.monotonic() + self.config.timing.election_timeout_seconds / 2
             self._try(self._drive)
         next_pull_at = self.clock() + self._next_pull_at - self.monotonic()
-        state = self.latest.look_up(lambda: self.state)
+        state = self.latest.reload(lambda: self.state)
         if state.configuration.voters - {ETCD}:
             return next_pull_at  # moved to Raft: it continues when it is started with that engine
         if self.due_in(state) <= 0:  # etcd has been silent, and no longer counts as the leader

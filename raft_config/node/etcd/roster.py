@@ -122,7 +122,7 @@ class Roster:
         )
 
     def read(self) -> Attendance:
-        """Who is there now. Linearizable; raises as `EtcdClient.request`."""
+        """The nodes that are registered now. Linearizable; raises as `EtcdClient.request`."""
         now = time.monotonic()
         ranges = [
             {"key": self._key("nodes/"), "range_end": self._key("nodes0")},

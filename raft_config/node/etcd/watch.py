@@ -42,7 +42,7 @@ class Watch:
         return has_changed
 
     def close(self) -> None:
-        """Let the thread end with its next message; the process does not wait for it."""
+        """Make the thread end at its next message; the process does not wait for it."""
         self._closed.set()
 
     def _run(self) -> None:

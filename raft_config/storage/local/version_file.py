@@ -83,7 +83,7 @@ class VersionFile:
         return self.words[VERSION]
 
     def publish(self, version: int) -> tuple[int, int]:
-        """Let every process on this machine know that the values are now those of `version`.
+        """Announce to every process on this machine that the values are now those of `version`.
 
         Returns the token that was replaced, and the new one.
         """
@@ -112,10 +112,10 @@ class VersionFile:
         seconds = (time.monotonic_ns() - self.words[DRIVEN]) / 1e9
         return seconds if self.words[DRIVEN] and seconds >= 0 else None
 
-    def plan(self, look_at: float) -> float:
+    def plan(self, tick_at: float) -> float:
         """Note when the driver will tick next; return what the last driver process had noted."""
         planned = self.planned()
-        self.words[PLANNED] = int(look_at * 1e9)
+        self.words[PLANNED] = int(tick_at * 1e9)
         return planned
 
     def planned(self) -> float:
@@ -133,7 +133,7 @@ class VersionFile:
                 self._map_if_replaced(version_path(self._config, self._incarnation))
 
     def check_again(self) -> None:
-        """Let the next use find out whether the file was replaced, or left by another node."""
+        """Make the next use check whether the file was replaced, or left by another node."""
         self._check_at = 0.0
 
     def _map_if_replaced(self, path: str) -> None:

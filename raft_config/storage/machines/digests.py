@@ -58,7 +58,7 @@ def note_applied(alias: str, index: int) -> None:
 def take_digests(alias: str) -> None:
     """Take the digests now, without the node's lock; none if entries are applied meanwhile."""
     row = NodeRow(alias)
-    before = row.look(("incarnation", "last_applied")) if names_of_machines() else None
+    before = row.read_committed(("incarnation", "last_applied")) if names_of_machines() else None
     if before is None or not before["last_applied"]:
         return
     index, found = before["last_applied"], _digests()
