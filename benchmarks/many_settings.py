@@ -54,7 +54,7 @@ def measure(
         def show(url: str) -> Callable[[], object]:
             return lambda: client.get(url)  # type: ignore[attr-defined]
 
-        doors: dict[str, Callable[[], object]] = {
+        interfaces: dict[str, Callable[[], object]] = {
             "list of settings": show(LIST),
             "search": show(f"{LIST}?q=changed"),
             "edit one": show(f"{LIST}edit/?name=NAME_00007"),
@@ -67,7 +67,7 @@ def measure(
             "raft_config export": lambda: command("export"),
             "raft_status": lambda: call_command("raft_status", stdout=io.StringIO()),
         }
-        return {name: median_seconds(door, repeat) for name, door in doors.items()}
+        return {name: median_seconds(interface, repeat) for name, interface in interfaces.items()}
 
 
 def exported(name: str, conditions: int) -> dict[str, object]:
@@ -80,12 +80,12 @@ def command(*words: str) -> None:
     call_command("raft_config", *words, stdout=io.StringIO(), stderr=io.StringIO())
 
 
-def median_seconds(door: Callable[[], object], repeat: int) -> float:
-    door()
+def median_seconds(interface: Callable[[], object], repeat: int) -> float:
+    interface()
     found = []
     for _ in range(repeat):
         begun_at = time.process_time()
-        door()
+        interface()
         found.append(time.process_time() - begun_at)
     return statistics.median(found)
 

@@ -53,7 +53,7 @@ REPLY = messages.RequestVoteResponse(3, vote_granted=True)
 
 @dataclass
 class FakeNode:
-    """Remembers what came through its doors, and answers what the test says."""
+    """Remembers the calls that it gets, and answers what the test says."""
 
     node_id: str = "b"
     error: Exception | None = None

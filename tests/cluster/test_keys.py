@@ -1,4 +1,4 @@
-"""A wrong or missing encryption key is an error at every door, and does not spread."""
+"""A wrong or missing encryption key is an error in every interface, and does not spread."""
 
 from datetime import timedelta
 

@@ -1,4 +1,4 @@
-"""A database that cannot be written is reported by every door within seconds."""
+"""A database that cannot be written is reported by every interface within seconds."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ from ..storage.write_faults import FAULTS, execute, locked, read_only
 
 
 @pytest.mark.parametrize(("damaged", "fault"), FAULTS)
-def test_every_door_says_why_the_database_cannot_be_written(
+def test_every_interface_says_why_the_database_cannot_be_written(
     leader, peers, admin_client, damaged, fault
 ):
     peers.answers["probe"] = lambda **_: {"address": "http://a.test/raft", "problem": ""}
     wanted = DATABASE_FAULTS[fault]("node", node="a", problem="", migrate="manage.py migrate")
     url = reverse("admin:raft_config_node_changelist")
-    with damaged():  # a door that waited for a lock would outlast it, and find no fault
+    with damaged():  # an interface that waited for a lock would outlast it, and find no fault
         doctor, status = (run(command=name) for name in ("raft_doctor", "raft_status"))
         ready = Client().get("/raft/health/ready")
         page = admin_client.get(url)

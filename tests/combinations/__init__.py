@@ -5,10 +5,11 @@
     comparison     what must hold afterwards
     nodes          starts and stops the nodes
     site           one node: a Django project in a process of its own
-    doors          changes and reads through Python, the API, commands and the admin
+    interfaces     changes and reads through Python, the API, commands and the admin
     short_stories  no random steps, but each pair of states with each action; on a `local` node
-    consequences   what a door says of a change must come true
+    consequences   what an interface says of a change must come true
 
-A new feature adds its meaning to `model`, a step to `steps`, its way in to `doors`, and a state or
-an action to `short_stories`. A failure prints its steps: add those of a random one to `stories`.
+A new feature adds its meaning to `model`, a step to `steps`, its way in to `interfaces`, and a
+state or an action to `short_stories`. A failure prints its steps: add those of a random one to
+`stories`.
 """

@@ -1,4 +1,4 @@
-"""What must hold after each step: every node and every door agrees with the model."""
+"""What must hold after each step: every node and every interface agrees with the model."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ class Comparison:
             node.catch_up()
             self._check_python(node.read_in_python())
             self._check_history(node.read_history(), is_first=node is nodes[0])
-            self.check_other_doors(node)
+            self.check_other_interfaces(node)
         self.forget_signals(nodes)
 
     def check_restored(self, node):
@@ -60,7 +60,7 @@ class Comparison:
         self._check_history(node.read_history(), is_first=False)
         self.check_restored_plans(node)
 
-    def check_other_doors(self, node):
+    def check_other_interfaces(self, node):
         self._check_api(node.read_in_api())
         self._check_cli(node.read_in_cli())
         self._check_admin(node.read_in_admin())
@@ -220,7 +220,7 @@ class Comparison:
 
     # -- the future, and the past
 
-    def _check_schedules(self, door, found):
+    def _check_schedules(self, interface, found):
         """Left out: settings that are not declared, and values that they cannot have."""
         model = self.model
         settings = {declared.name: setting for setting, declared in model.declared.items()}
@@ -230,7 +230,7 @@ class Comparison:
             at = _minute(schedule["apply_at"])
             if known := {settings[name]: values[name] for name in values if name in settings}:
                 announced[at] = (_minute(schedule.get("expires_at")), known)
-        _same(f"the times in {door}", list(announced), list(plans))
+        _same(f"the times in {interface}", list(announced), list(plans))
         for at, plan in plans.items():
             until, values = announced[at]
             wanted = {
@@ -238,12 +238,12 @@ class Comparison:
                 for setting, value in model.still_wanted(plan).items()
                 if setting in model.declared
             }
-            _same(f"the end of minute {at} in {door}", until, plan.until)
-            _same(f"the settings of minute {at} in {door}", values.keys(), wanted.keys())
+            _same(f"the end of minute {at} in {interface}", until, plan.until)
+            _same(f"the settings of minute {at} in {interface}", values.keys(), wanted.keys())
             for setting, value in wanted.items():
                 if model.can_read(setting, value):
                     expected = value and self._shown(model.settings[setting], value)
-                    _same(f"minute {at} in {door}", _for_everybody(values[setting]), expected)
+                    _same(f"minute {at} in {interface}", _for_everybody(values[setting]), expected)
 
     def _check_history(self, found, *, is_first):
         """It only grows, and is the same everywhere. The model learns the number of a change."""
@@ -270,9 +270,9 @@ class Comparison:
 
 
 class ComparisonOfValues(Comparison):
-    """Looks past what a door merely shows wrongly, to find what is lost."""
+    """Looks past what an interface merely shows wrongly, to find what is lost."""
 
-    def check_other_doors(self, node):
+    def check_other_interfaces(self, node):
         pass
 
     def check_restored_plans(self, node):

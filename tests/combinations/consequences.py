@@ -1,4 +1,4 @@
-"""What a door has said of a change is what the model then does, and nothing is left out.
+"""What an interface has said of a change is what the model then does, and nothing is left out.
 
 The model's future is found by letting time pass in a copy. The story then shows that the node does
 the same. Steps of a roll-out are left out here, because their time is not known in advance.
@@ -127,16 +127,18 @@ def _lost_times(model, setting):
     }
 
 
-def check_promise(door, spans, now, got):
-    """Visitors get what `doors.read_timeline` has said of this time."""
+def check_promise(interface, spans, now, got):
+    """Visitors get what `interfaces.read_timeline` has said of this time."""
     *_earlier, span = (span for span in spans if span["start"] <= now)
     cases = {case["if"]: case["value"] for case in span.get("when", ())}
     promised = {span["value"], *cases.values(), span.get("rolls_out", span["value"])}
-    assert {*got["visitors"], got["everybody"]} <= promised, f"{door} said {span}; they get {got}"
+    assert {*got["visitors"], got["everybody"]} <= promised, (
+        f"{interface} said {span}; they get {got}"
+    )
     if "rolls_out" not in span:
-        assert got["everybody"] == span["value"], f"{door} said {span}; they get {got}"
+        assert got["everybody"] == span["value"], f"{interface} said {span}; they get {got}"
         if [*cases][:1] == ["staff"]:
-            assert got["staff"] == cases["staff"], f"{door} said {span}; they get {got}"
+            assert got["staff"] == cases["staff"], f"{interface} said {span}; they get {got}"
 
 
 def _check_rollout(said, before, after, setting):

@@ -22,7 +22,7 @@ from raft_config.rollouts.changes import plan_action
 from raft_config.writing import plan, schedule_changes
 
 from ..support.rollouts import Supervisor
-from . import doors
+from . import interfaces
 from .comparison import ComparisonOfStates
 from .model import Model
 from .nodes import START, code_of_model
@@ -33,7 +33,7 @@ STOPS = ("pause", "take-back")
 
 
 class LocalNode:
-    """`node.NAME(...)` calls that function of `doors`, like a `Node`."""
+    """`node.NAME(...)` calls that function of `interfaces`, like a `Node`."""
 
     node_id = "a"
 
@@ -48,24 +48,24 @@ class LocalNode:
             )
         self._supervisor = Supervisor()
         self.said = None
-        """The consequences that a door has last asked for."""
-        doors.prepare()
+        """The consequences that an interface has last asked for."""
+        interfaces.prepare()
 
     def _note_effects(self, effects_of, *arguments, **options):
         effects = effects_of(*arguments, **options)
         self.said = effects.consequences
         return effects
 
-    def answer(self, door, number, action):
+    def answer(self, interface, number, action):
         self.review(number)
-        said, is_accepted = self.said, doors.answer(door, number, action)
+        said, is_accepted = self.said, interfaces.answer(interface, number, action)
         self.said = said
         return is_accepted
 
-    def move_rollout(self, door, name, action):
-        if door == "python" and action in STOPS:  # These hurry, and log nothing.
+    def move_rollout(self, interface, name, action):
+        if interface == "python" and action in STOPS:  # These hurry, and log nothing.
             plan_action(name, action).effects()
-        self.__getattr__("move_rollout")(door, name, action)
+        self.__getattr__("move_rollout")(interface, name, action)
 
     def review(self, number):
         plan_request(approvals.find_request(number)).effects()
@@ -113,15 +113,15 @@ class LocalNode:
         copy.backup(connection.connection)
 
     def __getattr__(self, name):
-        return getattr(doors, name)
+        return getattr(interfaces, name)
 
 
 class NodeWithApprover(LocalNode):
     """Its setting needs an approval. A second person approves each change at once."""
 
     def __getattr__(self, name):
-        call = getattr(doors, name)
-        if name not in doors.CHANGES:
+        call = getattr(interfaces, name)
+        if name not in interfaces.CHANGES:
             return call
 
         def request_and_approve(*arguments):

@@ -92,7 +92,7 @@ class Project:
 
 
 class Node:
-    """`node.NAME(...)` calls that function of `doors` in the node's process."""
+    """`node.NAME(...)` calls that function of `interfaces` in the node's process."""
 
     def __init__(self, project, node_id, **config):
         self.project, self.node_id = project, node_id

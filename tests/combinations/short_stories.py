@@ -18,12 +18,12 @@ from .local import LocalSteps
 from .model import Model
 from .stories import AT_ONCE
 
-DOOR, SETTING = "<door>", "<setting>"
+INTERFACE, SETTING = "<interface>", "<setting>"
 """Each story fills these in."""
 
 
 def _step(name, *arguments):
-    return (name, DOOR, 0, *arguments)
+    return (name, INTERFACE, 0, *arguments)
 
 
 def _set(period):
@@ -128,12 +128,12 @@ class Saved(NamedTuple):
 class ShortStories(LocalSteps):
     """About one setting, on a `LocalNode`."""
 
-    def __init__(self, node, setting, doors, *, needs_approval=False):
+    def __init__(self, node, setting, interfaces, *, needs_approval=False):
         model = Model()
         model.settings = {setting: replace(model.settings[setting], needs_approval=needs_approval)}
         super().__init__(node, model)
-        self.setting, self.doors, self.told = setting, cycle(doors), []
-        self.readers = sorted({*doors})
+        self.setting, self.interfaces, self.told = setting, cycle(interfaces), []
+        self.readers = sorted({*interfaces})
         self.count = 0
         """The stories in which the action was possible."""
         self.failures = []
@@ -177,8 +177,8 @@ class ShortStories(LocalSteps):
         for name, *arguments in steps:
             if not getattr(self, name).needs(self):
                 return False
-            door = next(self.doors)
-            given = {DOOR: door, SETTING: self.setting, str([SETTING]): [self.setting]}
+            interface = next(self.interfaces)
+            given = {INTERFACE: interface, SETTING: self.setting, str([SETTING]): [self.setting]}
             filled = [given.get(str(argument), argument) for argument in arguments]
             self.told.append((name, *filled))
             before, self.nodes[0].said = deepcopy(self.model), None
@@ -201,14 +201,16 @@ class ShortStories(LocalSteps):
             )
 
     def _let_time_pass(self):
-        """Visitors get what each door has said. In the end it is resumed, to see what it kept."""
+        """Visitors get what each interface said. Finally it is resumed, to see what it kept."""
         for _ in "12":
             node, name = self.nodes[0], self.model.settings[self.setting].name
-            promises = {door: node.read_timeline(door, name) for door in self.readers}
+            promises = {
+                interface: node.read_timeline(interface, name) for interface in self.readers
+            }
             while self._tell([("time_passes",)]):
                 got = node.read_setting(name)
-                for door, spans in promises.items():
-                    check_promise(door, spans, as_seconds(self.model.now), got)
+                for interface, spans in promises.items():
+                    check_promise(interface, spans, as_seconds(self.model.now), got)
             if self.setting in self.model.data.off:
                 self._tell([_step("switch", SETTING)])
 

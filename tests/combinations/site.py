@@ -1,7 +1,7 @@
 """A Django project, and the process from which each node is forked: that takes no time.
 
 A line of JSON on standard input starts a node; its pid is the answer. The node has a web server
-and a driver, and calls the functions of `doors` for the test.
+and a driver, and calls the functions of `interfaces` for the test.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ def prepare(template: str) -> None:
         # A restart sets the clock back, and the next look would wait for up to this long.
         sys.modules["raft_config.storage.tallies"].CURRENT_SECONDS = 2.0
     call_command("migrate", verbosity=0)
-    import_module(f"{__package__}.doors").prepare()
+    import_module(f"{__package__}.interfaces").prepare()
     connection.close()
 
 
@@ -72,28 +72,28 @@ def run_node(order: dict) -> None:
     connection.settings_dict["NAME"] = order["database"]
     declared = dict(declaration(*setting) for setting in order["settings"])
     override_settings(RAFT_CONFIG={**order["config"], "SETTINGS": declared}).enable()
-    doors = import_module(f"{__package__}.doors")
+    interfaces = import_module(f"{__package__}.interfaces")
     if order["config"]["NODE_ID"] == "spare":  # as staging has
         override_settings(SECRET_KEY="of another site").enable()
-        doors.log_in()
-    doors.set_clock(order["now"])
-    doors.listen()
+        interfaces.log_in()
+    interfaces.set_clock(order["now"])
+    interfaces.listen()
     server = ThreadedWSGIServer(("127.0.0.1", order["port"]), WSGIRequestHandler)
     server.set_app(WSGIHandler())
     threading.Thread(target=server.serve_forever, daemon=True).start()
     with Listener(order["socket"]) as listener:
         calls = listener.accept()
-    threading.Thread(target=answer, args=(doors, calls), daemon=True).start()
+    threading.Thread(target=answer, args=(interfaces, calls), daemon=True).start()
     call_command("raft_tick", stdout=sys.stderr, verbosity=0)
 
 
-def answer(doors: object, calls: Connection) -> None:
+def answer(interfaces: object, calls: Connection) -> None:
     """Call what the test asks for. The node ends when the test has gone."""
     with suppress(EOFError, OSError):
         while True:
             name, arguments = calls.recv()
             try:
-                calls.send((getattr(doors, name)(*arguments), ""))
+                calls.send((getattr(interfaces, name)(*arguments), ""))
             except Exception:  # noqa: BLE001 - the test fails with it
                 calls.send((None, traceback.format_exc()))
     os._exit(0)

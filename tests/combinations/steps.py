@@ -15,7 +15,7 @@ from .comparison import Comparison, seconds
 from .model import Model, Plan, Request, Rollout, without_rollout
 from .nodes import Node, eventually
 
-DOORS = st.sampled_from(["python", "api", "cli", "admin"])
+INTERFACES = st.sampled_from(["python", "api", "cli", "admin"])
 ALL = sorted(Model().settings)
 SETTINGS = st.just(ALL) | st.sets(st.sampled_from(ALL), min_size=1).map(sorted)
 NUMBERS = st.integers(0, 5)
@@ -95,14 +95,16 @@ class Steps:
 
     # -- changes
 
-    @step(DOORS, NUMBERS, SETTINGS, PERIODS, weight=4)
-    def set(self, door, node, settings, period):
+    @step(INTERFACES, NUMBERS, SETTINGS, PERIODS, weight=4)
+    def set(self, interface, node, settings, period):
         """Also uploads, and secrets."""
-        plain = {setting: self._new_value(setting, door) for setting in self._declared(settings)}
-        if door == "cli" and "note" in plain and self.model.settings["note"].is_secret:
+        plain = {
+            setting: self._new_value(setting, interface) for setting in self._declared(settings)
+        }
+        if interface == "cli" and "note" in plain and self.model.settings["note"].is_secret:
             plain.pop("token", None)  # standard input takes one secret
         at, until = self._period(*period)
-        given = door, self._by_name(plain), seconds(at), seconds(until)
+        given = interface, self._by_name(plain), seconds(at), seconds(until)
         if self._would_hide_an_end(plain, at, until):
             assert self._node(node).is_refused("set_values", *given)
         elif plain:
@@ -112,26 +114,33 @@ class Steps:
             }
             self.model.change(values, at, until)
 
-    @step(DOORS, NUMBERS, st.sampled_from(["flag", "limit", "note"]), CONDITIONS, PERIODS, weight=2)
-    def set_conditions(self, door, node, setting, conditions, period):
+    @step(
+        INTERFACES,
+        NUMBERS,
+        st.sampled_from(["flag", "limit", "note"]),
+        CONDITIONS,
+        PERIODS,
+        weight=2,
+    )
+    def set_conditions(self, interface, node, setting, conditions, period):
         declared = self.model.declared.get(setting)
         if declared is None or declared.is_secret:
             return
-        plain = self._new_value(setting, door)
+        plain = self._new_value(setting, interface)
         when = tuple(
-            (condition, not plain if setting == "flag" else self._new_value(setting, door))
+            (condition, not plain if setting == "flag" else self._new_value(setting, interface))
             for condition in conditions
         )
         at, until = self._period(*period)
-        given = door, declared.name, (plain, when), seconds(at), seconds(until)
+        given = interface, declared.name, (plain, when), seconds(at), seconds(until)
         if self._would_hide_an_end([setting], at, until):
             assert self._node(node).is_refused("set_conditions", *given)
             return
         self._node(node).set_conditions(*given)
         self.model.change({setting: self.model.value_for(setting, plain, when)}, at, until)
 
-    @step(DOORS, NUMBERS, SETTINGS, HOURS, needs=lambda self: self.model.data.values)
-    def reset(self, door, node, settings, starts):
+    @step(INTERFACES, NUMBERS, SETTINGS, HOURS, needs=lambda self: self.model.data.values)
+    def reset(self, interface, node, settings, starts):
         values = {
             setting: None
             for setting in self._declared(settings)
@@ -139,21 +148,21 @@ class Steps:
         }
         at, _ = self._period(starts, None)
         if values:
-            self._node(node).reset(door, list(self._by_name(values)), seconds(at))
+            self._node(node).reset(interface, list(self._by_name(values)), seconds(at))
             self.model.change(values, at)
 
-    @step(DOORS, NUMBERS, st.sampled_from(["flag", "flag", "limit", "note"]), weight=2)
-    def switch(self, door, node, setting):
+    @step(INTERFACES, NUMBERS, st.sampled_from(["flag", "flag", "limit", "note"]), weight=2)
+    def switch(self, interface, node, setting):
         """Off for everybody, or resume what is off."""
         model = self.model
         off = setting not in model.data.off
         can_be_off = setting == "flag" or model.in_force(setting).when
         if setting in model.declared and (can_be_off or not off):
-            self._node(node).switch(door, model.settings[setting].name, off)
+            self._node(node).switch(interface, model.settings[setting].name, off)
             model.change({}, switch={setting: off})
 
-    @step(DOORS, NUMBERS, st.sampled_from(["flag", "limit", "note"]), GUARDS, weight=2)
-    def roll_out(self, door, node, setting, has_guard):
+    @step(INTERFACES, NUMBERS, st.sampled_from(["flag", "limit", "note"]), GUARDS, weight=2)
+    def roll_out(self, interface, node, setting, has_guard):
         """The comparison knows one share for each setting."""
         model = self.model
         if setting not in model.declared or self._is_secret(setting) or setting in model.data.off:
@@ -161,9 +170,9 @@ class Steps:
         before = model.data.values.get(setting)
         if any("%" in condition for condition, _ in (before.when if before else ())):
             return
-        new, minutes = self._new_value(setting, door), STEP_MINUTES[setting]
+        new, minutes = self._new_value(setting, interface), STEP_MINUTES[setting]
         steps = [(share, f"{minutes - 5}m") for share in SHARES]  # the nodes' clocks run meanwhile
-        given = door, model.settings[setting].name, new, steps, has_guard
+        given = interface, model.settings[setting].name, new, steps, has_guard
         if model.end_of(setting):
             assert self._node(node).is_refused("roll_out", *given)
             return
@@ -172,14 +181,14 @@ class Steps:
         model.take_step(setting, rollout)
 
     @step(
-        DOORS,
+        INTERFACES,
         NUMBERS,
         NUMBERS,
         st.sampled_from(["next", "pause", "pause", "take-back"]),
         needs=lambda self: self.model.rollouts(),
         weight=3,
     )
-    def move_rollout(self, door, node, which, action):
+    def move_rollout(self, interface, node, which, action):
         """One that is paused is continued."""
         model, setting = self.model, pick([*self.model.rollouts()], which)
         value, rollout = model.data.values[setting], model.rollouts()[setting]
@@ -187,7 +196,7 @@ class Steps:
         if is_held and action != "take-back":
             return
         action = "continue" if action == "pause" and rollout.is_paused else action
-        self._node(node).move_rollout(door, model.settings[setting].name, action)
+        self._node(node).move_rollout(interface, model.settings[setting].name, action)
         if action == "next":
             model.take_step(setting)
         elif action == "take-back":
@@ -196,26 +205,26 @@ class Steps:
             rollout = replace(rollout, is_paused=action == "pause")
             model.change({setting: replace(value, under_way=rollout)})
 
-    @step(DOORS, NUMBERS, NUMBERS, needs=lambda self: self.comparison.announced())
-    def cancel(self, door, node, which):
+    @step(INTERFACES, NUMBERS, NUMBERS, needs=lambda self: self.comparison.announced())
+    def cancel(self, interface, node, which):
         plan = pick(self.comparison.announced(), which)
-        self._node(node).cancel(door, seconds(plan.at))
+        self._node(node).cancel(interface, seconds(plan.at))
         self.model.data.plans.remove(plan)
 
-    @step(DOORS, NUMBERS, NUMBERS, needs=lambda self: self._editable_plans())
-    def edit_plan(self, door, node, which):
+    @step(INTERFACES, NUMBERS, NUMBERS, needs=lambda self: self._editable_plans())
+    def edit_plan(self, interface, node, which):
         """A scheduled number gets another value, keeps its conditions, and lasts an hour."""
-        plan, new = pick(self._editable_plans(), which), self._new_value("limit", door)
+        plan, new = pick(self._editable_plans(), which), self._new_value("limit", interface)
         until = self._free_time(plan.at, 1)
         given = seconds(plan.at), self._by_name({"limit": new}), seconds(until)
-        self._node(node).edit_plan(door, *given)
+        self._node(node).edit_plan(interface, *given)
         self.model.data.plans.remove(plan)
         self.model.change({"limit": replace(plan.values["limit"], plain=new)}, plan.at, until)
 
-    @step(DOORS, NUMBERS, needs=lambda self: self._running_plan())
-    def end_now(self, door, node):
+    @step(INTERFACES, NUMBERS, needs=lambda self: self._running_plan())
+    def end_now(self, interface, node):
         end = self._running_plan()
-        self._node(node).end_now(door, seconds(end.at))
+        self._node(node).end_now(interface, seconds(end.at))
         self.model.change(self.model.still_wanted(end))
 
     def _editable_plans(self):
@@ -232,14 +241,14 @@ class Steps:
         return end if end and [*end.values] == ["limit"] and self._can_be_set(end.values) else None
 
     @step(
-        DOORS,
+        INTERFACES,
         NUMBERS,
         st.sampled_from(["revert", "restore"]),
         NUMBERS,
         needs=lambda self: self.model.data.history,
         weight=2,
     )
-    def go_back(self, door, node, action, which):
+    def go_back(self, interface, node, action, which):
         change = pick(self.model.data.history, which)
         everything = dict.fromkeys(self.model.settings) | change.everything_after
         wanted = change.old if action == "revert" else everything
@@ -255,11 +264,11 @@ class Steps:
         for setting, value in values.items():
             if value and value.under_way:
                 values[setting] = replace(value, under_way=replace(value.under_way, is_paused=True))
-        self._node(node).go_back(door, action, change.index)
+        self._node(node).go_back(interface, action, change.index)
         self.model.change(values, switch=switch)
 
-    @step(DOORS, NUMBERS)
-    def export(self, door, node):
+    @step(INTERFACES, NUMBERS)
+    def export(self, interface, node):
         values = {
             setting: without_rollout(value)
             for setting, value in self.model.data.values.items()
@@ -270,10 +279,10 @@ class Steps:
             for setting in self._declared(self.model.data.off)
             if not self._is_secret(setting)
         ]
-        self.exports.append((self._node(node).export(door), values, off))
+        self.exports.append((self._node(node).export(interface), values, off))
 
-    @step(DOORS, NUMBERS, NUMBERS, st.booleans(), needs=lambda self: self.exports)
-    def import_file(self, door, node, which, prune):
+    @step(INTERFACES, NUMBERS, NUMBERS, st.booleans(), needs=lambda self: self.exports)
+    def import_file(self, interface, node, which, prune):
         content, exported, off = pick(self.exports, which)
         known = {
             setting: value for setting, value in exported.items() if setting in self.model.declared
@@ -287,18 +296,20 @@ class Steps:
             {setting: True for setting in off if not self._is_secret(setting)}
         )
         if (known or switch) and self._can_be_set(known) and (values or switch):
-            assert self._node(node).import_file(door, content, prune)
+            assert self._node(node).import_file(interface, content, prune)
             self.model.change(self._encrypted(values), switch=switch)
 
-    @step(DOORS, NUMBERS)
-    def import_the_wrong_file(self, door, node):
-        assert not self._node(node).import_file(door, CONFIG_MAP, True), "it was accepted"
+    @step(INTERFACES, NUMBERS)
+    def import_the_wrong_file(self, interface, node):
+        assert not self._node(node).import_file(interface, CONFIG_MAP, True), "it was accepted"
 
-    @step(DOORS, NUMBERS, SETTINGS, PERIODS, weight=2)
-    def request(self, door, node, settings, period):
+    @step(INTERFACES, NUMBERS, SETTINGS, PERIODS, weight=2)
+    def request(self, interface, node, settings, period):
         """One of the settings needs an approval, until the request is filed."""
-        plain = {setting: self._new_value(setting, door) for setting in self._declared(settings)}
-        if door == "cli" and "note" in plain and self.model.settings["note"].is_secret:
+        plain = {
+            setting: self._new_value(setting, interface) for setting in self._declared(settings)
+        }
+        if interface == "cli" and "note" in plain and self.model.settings["note"].is_secret:
             plain.pop("token", None)
         if not plain:
             return
@@ -308,7 +319,9 @@ class Steps:
         declared = self.model.settings[min(plain)]
         self._declare(min(plain), needs_approval=True)
         self._restart()
-        number = self._node(node).request(door, self._by_name(plain), seconds(at), seconds(until))
+        number = self._node(node).request(
+            interface, self._by_name(plain), seconds(at), seconds(until)
+        )
         self._declare(min(plain), needs_approval=declared.needs_approval)
         self._restart()
         values = {
@@ -318,14 +331,14 @@ class Steps:
         self.model.data.requests.append(Request(number, Plan(at, values, until), deadline))
 
     @step(
-        DOORS,
+        INTERFACES,
         NUMBERS,
         NUMBERS,
         st.sampled_from(["approve", "approve", "decline", "withdraw"]),
         needs=lambda self: self.model.open_requests(),
         weight=3,
     )
-    def answer(self, door, node, which, answer):
+    def answer(self, interface, node, which, answer):
         request = pick(self.model.open_requests(), which)
         plan, is_approval = request.plan, answer == "approve"
         if is_approval and (request.is_lost or not self._can_be_set(plan.values)):
@@ -333,7 +346,7 @@ class Steps:
         is_later = plan.at and plan.at > self.model.now
         if is_approval and self._would_hide_an_end(plan.values, is_later, plan.until):
             return
-        is_accepted = self._node(node).answer(door, request.number, answer)
+        is_accepted = self._node(node).answer(interface, request.number, answer)
         assert is_accepted != (is_approval and self.model.is_stale(request))
         if is_accepted:
             self.model.data.requests.remove(request)
@@ -467,7 +480,7 @@ class Steps:
     def _by_name(self, values):
         return {self.model.settings[setting].name: value for setting, value in values.items()}
 
-    def _new_value(self, setting, door):
+    def _new_value(self, setting, interface):
         """Another one than it has. A line of the admin takes no line break."""
         number = next(self.numbers)
         return {
@@ -475,7 +488,7 @@ class Steps:
             "float": number + 0.5,
             "date": f"{2000 + number}-03-04",
             "bool": not self.model.when_on(setting).plain,
-            "str": f"Grüße {number}" if door == "admin" else f"Grüße\n{number}",
+            "str": f"Grüße {number}" if interface == "admin" else f"Grüße\n{number}",
             "image": (PICTURE % number).encode(),
         }[self.model.settings[setting].type]
 
@@ -495,7 +508,7 @@ class Steps:
         return until and not at and any(map(self.model.is_temporary_while_off, settings))
 
     def _can_be_set(self, values):
-        """Otherwise the doors refuse the change, or a part of it."""
+        """Otherwise the interfaces refuse the change, or a part of it."""
         return all(
             self.model.can_read(setting, value)
             and not (value and value.when and self.model.settings[setting].is_secret)

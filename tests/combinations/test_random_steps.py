@@ -70,7 +70,7 @@ def test_story_that_once_failed(project, name):
 
 @pytest.mark.long
 def test_each_change_gives_one_message():
-    target = {"CALL": "tests.combinations.doors.receive", "NAME": "all"}
+    target = {"CALL": "tests.combinations.interfaces.receive", "NAME": "all"}
     with closing(Project(NOTIFY=[target])) as project:
         search(project, 0, examples=1, steps=40, comparison=ComparisonWithMessages)
 

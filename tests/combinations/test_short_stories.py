@@ -18,7 +18,7 @@ from .test_random_steps import draw_stories
 
 pytestmark = pytest.mark.skipif(servers.KIND != "sqlite", reason="it copies SQLite databases")
 
-ALL_DOORS = ("python", "api", "cli", "admin", "api")
+ALL_INTERFACES = ("python", "api", "cli", "admin", "api")
 """An odd number of them, so that an action does not always meet the same one."""
 
 
@@ -43,9 +43,9 @@ def report(stories):
 
 @pytest.fixture
 def tell(tmp_path):
-    def tell(setting, first, seconds, actions, *, doors=("python",), needs_approval=False):
+    def tell(setting, first, seconds, actions, *, interfaces=("python",), needs_approval=False):
         with closing((NodeWithApprover if needs_approval else LocalNode)(tmp_path)) as node:
-            stories = ShortStories(node, setting, doors, needs_approval=needs_approval)
+            stories = ShortStories(node, setting, interfaces, needs_approval=needs_approval)
             stories.tell_all(first, seconds, actions)
         report(stories)
         assert stories.count >= len(actions) / 3
@@ -60,13 +60,14 @@ def test_each_pair_of_states_with_each_action(tell, first):
 
 @pytest.mark.parametrize("first", PLANS)
 @pytest.mark.parametrize(
-    ("more", "doors"), [(1, ("python",)), pytest.param(2, ALL_DOORS, marks=pytest.mark.long)]
+    ("more", "interfaces"),
+    [(1, ("python",)), pytest.param(2, ALL_INTERFACES, marks=pytest.mark.long)],
 )
 def test_visitors_get_what_was_said_of_overlapping_plans_in_each_order(
-    tmp_path, first, more, doors
+    tmp_path, first, more, interfaces
 ):
     with closing(LocalNode(tmp_path)) as node:
-        stories = ShortStories(node, "limit", doors)
+        stories = ShortStories(node, "limit", interfaces)
         stories.tell_plans(first, more)
     report(stories)
     assert stories.count >= 3
@@ -75,8 +76,8 @@ def test_visitors_get_what_was_said_of_overlapping_plans_in_each_order(
 @pytest.mark.long
 @pytest.mark.parametrize("first", ["", *STATES])
 @pytest.mark.parametrize("setting", ["limit", "flag", "note"])
-def test_each_pair_in_both_orders_through_all_doors(tell, setting, first):
-    tell(setting, first, STATES if first else (), ACTIONS | MORE_ACTIONS, doors=ALL_DOORS)
+def test_each_pair_in_both_orders_through_all_interfaces(tell, setting, first):
+    tell(setting, first, STATES if first else (), ACTIONS | MORE_ACTIONS, interfaces=ALL_INTERFACES)
 
 
 @pytest.mark.long

@@ -1,4 +1,4 @@
-"""No variable in an error report shows a secret, whichever door the error leaves by."""
+"""No variable in an error report shows a secret, whichever interface the error leaves by."""
 
 import json
 import logging
@@ -48,7 +48,7 @@ def showing(exc_info):
     ]
 
 
-DOORS = {
+INTERFACES = {
     "set": lambda _: config.set("KEY", SECRET),
     "attribute": lambda _: setattr(config, "KEY", SECRET),
     "update": lambda _: config.update({"KEY": SECRET}),
@@ -66,12 +66,12 @@ DOORS = {
 }
 
 
-@pytest.mark.parametrize("door", DOORS)
-def test_debug_page_shows_no_secret(settings, admin_client, door):
+@pytest.mark.parametrize("interface", INTERFACES)
+def test_debug_page_shows_no_secret(settings, admin_client, interface):
     config.KEY = SECRET
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CLEAN": fail}  # it gets all values
     with pytest.raises(RuntimeError, match="a bug in the project") as raised:
-        DOORS[door](admin_client)
+        INTERFACES[interface](admin_client)
     settings.DEBUG = True  # Django then ignores `sensitive_variables`
     assert showing((raised.type, raised.value, raised.tb)) == []
 

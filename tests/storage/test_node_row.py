@@ -38,7 +38,7 @@ from tests.support.pinned import without_later_fields
 
 from .helpers import state_of
 
-# What reaches a column of its own: ids are checked at the door (transport), never NUL.
+# What reaches a column of its own: ids are checked on arrival (transport), never NUL.
 texts = st.text(st.characters(exclude_categories=["Cs"], exclude_characters="\0"), max_size=8)
 numbers = st.integers(0, 2**63 - 1)
 instants = st.floats(0, 1e10)

@@ -74,13 +74,13 @@ def test_older_copy_neither_campaigns_nor_leads_nor_acknowledges(node):
     node.propose([put("X", "1")], timeout_seconds=20)
     restore(copy)
     node.clock.skipped += 10
-    for door in (
+    for operation in (
         node.tick,
         lambda: node.propose([put("X", "2")], timeout_seconds=1),
         lambda: node.receive(from_peer(node, append(99), sender="c")),
     ):
         with pytest.raises(RolledBackError):
-            door()
+            operation()
 
 
 def test_older_copy_neither_answers_reads_nor_confirms_them(node):

@@ -22,7 +22,7 @@ from .conftest import SETTINGS, ask, person
 REQUESTS = f"{LIST}requests/"
 
 
-def test_each_door_tells_author_and_approver_what_a_request_ends(ada, bob):
+def test_each_interface_tells_author_and_approver_what_a_request_ends(ada, bob):
     with approvals.without_approval("Trial"):
         rollouts.start("PRICE", 8, [("10 %", "1d")])
     warning = "This change ends the roll-out of PRICE, and its guard."

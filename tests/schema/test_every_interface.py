@@ -1,4 +1,4 @@
-"""One value has one meaning: each text below goes through every door of the product.
+"""One value has one meaning: each text below goes through every interface of the product.
 
 To add an example, add a line to EXAMPLES.
 """
@@ -59,13 +59,13 @@ JSON = Setting(None, type="JSON")
 
 
 class Refused(str):
-    """A part of the message with which each door refuses the text."""
+    """A part of the message with which each interface refuses the text."""
 
     __slots__ = ()
 
 
 EXAMPLES = [
-    # the setting, the text, and its value at every door
+    # the setting, the text, and its value in every interface
     (BOOL, "true", True),
     (BOOL, "Yes", True),
     (BOOL, "on", True),
@@ -225,7 +225,7 @@ def signed_in():
     return client
 
 
-def doors_for(setting, text):
+def interfaces_for(setting, text):
     """Those through which people or programs may bring this text."""
     yield through_command_line
     if text:  # nothing at the end of a pipe is no value
@@ -236,11 +236,11 @@ def doors_for(setting, text):
         yield from (through_api, through_assignment)
 
 
-def result(door, text):
-    """The value in force after the text came through the door, or how it was refused."""
+def result(interface, text):
+    """The value in force after the text came through the interface, or how it was refused."""
     config.reset("VALUE")
     try:
-        door(text)
+        interface(text)
     except ValidationError as error:
         return Refused(" ".join(error.messages))
     except AssertionError as error:
@@ -292,16 +292,20 @@ def site(settings, tmp_path, transactional_db):
 
 
 @pytest.mark.parametrize(("setting", "text", "expected"), EXAMPLES)
-def test_text_has_the_same_meaning_at_every_door(site, setting, text, expected):
+def test_text_has_the_same_meaning_at_every_interface(site, setting, text, expected):
     site(setting)
-    found = {door.__name__: result(door, text) for door in doors_for(setting, text)}
+    found = {
+        interface.__name__: result(interface, text) for interface in interfaces_for(setting, text)
+    }
     found["environment"] = in_environment(text)
     if setting.kind.stored != "json":
         found["default"] = as_default(setting, text)
     if text in IN_ADMIN:
         assert agrees(found.pop("through_admin"), IN_ADMIN[text])
     assert {
-        door: returned for door, returned in found.items() if not agrees(returned, expected)
+        interface: returned
+        for interface, returned in found.items()
+        if not agrees(returned, expected)
     } == {}
 
 
@@ -315,9 +319,13 @@ def test_text_has_the_same_meaning_at_every_door(site, setting, text, expected):
 )
 def test_duration_with_two_meanings_is_refused_unless_it_is_deployed(site, text, advice, earlier):
     site(DURATION)
-    found = {door.__name__: result(door, text) for door in doors_for(DURATION, text)}
+    found = {
+        interface.__name__: result(interface, text) for interface in interfaces_for(DURATION, text)
+    }
     assert {
-        door: returned for door, returned in found.items() if not agrees(returned, Refused(advice))
+        interface: returned
+        for interface, returned in found.items()
+        if not agrees(returned, Refused(advice))
     } == {}
     assert in_environment(text) == as_default(DURATION, text) == earlier
 
@@ -347,7 +355,7 @@ VALUES = [
 
 
 @pytest.mark.parametrize(("setting", "value"), VALUES)
-def test_every_door_accepts_the_value_that_it_shows(site, setting, value):
+def test_every_interface_accepts_the_value_that_it_shows(site, setting, value):
     site(setting)
     config.VALUE = value
     assert (type(config.VALUE), config.VALUE) == (type(value), value)

@@ -1,4 +1,4 @@
-"""What a node does for the test, through each of its doors. This runs in the node's process.
+"""What a node does for the test, through each of its interfaces. This runs in the node's process.
 
 Values are as in JSON; a picture is its bytes when it is set, and their digest when it is read.
 Times are seconds since the epoch.
@@ -104,7 +104,7 @@ def send_notifications():
     return _cli("notify", "--send", accepted=(0, 5, 6))
 
 
-# -- the doors
+# -- the interfaces
 
 
 def manage(*words, accepted=(0,)):
@@ -147,7 +147,7 @@ def _admin(page, typed=None, **options):
     assert response.status_code == 302, response.content.decode().partition('id="content"')[2]
 
 
-# -- values, as each door takes them
+# -- values, as each interface takes them
 
 
 def _as_json(value):
@@ -204,13 +204,13 @@ def _time_fields(at, until):
 # -- changing
 
 
-def set_values(door, values, at, until):
+def set_values(interface, values, at, until):
     given = {name: _as_given(value) for name, value in values.items()}
-    if door == "python":
+    if interface == "python":
         config.update(given, **AUTHOR, **_times(at, until))
-    elif door == "api":
+    elif interface == "api":
         _api("PATCH", "", {"values": given, **_times_as_text(at, until)})
-    elif door == "cli":
+    elif interface == "cli":
         _cli("set", *_assignments(given), *_time_options(at, until))
     else:
         typed = {f"value-{name}": _as_typed(value) for name, value in values.items()}
@@ -219,14 +219,14 @@ def set_values(door, values, at, until):
         _admin(LIST if is_plain else EDITOR, typed | _time_fields(at, until))
 
 
-def set_conditions(door, name, conditional, at, until):
+def set_conditions(interface, name, conditional, at, until):
     value, when = conditional
-    if door == "python":
+    if interface == "python":
         config.set(name, Conditional(value, when), **AUTHOR, **_times(at, until))
-    elif door == "api":
+    elif interface == "api":
         cases = [{"if": condition, "value": case_value} for condition, case_value in when]
         _api("PUT", f"{name}/", {"value": value, "when": cases, **_times_as_text(at, until)})
-    elif door == "cli":
+    elif interface == "cli":
         cases = [
             word
             for condition, case_value in when
@@ -245,36 +245,36 @@ def set_conditions(door, name, conditional, at, until):
         _admin(page, typed, shown=shown)
 
 
-def reset(door, names, at):
-    if door == "python":
+def reset(interface, names, at):
+    if interface == "python":
         proposals.propose({}, reset=names, **AUTHOR, **_times(at, None))
-    elif door == "admin":
+    elif interface == "admin":
         _admin(EDITOR, {f"reset-{name}": "on" for name in names} | _time_fields(at, None))
-    elif door == "api" or at:
+    elif interface == "api" or at:
         _api("PATCH", "", {"reset": names, **_times_as_text(at, None)})
     else:
         _cli("reset", *names)
 
 
-def switch(door, name, off):
+def switch(interface, name, off):
     action = "switch-off" if off else "resume"
-    if door == "python":
+    if interface == "python":
         (config.switch_off if off else config.resume)(name, **AUTHOR)
-    elif door == "api":
+    elif interface == "api":
         _api("POST", f"{name}/{action}/", {})
-    elif door == "cli":
+    elif interface == "cli":
         _cli(action, name)
     else:
         _admin(f"{LIST}{action}/?name={name}")
 
 
-def roll_out(door, name, value, steps, has_guard):
-    if door == "python":
+def roll_out(interface, name, value, steps, has_guard):
+    if interface == "python":
         import_module("raft_config.rollouts").start(name, value, steps, guard=has_guard, **AUTHOR)
-    elif door == "api":
+    elif interface == "api":
         sent = [{"if": condition, "duration": duration} for condition, duration in steps]
         _api("POST", f"{name}/rollout/", {"value": value, "steps": sent, "guard": has_guard})
-    elif door == "cli":
+    elif interface == "cli":
         words = [word for step in steps for word in ("--step", *step)]
         _cli("rollout", name, str(value), *words, *["--no-guard"] * (not has_guard))
     else:
@@ -285,53 +285,53 @@ def roll_out(door, name, value, steps, has_guard):
         _admin(page, shown=_press_save(page, typed))
 
 
-def move_rollout(door, name, action):
-    if door == "python":
+def move_rollout(interface, name, action):
+    if interface == "python":
         functions = {"next": "next_step", "take-back": "take_back", "continue": "unpause"}
         getattr(import_module("raft_config.rollouts"), functions.get(action, action))(
             name, **AUTHOR
         )
-    elif door == "api":
+    elif interface == "api":
         _api("PATCH", f"{name}/rollout/", {"action": action})
-    elif door == "cli":
+    elif interface == "cli":
         _cli("rollout", name, f"--{action}")
     else:
         _admin(f"{LIST}rollout/?name={name}", {"action": action})
 
 
-def cancel(door, at):
+def cancel(interface, at):
     number = _number_of(at)
-    if door == "python":
+    if interface == "python":
         proposals.cancel_schedule(number, **AUTHOR)
-    elif door == "api":
+    elif interface == "api":
         _api("DELETE", f"schedules/{number}/")
-    elif door == "cli":
+    elif interface == "cli":
         _cli("cancel", str(number))
     else:
         _admin(f"{SCHEDULES}{number}/cancel/")
 
 
-def edit_plan(door, due_at, values, until):
+def edit_plan(interface, due_at, values, until):
     """Give the plan that is due then other values, and another end."""
     number, given = _number_of(due_at), {name: _as_given(value) for name, value in values.items()}
-    if door == "python":
+    if interface == "python":
         proposals.edit_schedule(number, given, **_times(None, until), **AUTHOR)
-    elif door == "api":
+    elif interface == "api":
         _api("PATCH", f"schedules/{number}/", {"values": given, **_times_as_text(None, until)})
-    elif door == "cli":
+    elif interface == "cli":
         _cli("edit", str(number), *_assignments(given), *_time_options(None, until))
     else:
         typed = {f"value-{name}": _as_typed(value) for name, value in values.items()}
         _admin(f"{SCHEDULES}{number}/edit/", typed | _time_fields(None, until))
 
 
-def end_now(door, due_at):
+def end_now(interface, due_at):
     number = _number_of(due_at)
-    if door == "python":
+    if interface == "python":
         proposals.end_now(number, **AUTHOR)
-    elif door == "api":
+    elif interface == "api":
         _api("POST", f"schedules/{number}/end/", {})
-    elif door == "cli":
+    elif interface == "cli":
         _cli("end", str(number))
     else:
         _admin(f"{SCHEDULES}{number}/end/")
@@ -342,30 +342,30 @@ def _number_of(due_at):
     return number
 
 
-def go_back(door, action, index):
+def go_back(interface, action, index):
     """`action` is "revert" or "restore"."""
     force = {"force": True} if action == "revert" else {}
-    if door == "python":
+    if interface == "python":
         plans = import_module("raft_config.writing.plan")
         getattr(plans, f"plan_{action}")(index).propose(**AUTHOR)
-    elif door == "admin":
+    elif interface == "admin":
         _admin(f"{HISTORY}{index}/{action}/")
-    elif door == "api":
+    elif interface == "api":
         _api("POST", f"{action}/", {"index": index, **force})
     else:
         _cli(action, str(index), *(f"--{option}" for option in force))
 
 
-def request(door, values, at, until):
+def request(interface, values, at, until):
     """Return the number of the request that the change becomes."""
     before = _open_numbers()
     given = {name: _as_given(value) for name, value in values.items()}
-    if door == "python":
+    if interface == "python":
         with suppress(exceptions.AwaitingApprovalError):
             config.update(given, **AUTHOR, **_times(at, until))
-    elif door == "api":
+    elif interface == "api":
         _api("PATCH", "", {"values": given, "comment": "Why", **_times_as_text(at, until)})
-    elif door == "cli":
+    elif interface == "cli":
         words = [*_assignments(given), *_time_options(at, until), "--user=ada", "--comment=Why"]
         _cli("set", *words, accepted=(7,))
     else:
@@ -376,17 +376,17 @@ def request(door, values, at, until):
     return number
 
 
-def answer(door, number, action):
+def answer(interface, number, action):
     """Return whether the answer was accepted."""
     user, browser = ("ada", client) if action == "withdraw" else ("bob", approver)
-    if door == "python":
+    if interface == "python":
         with suppress(exceptions.StaleRequestError):
             getattr(import_module("raft_config.approvals"), action)(number, user=user)
-    elif door == "api":
+    elif interface == "api":
         url = f"{API}change-requests/{number}/"
         response = browser.post(url, {"answer": action}, content_type="application/json")
         assert response.status_code in (200, 409), response.content
-    elif door == "cli":
+    elif interface == "cli":
         manage("raft_config", action, str(number), f"--user={user}", accepted=(0, 5))
     else:
         page = f"{LIST}requests/{number}/"
@@ -396,7 +396,7 @@ def answer(door, number, action):
 
 
 def is_refused(name, *arguments):
-    """Whether the door refuses that change, with a message."""
+    """Whether the interface refuses that change, with a message."""
     try:
         globals()[name](*arguments)
     except (AssertionError, exceptions.InvalidCommandError):
@@ -414,17 +414,21 @@ def _open_requests():
     return {request["number"]: request["outdated"] for request in found}
 
 
-def export(door):
-    return _api("GET", "export/") if door == "api" else json.loads(manage("raft_config", "export"))
+def export(interface):
+    return (
+        _api("GET", "export/")
+        if interface == "api"
+        else json.loads(manage("raft_config", "export"))
+    )
 
 
-def import_file(door, content, prune):
+def import_file(interface, content, prune):
     """Return whether the file was accepted."""
     text = json.dumps(content)
-    if door == "api":
+    if interface == "api":
         url = f"{API}import/?prune={prune}"
         return client.post(url, text, content_type="application/json").status_code == 200
-    if door == "admin":
+    if interface == "admin":
         page, file = f"{LIST}import/", SimpleUploadedFile("settings.json", text.encode())
         review = _press_save(page, {"file": file, "prune": _as_typed(prune)})
         return _press_save(page, shown=review).status_code == 302
@@ -471,20 +475,20 @@ def read_timed_work():
     return _cli("rollout"), [schedule.apply_at for schedule in stored if schedule.is_request]
 
 
-def read_timeline(door, name):
-    """What a door says that visitors will get, and from when.
+def read_timeline(interface, name):
+    """What an interface says that visitors will get, and from when.
 
     The admin's bar has its values as text, so this checks them against those of Python.
     """
-    if door == "api":
+    if interface == "api":
         spans = _api("GET", f"{name}/timeline/")["timeline"]
-    elif door == "cli":
+    elif interface == "cli":
         spans = _cli("timeline", name)[name]
     else:
         spans = import_module("raft_config.history.timeline_text").timeline_data(
             history.timeline(name)
         )
-    if door == "admin":
+    if interface == "admin":
         bar = re.findall(r"raft-width.*?<bdi>(.*?)</bdi>", _read_page(f"{LIST}edit/?name={name}"))
         for shown, span in zip(bar, spans if spans[1:] else (), strict=True):
             value = span.get("rolls_out", span["value"])
