@@ -205,8 +205,10 @@ def _common_queue(node_id: str) -> str:
 
 def _is_broadcast(app: Celery, name: str) -> bool:
     """Whether each worker gets a copy of what is sent to the exchange of this name."""
-    exchanges = (queue.exchange for queue in app.amqp.queues.values() if queue.exchange)
-    return any(exchange.name == name and exchange.type == "fanout" for exchange in exchanges)
+    exchanges = (queue.exchange for queue in app.amqp.queues.values())
+    return any(
+        exchange.name == name and exchange.type == "fanout" for exchange in filter(None, exchanges)
+    )
 
 
 def _has_one_beat(app: Celery) -> bool:
