@@ -15,11 +15,7 @@ from ..live.visitors import check_attributes
 from ..node.node import get_node
 from ..schema import SchemaError
 from ..state_machine import CancelSchedule, ChangeRequest
-from ..writing.command_builder import (
-    changeable_setting,
-    encoded,
-    period,
-)
+from ..writing.command_builder import changeable_setting, encoded, period
 from ..writing.encryption_keys import require_known_keys
 from ..writing.plan import ChangePlan, Encoded
 from ..writing.schedule_changes import Cancellation, Replacement, datetime_of, plan_of_texts

@@ -8,16 +8,10 @@ from contextlib import contextmanager
 
 from django.db import Error as DatabaseFailure
 
-from ..exceptions import (
-    AwaitingApprovalError,
-)
+from ..exceptions import AwaitingApprovalError
 from ..node.node import get_node
-from ..state_machine import (
-    Origin,
-)
-from .command_builder import (
-    Author,
-)
+from ..state_machine import Origin
+from .command_builder import Author
 from .consequences import Consequence
 from .delivery import refuse_within_atomic
 

@@ -47,9 +47,7 @@ from ..state_machine import (
 from ..storage.vendors import WriteFault
 from ..storage.write_faults import advising_migrate, fault_of
 from ..transport import tracing
-from .command_builder import (
-    known_setting,
-)
+from .command_builder import known_setting
 from .encryption_keys import require_known_keys
 from .gate import admitted
 from .large_changes import parts_of, submit_in_parts

@@ -44,13 +44,7 @@ from .command_builder import (
     with_former_names,
 )
 from .consequence_log import consequences_for, logged
-from .consequences import (
-    Consequence,
-    Effects,
-    effects_of,
-    if_approval_needed,
-    if_muted,
-)
+from .consequences import Consequence, Effects, effects_of, if_approval_needed, if_muted
 from .differences import Difference, text_to_show
 from .files import store_contents
 from .trial import Present, is_node_muted

@@ -7,13 +7,8 @@ from datetime import datetime
 from typing import Any
 
 from ..live.tracebacks import hides_secrets
-from ..state_machine import (
-    Answer,
-    Origin,
-)
-from .command_builder import (
-    Author,
-)
+from ..state_machine import Answer, Origin
+from .command_builder import Author
 from .plan import ChangePlan
 
 

@@ -16,12 +16,7 @@ from ..live.cache import latest
 from ..live.rollout import Rollout
 from ..live.setting_state import before_and_after, setting_state_of, state_in
 from ..schema import SchemaError, declared
-from .consequences import (
-    Consequence,
-    ConsequenceKind,
-    Effects,
-    of_timeline,
-)
+from .consequences import Consequence, ConsequenceKind, Effects, of_timeline
 from .plan import ChangePlan, Encoded, Unreadable
 from .trial import Present
 

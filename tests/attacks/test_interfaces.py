@@ -14,6 +14,7 @@ from django.test import Client
 
 from raft_config import config
 from raft_config.models import ScheduledChange
+from raft_config.state_machine import Command
 from raft_config.writing import delivery, proposals
 
 from .conftest import WORD, addresses, tables
@@ -60,7 +61,7 @@ def facts(site):
     index = proposals.propose({"PASSWORD": WORD, "SENDER": "a@example.com"}).index
     proposals.propose({"SENDER": "b@example.com", "PASSWORD": f"{WORD}-2"}, comment="about mail")
     later = delivery.submit(
-        proposals.Command("later", {"SENDER": config_text("c@example.com")}, apply_at=4e9)
+        Command("later", {"SENDER": config_text("c@example.com")}, apply_at=4e9)
     )
     assert ScheduledChange.objects.exists()
     return {"index": index, "schedule": later.index}

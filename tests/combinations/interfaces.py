@@ -346,7 +346,7 @@ def go_back(interface, action, index):
     """`action` is "revert" or "restore"."""
     force = {"force": True} if action == "revert" else {}
     if interface == "python":
-        plans = import_module("raft_config.writing.plan")
+        plans = import_module("raft_config.writing.reverts")
         getattr(plans, f"plan_{action}")(index).propose(**AUTHOR)
     elif interface == "admin":
         _admin(f"{HISTORY}{index}/{action}/")
