@@ -315,3 +315,19 @@ def test_a_kind_may_be_registered_again_but_not_replaced():
         with pytest.raises(SchemaError):
             register_kind(name, kind, python_type)
     assert "other" not in KINDS
+
+
+@pytest.mark.parametrize("coerce", [int, Decimal])
+@pytest.mark.parametrize(
+    ("default", "stored"),
+    [("", '{"type":"text","value":""}'), (None, '{"type":"text","value":null}')],
+)
+def test_empty_typed_choice_that_0_1_0_stored_is_read(coerce, default, stored):
+    """It took the field for one of strings, so it could store nothing but the empty choice."""
+    choices = [("", "none"), (1, "one")]
+    setting = Setting(
+        default, type=lambda: forms.TypedChoiceField(coerce=coerce, choices=choices, required=False)
+    )
+
+    assert setting.decode(stored) is None
+    assert not setting.can_decode('{"type":"text","value":"one"}')
