@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import datetime as dt
+import re
 
 import pytest
 from django import forms
@@ -259,3 +260,18 @@ def test_list_without_groups_has_no_heading_and_no_filter_for_them(editor, decla
     page = editor.text(LIST)
     assert "Live settings" in page
     assert "without a group" not in page.lower()
+
+
+class Picky(forms.TextInput):
+    def get_context(self, name, value, attrs):
+        attrs = {**attrs, "required": True, "title": "not required here"}
+        return super().get_context(name, value, attrs)
+
+
+@pytest.mark.parametrize("widget", [Picky, forms.PasswordInput({"required": "required"})])
+def test_no_widget_makes_the_browser_require_a_value(editor, declare, widget):
+    declare(Setting("", type=lambda: forms.CharField(widget=widget, required=False)))
+    for url in (LIST, OWN_PAGE, f"{EDIT}?group="):
+        (tag,) = re.findall(r'<input [^>]*name="value-KEY"[^>]*>', markup_of(editor.get(url)))
+        assert ('title="not required here"' in tag) == (widget is Picky)
+        assert "required" not in tag.replace("not required here", "")

@@ -13,6 +13,7 @@ from django.utils.translation import gettext_lazy as _
 
 from ...models import MAX_COMMENT_CHARACTERS
 from ...schema.fields import DateTimeField
+from .bound_field import NeverRequiredBoundField
 
 NOW: Final = "now"
 LATER: Final = "later"
@@ -24,6 +25,7 @@ PRESET: Final = "preset_"
 class CommentForm(forms.Form):
     """Why a change is made, and the id of the page that makes it."""
 
+    bound_field_class = NeverRequiredBoundField
     nonce = forms.UUIDField(widget=forms.HiddenInput)
     """Unique to each page, so that pressing its button twice has one effect."""
     comment = forms.CharField(
