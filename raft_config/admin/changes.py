@@ -17,6 +17,7 @@ from ..approvals import requests
 from ..history import records
 from ..history.change_summary import summarize
 from ..history.forecast import forecast
+from ..history.timeline_text import PLAIN
 from ..live.setting_state import state_in
 from ..node.node import get_node
 from ..schema import (
@@ -94,6 +95,17 @@ class Step:
         parts = difference(self.old, self.new)
         old = [part for part in parts if part.kind != NEW]
         return old, [part for part in parts if part.kind != OLD]
+
+    @property
+    def cells(self) -> tuple[list[Part], list[Part]]:
+        """Like `columns`, beside `marked`: without what a switch-off keeps, which that says."""
+
+        def cell(parts: list[Part], text: str | None) -> list[Part]:
+            state = state_in(self.name, text)
+            return [Part(SAME, PLAIN.served(state))] if state.is_off and state.setting else parts
+
+        (old, new), (old_text, new_text) = self.columns, self.texts
+        return cell(old, old_text), cell(new, new_text)
 
     @property
     def short_old(self) -> str:

@@ -9,7 +9,7 @@ import pytest
 from raft_config import Conditional, config, history
 
 from ..support.html_forms import read_form
-from .conftest import EDIT, HISTORY, LIST, SCHEDULES, changed, markup_of, moment, text_of
+from .conftest import DIFF, EDIT, HISTORY, LIST, SCHEDULES, changed, markup_of, moment, text_of
 
 OFF, RESUME = f"{LIST}switch-off/?name=", f"{LIST}resume/?name="
 HALF = Conditional(False, {"staff": True, "50 %": True})
@@ -130,3 +130,11 @@ def test_viewer_sees_the_state_and_cannot_switch(editor, staff):
     viewer.get(RESUME + "OPEN", status=403)
     viewer.get(OFF + "SITE_NAME", status=404)
     assert "LIMIT cannot be switched off" in editor.text(OFF + "LIMIT", status=400)
+
+
+def test_tables_do_not_repeat_what_a_switch_off_keeps(editor):
+    first = config.set("OPEN", Conditional(False, {"staff": True}))
+    config.switch_off("OPEN")
+    for url in (f"{DIFF}?from={first}", f"{HISTORY}{first}/restore/"):
+        text = editor.text(url)
+        assert ("off (switched off)" in text, "kept:" in text) == (True, False), url
