@@ -56,6 +56,8 @@ class SavingView:
     origin: str = Origin.ADMIN
     asks_for_reason = True
     """False if the page never requires a comment, even for a setting with `review`."""
+    fixed_request_id = ""
+    """For a page whose subject is gone after a save, so that a retry cannot derive the id again."""
 
     def __init__(self, page: PageAdmin, request: HttpRequest) -> None:
         self.page = page
@@ -127,6 +129,7 @@ class SavingView:
         """
         if not self.is_confirmed:  # it may have come without a valid CSRF token
             raise PermissionDenied
+        request_id = self.fixed_request_id or request_id
         if not self.has_reason(names):
             return self.show(INVALID)
         is_emergency = WITHOUT_APPROVAL in self.request.POST

@@ -20,7 +20,7 @@ from ..history.timeline_text import PLAIN, Wording
 from ..live.cache import latest
 from ..live.setting_state import SettingState, setting_state_of, state_in
 from ..live.tracebacks import hides_secrets
-from ..schema import Conditional
+from ..schema import Conditional, declared
 from ..state_machine import (
     NOT_PENDING,
     Answer,
@@ -32,9 +32,9 @@ from ..state_machine import (
     read_scheduled,
 )
 from . import consequence_log, delivery
-from .command_builder import Author, changeable_setting
+from .command_builder import Author, changeable_setting, check_together
 from .consequences import Consequence, Effects, effects_of_cancelling, if_approval_needed
-from .plan import ChangePlan
+from .plan import ChangePlan, Encoded
 from .reverts import plan_revert
 from .trial import Clash, Present
 
@@ -110,6 +110,19 @@ class Replacement(ChangePlan):
         return replace(super()._command_for(texts), replaces=self.replaces)
 
 
+@dataclass(frozen=True)
+class EarlyEnd(ChangePlan):
+    """Brings back the values from before a temporary change, exactly as they were stored."""
+
+    def encoded(self) -> Encoded:
+        """CLEAN has a say: other settings may rely on the temporary value until its planned end."""
+        states = [state_in(name, text) for name, text in self.texts.items()]
+        values = {state.name: state.given for state in states if state.setting}
+        if self.texts:  # otherwise the base class checks the resets
+            check_together(values, [name for name in self.reset if name in declared()], {})
+        return super().encoded()
+
+
 # -- the plans
 
 
@@ -142,7 +155,7 @@ def plan_end(schedule_id: int) -> ChangePlan:
     returning = _find_end(schedule_id).values
     plan = plan_of_texts(returning)
     expected = dict.fromkeys(returning, schedule_id)
-    return replace(plan, expected=expected, summary=_("Ended early."))
+    return EarlyEnd({}, plan.reset, texts=plan.texts, expected=expected, summary=_("Ended early."))
 
 
 @hides_secrets
@@ -179,9 +192,10 @@ def plan_edit(
     return Replacement.of(plan, [schedule_id])
 
 
-def plan_undo(index: int) -> ChangePlan | Cancellation:
+def plan_undo(index: int, request_id: str | None = None) -> ChangePlan | Cancellation:
     """Undo the entry at `index`. If it has scheduled a change, that is cancelled.
 
+    With the `request_id` of an undo that has cancelled it already, the plan repeats that.
     Raises HistoryUnavailableError, InvalidCommandError.
     """
     for row in history.scheduled():
@@ -190,6 +204,8 @@ def plan_undo(index: int) -> ChangePlan | Cancellation:
     plan = plan_revert(index)
     entry: dict[str, Any] = {"after_index": index - 1, "before_index": index + 1}
     if plan.is_empty and any(history.plans(**entry)) and not history.changes(**entry):
+        if delivery.earlier_answer(request_id):
+            return plan_cancel(index)
         problem = noop(
             "Index %(index)d changed only the schedule, and nothing of it is pending. If a value "
             "was set since, find that change in the history and revert it."
@@ -248,11 +264,7 @@ def _kept_value(state: SettingState) -> Any:
 
 def _edited(planned: SettingState | None, value: Any) -> Any:
     """A plain value keeps the conditions of the plan, and not those that the setting has now."""
-    if (
-        planned is None
-        or isinstance(value, Conditional)
-        or changeable_setting(planned.name).is_secret
-    ):
+    if planned is None or isinstance(value, Conditional) or changeable_setting(planned.name).secret:
         return value
     return replace(planned.conditional or Conditional(value), value=value)
 

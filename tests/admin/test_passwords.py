@@ -10,11 +10,12 @@ from django.core import checks
 from django.core.management import call_command
 from django.utils import timezone
 
-from raft_config import Conditional, config, rollouts
+from raft_config import Conditional, config, history, rollouts
 from raft_config.history.states import current_state
+from raft_config.live.setting_state import state_in
 from raft_config.schema import Setting
 
-from .conftest import EDIT, HISTORY, LIST, SCHEDULES, SETTINGS
+from .conftest import EDIT, HISTORY, LIST, SCHEDULES, SETTINGS, moment
 
 PASSWORD = "plum-tree-77"
 
@@ -91,3 +92,18 @@ def test_check_advises_to_declare_it_secret():
     found = {message.id: message for message in checks.run_checks(tags=["raft_config"])}
     assert "secret=True" in found["raft_config.W055"].hint
     assert "raft_config.E019" not in found
+
+
+def test_edited_plan_keeps_its_own_conditions_and_shows_none_of_them(editor):
+    start = timezone.now() + timedelta(days=1)
+    planned = Conditional(f"next-{PASSWORD}", {"staff": f"staff-{PASSWORD}"})
+    url = f"{SCHEDULES}{config.set('KEY', planned, apply_at=start)}/edit/"
+    config.set("KEY", f"brief-{PASSWORD}", expires_at=start - timedelta(hours=9))
+
+    review = editor.send(url, 200, apply_at=moment(days=2), _preview="1")
+    saved = editor.send_again(review)
+
+    assert state_in("KEY", history.scheduled()[-1].values["KEY"]).cases == planned.cases
+    others = [editor.get(page) for page in (f"{EDIT}?name=KEY", "/api/settings/KEY/timeline/")]
+    for page in (review, saved, *others):
+        assert PASSWORD not in page.content.decode()

@@ -16,7 +16,7 @@ from raft_config.writing import proposals
 from raft_config.writing.plan import ChangePlan
 from raft_config.writing.reverts import plan_restore, plan_revert
 
-from .conftest import HISTORY, LIMIT, LIST, SCHEDULES, text_of
+from .conftest import HISTORY, LIMIT, LIST, SCHEDULES, changed, text_of
 
 START = timezone.now().replace(microsecond=0) + timedelta(days=1)
 API = "/api/settings/"
@@ -279,3 +279,16 @@ def test_a_sale_under_a_former_name_keeps_its_end_on_the_page(editor, settings):
 
     assert re.findall(r"raft-width.*?<bdi>\W*(\d+)", page.content.decode()) == ["20", "10"]
     assert "Then back to 10," in text_of(editor.send_again(page, **{"value-CAP": "21"}))
+
+
+@pytest.mark.parametrize(("verb", "typed"), [("edit", {"LIMIT": "7"}), ("end", {})])
+def test_second_click_says_that_the_plan_was_changed(editor, verb, typed):
+    sale = config.set("LIMIT", 20, expires_at=timezone.now() + timedelta(hours=2))
+    url = f"{SCHEDULES}{sale}/{verb}/"
+    form = changed(editor.form(url), **typed)
+    editor.post(url, form)
+    index = config.meta.index
+
+    assert "This change is saved already." in text_of(editor.post(url, form, follow=True))
+    assert config.meta.index == index
+    editor.post(url, changed(form, LIMIT="8"), 404)

@@ -8,6 +8,7 @@ from itertools import permutations
 import pytest
 import time_machine
 from django.contrib.auth.models import User
+from django.core.exceptions import ValidationError
 from django.utils import timezone
 
 from raft_config import Conditional, approvals, config, history, proposals, rollouts
@@ -223,6 +224,50 @@ def test_the_command_line_has_each_verb(start, words, expected):
 
     assert (run(*words, "--dry-run").code, timeline()) == (0, before)
     assert (run(*words).code, timeline()) == (0, expected)
+
+
+def test_reverting_a_plan_can_be_repeated_with_its_request_id():
+    words = ("revert", make(20, 1), "--request-id=same")
+
+    first, second = run(*words), run(*words)
+
+    assert (second.code, second.out, history.scheduled()) == (0, first.out.splitlines(True)[0], [])
+
+
+def test_ending_early_must_satisfy_clean(settings):
+    def clean(values):
+        if values["OPEN"] and values["FEE"] == 6:
+            raise ValidationError("Not while it is open.")
+
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CLEAN": clean}
+    config.FEE = 6
+    sale = make(0, None, 2)
+    config.set("OPEN", True, expires_at=at(1))
+
+    with pytest.raises(ValidationError, match="Not while it is open"):
+        proposals.end_now(sale)
+    config.OPEN = False
+    proposals.end_now(sale)
+    assert config.FEE == 6
+
+
+@pytest.mark.parametrize(
+    ("verb", "expected"),
+    [
+        (proposals.end_now, "COST stays 6."),
+        (proposals.keep_for_good, "COST stays 0."),
+        (lambda sale: proposals.edit_schedule(sale, {"COST": 1}), "COST is 1 until 2h, then 6."),
+    ],
+)
+def test_a_sale_can_be_changed_after_a_rename(settings, verb, expected):
+    config.FEE = 6
+    sale = make(0, None, 2)
+    renamed = {"COST": Setting(5, renamed_from="FEE")}
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": renamed}
+
+    verb(sale)
+
+    assert timeline("COST") == expected
 
 
 def test_reverting_a_plan_that_is_over_is_refused():

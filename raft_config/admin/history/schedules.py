@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from django.contrib import messages
@@ -23,10 +23,12 @@ from ...writing import delivery
 from ...writing.consequences import ConsequenceKind
 from ...writing.schedule_changes import Cancellation, find_scheduled, is_end, plan_end
 from ..base import PageAdmin
+from ..carried_input import fields_of
 from ..change_preview import WORDING, missing_driver
 from ..changes import coming_step, named, scheduled_rows, stored_values
 from ..csrf import accepts_continuation
 from ..forms.why_and_when import CommentForm
+from ..offers import CHOSEN_OFFER
 from ..plan_review import PlanReview
 from ..problems import PageError, PageProblem, bad_request, not_found
 from ..saving import SavingView
@@ -66,7 +68,9 @@ class ScheduledPages(PageAdmin):
     @accepts_continuation
     def edit(self, request: HttpRequest, schedule_id: int) -> HttpResponseBase:
         """The editor, with the values and times of the plan."""
-        return PlanEditor(self, request, _changeable(request, schedule_id)).respond()
+        return self._once(
+            request, lambda: PlanEditor(self, request, _changeable(request, schedule_id))
+        )
 
     @accepts_continuation
     def cancel(self, request: HttpRequest, schedule_id: int) -> HttpResponseBase:
@@ -81,12 +85,29 @@ class ScheduledPages(PageAdmin):
     @accepts_continuation
     def end(self, request: HttpRequest, schedule_id: int) -> HttpResponseBase:
         """End a temporary value now, after a confirmation."""
+        return self._once(request, lambda: self._review_of_end(request, schedule_id))
+
+    def _review_of_end(self, request: HttpRequest, schedule_id: int) -> PlanReview:
         title = _("End now: %s") % named(_changeable(request, schedule_id).values)
         try:
             plan = plan_end(schedule_id)
         except (InvalidCommandError, NotPendingError) as error:
             raise PageError(bad_request(localized_message(error))) from error
-        return PlanReview(self, request, title, _("End now"), "", lambda: plan).respond()
+        return PlanReview(self, request, title, _("End now"), "", lambda: plan)
+
+    def _once(self, request: HttpRequest, build: Callable[[], SavingView]) -> HttpResponseBase:
+        """Respond with the page, unless this very form was saved: its plan is gone then."""
+        form, request_id = CommentForm(request.POST or None), ""
+        # An offer may have more to schedule, so its first answer does not say that all is done.
+        if form.is_valid() and CHOSEN_OFFER not in request.POST:
+            typed = sorted(field for field in fields_of(request.POST) if field[0] != "comment")
+            request_id = form.request_id(request.path, typed)
+        if delivery.earlier_answer(request_id):
+            messages.success(request, _("This change is saved already."))
+            return HttpResponseRedirect(self.url("changelist"))
+        page = build()
+        page.fixed_request_id = request_id
+        return page.respond()
 
 
 class CancelPage(SavingView):

@@ -109,7 +109,7 @@ def _revert_arguments(parser: ArgumentParser) -> None:
 
 
 def _revert(terminal: Terminal, options: Namespace) -> Exit:
-    plan = plan_undo(options.index)
+    plan = plan_undo(options.index, options.request_id)
     if isinstance(plan, Cancellation):
         return write_cancellation(terminal, options, plan)
     if plan.changed_since and not options.force:
