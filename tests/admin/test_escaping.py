@@ -1,0 +1,71 @@
+"""What people type stays text on the pages about plans, and a secret appears on none of them."""
+
+from datetime import timedelta
+
+import pytest
+from django import forms
+from django.utils import timezone
+
+from raft_config import Conditional, Setting, config, history
+
+from .conftest import DIFF, EDIT, HISTORY, LIST, SCHEDULES, moment
+
+MARKUP = "<kbd>'\"%(x)s{0}"
+OWN_PAGE = f"{EDIT}?name=KEY"
+
+
+def password_field():
+    return forms.CharField(widget=forms.PasswordInput(render_value=True))
+
+
+def pages_about_plans(editor, value):
+    """The HTML of each page, for a sale that a shorter one interrupts."""
+    now = timezone.now()
+    first = config.set("KEY", value(1), comment=MARKUP)
+    running = config.set("KEY", value(2), expires_at=now + timedelta(hours=5))
+    planned = config.set(
+        "KEY", value(3), apply_at=now + timedelta(days=3), expires_at=now + timedelta(days=4)
+    )
+    times = {"apply_at": moment(days=2), "expires_at": moment(days=6)}
+    review = editor.send(OWN_PAGE, 200, KEY=f"{MARKUP} typed", **times)
+    yield review
+    yield editor.send_again(review, _offer=review.context["offers"][0].key)
+    assert len(history.scheduled()) == 4
+    verbs = [f"{running}/{verb}/" for verb in ("edit", "cancel", "end")]
+    verbs += [f"{planned}/edit/", f"{planned}/cancel/", ""]
+    urls = [LIST, OWN_PAGE, HISTORY, f"{DIFF}?from={first}", f"{HISTORY}{first}/restore/"]
+    yield from map(editor.get, [*urls, *(SCHEDULES + verb for verb in verbs)])
+    yield editor.send(f"{SCHEDULES}{running}/end/")
+
+
+@pytest.fixture
+def declare(settings):
+    settings.TIME_ZONE = "UTC"
+
+    def declare(**options):
+        declared = {"KEY": Setting("none", **options)}
+        settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+
+    return declare
+
+
+@pytest.mark.parametrize("has_rules", [False, True])
+def test_values_rules_labels_and_comments_are_escaped(editor, declare, has_rules):
+    def value(number):
+        text = f"{MARKUP} {number}"
+        return Conditional(text, {f"user is <kbd>{number}": MARKUP}) if has_rules else text
+
+    declare(label=MARKUP)
+    for page in pages_about_plans(editor, value):
+        html = page.content.decode()
+        assert ("<kbd" in html, "&lt;kbd" in html) == (False, True), page.wsgi_request.path
+
+
+@pytest.mark.parametrize("options", [{"secret": True}, {"type": password_field}])
+def test_no_secret_is_shown_and_its_continuation_has_its_value(editor, declare, options):
+    declare(**options)
+    for page in pages_about_plans(editor, "plum-{}".format):
+        html = page.content.decode()
+        assert ("plum-" in html, "kbd&gt;&#x27;&quot;%(x)s{0} typed" in html) == (False, False)
+    last = history.scheduled()[-1].values["KEY"]
+    assert Setting("none", **options).decode(last) == f"{MARKUP} typed"
