@@ -1,9 +1,11 @@
 """Uploading a picture in the admin."""
 
+from datetime import timedelta
 from unittest.mock import Mock
 
 import pytest
 from django.core.files.uploadedfile import SimpleUploadedFile
+from django.utils import timezone
 
 from raft_config import config, history
 from raft_config.exceptions import UnavailableError
@@ -11,7 +13,7 @@ from raft_config.schema import Setting
 from raft_config.writing import delivery
 
 from ..writing.test_files import GIF, PNG
-from .conftest import EDIT, HISTORY, LIST, text_of
+from .conftest import EDIT, HISTORY, LIST, SCHEDULES, moment, text_of
 
 LOGO = f"{EDIT}?name=LOGO"
 KEY = "value-LOGO"
@@ -147,3 +149,18 @@ def test_file_whose_upload_was_not_kept_stays_as_it_is(editor):
     config.LOGO = upload(GIF, "old.gif")
     form = editor.send(LOGO, 200, value__LOGO=None, _edit="")
     assert "Nothing was changed." in text_of(editor.send_again(form))
+
+
+def test_temporary_picture_can_be_extended_replaced_and_ended(editor):
+    def page(verb):
+        return f"{SCHEDULES}{history.scheduled()[0].schedule_id}/{verb}/"
+
+    config.LOGO = upload(GIF, "old.gif")
+    config.set("LOGO", upload(PNG), expires_at=timezone.now() + timedelta(hours=1))
+
+    editor.send(page("edit"), expires_at=moment(days=2))
+    assert config.LOGO.read() == PNG
+    editor.send(page("edit"), value__LOGO=chosen(GIF, "new.gif"))
+    assert (config.LOGO.name, len(history.scheduled())) == ("new.gif", 1)
+    editor.send(page("end"))
+    assert (config.LOGO.name, config.LOGO.read()) == ("old.gif", GIF)

@@ -292,3 +292,13 @@ def test_second_click_says_that_the_plan_was_changed(editor, verb, typed):
     assert "This change is saved already." in text_of(editor.post(url, form, follow=True))
     assert config.meta.index == index
     editor.post(url, changed(form, LIMIT="8"), 404)
+
+
+@pytest.mark.parametrize("when", [{}, {"when": "now", "apply_at": "", "expires_at": ""}])
+def test_form_of_0_1_0_sets_a_permanent_value_during_a_sale(editor, when):
+    config.set("LIMIT", 20, expires_at=START)
+    form = editor.form(LIMIT)
+
+    editor.post(LIMIT, {"nonce": form["nonce"], "shown": form["shown"], "value-LIMIT": "7", **when})
+
+    assert (config.LIMIT, history.scheduled()) == (7, [])
