@@ -18,7 +18,8 @@ Start with `setting` and `codec`; to add a type of setting, start in `kinds`.
 
 Every process imports `Setting` with the project's settings, and many never read one. So that import
 loads only `setting`, `codec` and their helpers; the other modules are loaded when they are first
-used.
+used. Regular expressions are kept as strings for the same reason: `re` compiles and caches each on
+its first use.
 """
 
 from typing import TYPE_CHECKING
@@ -28,9 +29,11 @@ from ..exceptions import SchemaError as SchemaError
 
 if TYPE_CHECKING:
     from . import enums as enums
+    from . import pictures as pictures
     from . import text as text
     from .conditions import Conditional as Conditional
     from .conditions import for_everybody as for_everybody
+    from .conditions.checks import distinct_conditions as distinct_conditions
     from .declarations import RESERVED_NAMES as RESERVED_NAMES
     from .declarations import declared as declared
     from .declarations import groups as groups
@@ -60,6 +63,7 @@ if TYPE_CHECKING:
 
 _NAMES = {
     ".conditions": ("Conditional", "for_everybody"),
+    ".conditions.checks": ("distinct_conditions",),
     ".declarations": ("RESERVED_NAMES", "declared", "groups", "present_names", "problems"),
     ".declarative": ("Settings", "bind"),
     ".formatting": ("display", "display_text"),

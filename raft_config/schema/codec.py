@@ -452,7 +452,7 @@ class Codec(Generic[T]):
         if self.secret:
             raise validation_error(SchemaError(noop("is secret, and so the same for everybody")))
         try:
-            conditions = schema.conditions.distinct_conditions(text for text, _value in given.cases)
+            conditions = schema.distinct_conditions(text for text, _value in given.cases)
             values = [self._clean(plain_value(case_value))[0] for _text, case_value in given.cases]
             return self._round_trip(value, list(zip(conditions, values, strict=True)), given.salt)
         except SchemaError as error:

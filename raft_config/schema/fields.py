@@ -240,7 +240,7 @@ class DateTimeField(forms.DateTimeField):
 
 
 _LABEL: Final = "[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?"
-_HOST: Final = re.compile(
+_HOST: Final = (
     r"(?i)[a-z]+://(?:[^\s:@/]+(?::[^\s:@/]*)?@)?"  # a scheme, perhaps a user and a password
     rf"((?=[^:/?#]*[a-z])(?![^:/?#]{{254}}){_LABEL}(?:\.{_LABEL})*)(?=[:/?#]|\Z)"
 )
@@ -250,7 +250,7 @@ class HostURLValidator(URLValidator):
     """Django's, but a host needs no dot: containers and home networks have `http://web:8000`."""
 
     def __call__(self, value: Any) -> None:
-        found = _HOST.match(value) if isinstance(value, str) else None
+        found = re.match(_HOST, value) if isinstance(value, str) else None
         if found:
             value = f"{value[: found.start(1)]}host.internal{value[found.end(1) :]}"
         super().__call__(value)

@@ -33,19 +33,19 @@ from django.utils.html import format_html
 from django.utils.safestring import SafeString
 from django.utils.translation import gettext_lazy as _
 
+from .. import schema  # `pictures` is loaded when a file is used
 from ..conf import get_config
 from ..exceptions import SchemaError, noop
-from .pictures import MAX_PIXELS, PICTURE_TYPES, is_whole_picture, picture_type, without_position
 from .strict_json import parse_json, require_integer, require_text
 
 MAX_FILE_BYTES: Final = 1024 * 1024
 
-_DATA_URL: Final = re.compile(
-    r"\s*data:(?P<type>[^;,]*)(?P<parameters>(?:;[\w-]+=[^;,]*)*)(?P<base64>;base64)?,(?P<data>.*)",
-    re.DOTALL | re.IGNORECASE,
+_DATA_URL: Final = (
+    r"(?is)\s*data:(?P<type>[^;,]*)(?P<parameters>(?:;[\w-]+=[^;,]*)*)"
+    r"(?P<base64>;base64)?,(?P<data>.*)"
 )
-_NAME: Final = re.compile(r";name=([^;]+)", re.IGNORECASE)
-_SIZE: Final = re.compile(r";size=(\d+)", re.IGNORECASE)
+_NAME: Final = r"(?i);name=([^;]+)"
+_SIZE: Final = r"(?i);size=(\d+)"
 _MAX_NAME: Final = 100
 _JOINERS: Final = "\N{ZERO WIDTH NON-JOINER}\N{ZERO WIDTH JOINER}"
 """Part of the spelling in Persian and in Indian scripts."""
@@ -141,13 +141,13 @@ def file_of(given: Any) -> StoredFile:
 
 
 def _of_data_url(text: str) -> StoredFile:
-    found = _DATA_URL.fullmatch(text)
+    found = re.fullmatch(_DATA_URL, text)
     if found is None:
         raise ValidationError(
             _("Upload a file, or write it as a data URL: data:image/png;name=logo.png;base64,..."),
             code="invalid",
         )
-    if size := _SIZE.search(found["parameters"]):  # of an upload that was too large to carry
+    if size := re.search(_SIZE, found["parameters"]):  # of an upload that was too large to carry
         _check_size(int(size[1]))
     try:
         if found["base64"]:
@@ -157,7 +157,7 @@ def _of_data_url(text: str) -> StoredFile:
     except binascii.Error as error:
         raise ValidationError(_("The base64 text of the file is damaged."), "invalid") from error
     _check_size(len(content))
-    name = _NAME.search(found["parameters"])
+    name = re.search(_NAME, found["parameters"])
     ending = mimetypes.guess_extension(found["type"].lower()) or ""
     return _stored_file(unquote(name[1]) if name else f"file{ending}", content)
 
@@ -174,7 +174,7 @@ def _check_size(size: int) -> None:
 
 
 def _stored_file(name: str, content: bytes) -> StoredFile:
-    name, content = _safe_name(name), without_position(content)
+    name, content = _safe_name(name), schema.pictures.without_position(content)
     digest = hashlib.sha256(content).hexdigest()
     _given.pop(digest, None)  # so that it becomes the last one
     _given[digest] = content
@@ -206,15 +206,16 @@ def content_type_of(content: bytes, name: str) -> str:
     if content.startswith(b"%PDF-"):
         return "application/pdf"
     guessed, compression = mimetypes.guess_type(name)
-    return picture_type(content) or (not compression and guessed) or "application/octet-stream"
+    picture = schema.pictures.picture_type(content)
+    return picture or (not compression and guessed) or "application/octet-stream"
 
 
 def check_image(file: StoredFile) -> None:
     """Raise ValidationError if browsers cannot show it. A stored file is not checked again."""
     content = given_content(file.digest)
-    if content is None and file.content_type in PICTURE_TYPES:
+    if content is None and file.content_type in schema.pictures.PICTURE_TYPES:
         return
-    if content is None or picture_type(content) is None:
+    if content is None or schema.pictures.picture_type(content) is None:
         problem = _(
             "Browsers cannot show this as an image: use PNG, JPEG, GIF, WebP, AVIF, ICO or SVG."
         )
@@ -224,14 +225,14 @@ def check_image(file: StoredFile) -> None:
                 'xmlns="http://www.w3.org/2000/svg" in its svg element.'
             )
         raise ValidationError(problem, code="invalid_image")
-    if not is_whole_picture(content):
+    if not schema.pictures.is_whole_picture(content):
         raise ValidationError(
             _(
                 "This cannot be shown as an image: it is incomplete or damaged, or has more than "
                 "%(limit)d million pixels."
             ),
             code="invalid_image",
-            params={"limit": MAX_PIXELS // 1_000_000},
+            params={"limit": schema.pictures.MAX_PIXELS // 1_000_000},
         )
 
 
@@ -288,7 +289,7 @@ def file_preview(file: StoredFile) -> SafeString:
     url, text = file.url if is_stored else file.data_url, file.described()
     if is_stored and url.startswith("data:"):  # a page may show many files
         return format_html("{}", text)
-    if file.content_type in PICTURE_TYPES:
+    if file.content_type in schema.pictures.PICTURE_TYPES:
         image = '<img class="raft-config-file" src="{}" alt="{}" height="48"> {}'
         return format_html(image, url, file.name, text)
     return format_html('<a href="{}">{}</a>', url, text)

@@ -25,12 +25,12 @@ from django.utils.translation import gettext_lazy as _
 Moment = TypeVar("Moment", dt.date, dt.time, dt.datetime)
 
 # A thousands separator in one country, the decimal point in another.
-_AMBIGUOUS_NUMBER: Final = re.compile(r"([+-]?[1-9]\d{0,2})[.,](\d{3})")
+_AMBIGUOUS_NUMBER: Final = r"([+-]?[1-9]\d{0,2})[.,](\d{3})"
 # One or two digits after a comma are a fraction everywhere, and so is what follows "0,".
-_COMMA_FRACTION: Final = re.compile(r"[+-]?(\d+,\d{1,2}|0,\d+)")
+_COMMA_FRACTION: Final = r"[+-]?(\d+,\d{1,2}|0,\d+)"
 # Three digits after the point could be thousands: `write` adds a zero, and a parser removes it.
-_FRACTION: Final = re.compile(r"[+-]?[1-9]\d{0,2}\.\d{3}0*")
-_CLEAR_FRACTION: Final = re.compile(r"([+-]?[1-9]\d{0,2}\.\d{3}0*)0")
+_FRACTION: Final = r"[+-]?[1-9]\d{0,2}\.\d{3}0*"
+_CLEAR_FRACTION: Final = r"([+-]?[1-9]\d{0,2}\.\d{3}0*)0"
 
 _DAY: Final = r"\d{4}-\d{1,2}-\d{1,2}"
 _CLOCK: Final = r"\d{1,2}:\d{2}(:\d{2}([.,]\d+)?)?"
@@ -42,10 +42,10 @@ _UNITS: Final = {
     **dict.fromkeys(("s", "sec", "second", "seconds"), 1),
     "ms": 0.001,
 }
-_PART: Final = re.compile(rf"(?<!\d)(\d+(?:\.\d+)?)\s*({'|'.join(_UNITS)})(?![a-z])\s*")
+_PART: Final = rf"(?<!\d)(\d+(?:\.\d+)?)\s*({'|'.join(_UNITS)})(?![a-z])\s*"
 # Django reads `1:30` as minutes and seconds, and `3 10` as days and seconds. People mean hours.
-_SHORT_CLOCK: Final = re.compile(r"((?:-?\d+ (?:days?, )?)?-?)(\d+):(\d+)")
-_DAYS_AND_NUMBER: Final = re.compile(r"(-?\d+ (?:days?, )?)(\d+)")
+_SHORT_CLOCK: Final = r"((?:-?\d+ (?:days?, )?)?-?)(\d+):(\d+)"
+_DAYS_AND_NUMBER: Final = r"(-?\d+ (?:days?, )?)(\d+)"
 
 _MINUTE: Final = 60  # in seconds; the others in microseconds
 _MILLISECOND: Final = 1000
@@ -69,7 +69,7 @@ def parse_boolean(text: str) -> bool:
 def parse_integer(text: str) -> int:
     """Also accepts `20.0`, which is how spreadsheets write a whole number."""
     text = text.strip()
-    if found := _AMBIGUOUS_NUMBER.fullmatch(text):
+    if found := re.fullmatch(_AMBIGUOUS_NUMBER, text):
         whole, rest = found.groups()
         if int(rest) == 0:
             raise _ambiguous(text, whole + rest, whole)
@@ -89,15 +89,15 @@ def parse_decimal(text: str) -> Decimal:
 
 def _number(text: str) -> str:
     text = text.strip()
-    if found := _AMBIGUOUS_NUMBER.fullmatch(text):
+    if found := re.fullmatch(_AMBIGUOUS_NUMBER, text):
         whole, rest = found.groups()
         raise _ambiguous(text, whole + rest, write(Decimal(f"{whole}.{rest}".rstrip("0"))))
-    found = _CLEAR_FRACTION.fullmatch(text)
+    found = re.fullmatch(_CLEAR_FRACTION, text)
     return found[1] if found else _with_point(text)
 
 
 def _with_point(text: str) -> str:
-    return text.replace(",", ".") if _COMMA_FRACTION.fullmatch(text) else text
+    return text.replace(",", ".") if re.fullmatch(_COMMA_FRACTION, text) else text
 
 
 def parse_date(text: str) -> dt.date:
@@ -126,9 +126,11 @@ def parse_duration(text: str) -> dt.timedelta:
     if meanings := _two_durations(text):
         raise _ambiguous(text, *meanings)
     try:
-        if text and not _PART.sub("", text):
+        if text and not re.sub(_PART, "", text):
             return dt.timedelta(
-                seconds=sum(float(number) * _UNITS[unit] for number, unit in _PART.findall(text))
+                seconds=sum(
+                    float(number) * _UNITS[unit] for number, unit in re.findall(_PART, text)
+                )
             )
         found = dateparse.parse_duration(_number(text))
     except ArithmeticError as error:
@@ -149,12 +151,12 @@ def as_earlier_duration(text: str) -> str:
 
 def _two_durations(text: str) -> tuple[str, str] | None:
     """What a person may mean, and what Django reads, if the string can be either."""
-    if found := _SHORT_CLOCK.fullmatch(text):
+    if found := re.fullmatch(_SHORT_CLOCK, text):
         before, large, small = found.groups()
         if before:
             return f"{before}{large}:{small}:00", f"{before}0:{large}:{small}"
         return f"{int(large)}h{int(small)}m", f"{int(large)}m{int(small)}s"
-    if found := _DAYS_AND_NUMBER.fullmatch(text):
+    if found := re.fullmatch(_DAYS_AND_NUMBER, text):
         return f"{found[1]}{found[2]}:00:00", f"{found[1]}0:00:{found[2]}"
     return None
 
@@ -210,7 +212,7 @@ def write(value: Any) -> str:
         return "true" if value else "false"
     if isinstance(value, float | Decimal):
         text = str(value)
-        return f"{text}0" if _FRACTION.fullmatch(text) else text
+        return f"{text}0" if re.fullmatch(_FRACTION, text) else text
     if isinstance(value, dt.datetime):
         is_aware = timezone.is_aware(value)
         return (

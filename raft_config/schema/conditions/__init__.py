@@ -5,7 +5,6 @@
 them into the reader's language.
 """
 
-from .checks import distinct_conditions
 from .conditional import SHARE, Clause, Condition, Conditional, for_everybody, parse_condition
 
 __all__ = [
@@ -13,7 +12,6 @@ __all__ = [
     "Clause",
     "Condition",
     "Conditional",
-    "distinct_conditions",
     "for_everybody",
     "parse_condition",
 ]

@@ -40,19 +40,16 @@ TEXTS: Final[dict[str, Callable[[str, str], bool]]] = {
     "contains": contains,
 }
 
-_VERSION: Final = re.compile(
-    r"""v?(?P<numbers>\d+(?P<dotted>\.\d+)*)
+_VERSION: Final = r"""(?ix)v?(?P<numbers>\d+(?P<dotted>\.\d+)*)
     (?P<preview>
         [-.]?(dev|alpha|beta|pre|rc|a|b)(?![a-z])[.\d]*   # PEP 440
         | (?(dotted)(?P<tag>-(?!post)[a-z\d][a-z\d.-]*(?![a-z\d.-])|\.snapshot)|(?!))  # SemVer
     )?
-    (?P<rest>([-+ ]|\.[a-z]).*)?""",
-    re.IGNORECASE | re.VERBOSE,
-)
+    (?P<rest>([-+ ]|\.[a-z]).*)?"""
 _STAGES: Final = {"dev": "", "a": "alpha", "b": "beta"}
 """Previews are ordered by the alphabet, and these as if they were spelled so."""
-_YEAR_FIRST: Final = re.compile(r"\d{4}-\d")
-_YEAR_LAST: Final = re.compile(r"\d{1,2}\.\d{1,2}\.(19|20)\d\d")
+_YEAR_FIRST: Final = r"\d{4}-\d"
+_YEAR_LAST: Final = r"\d{1,2}\.\d{1,2}\.(19|20)\d\d"
 
 
 def is_true(value: Any) -> bool:
@@ -95,15 +92,15 @@ def matches(value: Any, operator: str, operand: str, *, is_exact: bool = False) 
 
 def is_limit(operand: str) -> bool:
     """Whether the `ORDERS` can compare with it: a number, a date or a version."""
-    version = _VERSION.fullmatch(operand)
-    if version and not _YEAR_FIRST.match(operand):
-        return not (version["rest"] or _YEAR_LAST.fullmatch(operand))
+    version = re.fullmatch(_VERSION, operand)
+    if version and not re.match(_YEAR_FIRST, operand):
+        return not (version["rest"] or re.fullmatch(_YEAR_LAST, operand))
     return matches(operand, "at least", operand)
 
 
 def has_tag(operand: str) -> bool:
     """Whether it is a preview by the rules of SemVer only, such as 2.0.0-SNAPSHOT."""
-    version = _VERSION.fullmatch(operand)
+    version = re.fullmatch(_VERSION, operand)
     return bool(version and version["tag"])
 
 
@@ -121,7 +118,7 @@ def _comparable(value: Any, operand: str) -> tuple[Any, Any]:
     if isinstance(value, dt.date):
         return value, parse_date(operand)
     text = str(value).strip()
-    if _YEAR_FIRST.match(operand):
+    if re.match(_YEAR_FIRST, operand):
         return in_utc(parse_datetime(text)), in_utc(parse_datetime(operand))
     if isinstance(value, int | float | Decimal) or "-" in (text[:1], operand[:1]):
         return Decimal(text), parse_decimal(operand)
@@ -131,7 +128,7 @@ def _comparable(value: Any, operand: str) -> tuple[Any, Any]:
 @lru_cache(maxsize=2048)
 def _version(text: str) -> tuple[object, ...]:
     """2.0 is 2, and 2.0-rc1 comes before it. Raises ValueError."""
-    found = _VERSION.fullmatch(text)
+    found = re.fullmatch(_VERSION, text)
     if found is None:
         raise ValueError(text)
     numbers = [int(part) for part in found["numbers"].split(".")]

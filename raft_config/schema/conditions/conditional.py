@@ -76,21 +76,18 @@ _IN_QUOTES: Final = rf"(?:{QUOTED})(?=\s*(?:,|and\s|\Z))"
 _OPERAND: Final = rf'{_IN_QUOTES}|(?!{_IN_QUOTES})[^\s",]+(?:\s+(?!and\s)[^\s",]+)*'
 """The pattern must be unambiguous, or a mistake after n operands would cost 2^n attempts."""
 _ANY_OPERATOR: Final = "|".join(_OPERATORS).replace(" ", r"\s+")
-_NEEDS_QUOTES: Final = re.compile(
-    r"""[",“„]|^[\s']|\s$|\s(and|or)(\s|$)|^(not|one\s+of|at\s+least|before)(\s|$)""", re.IGNORECASE
+_NEEDS_QUOTES: Final = (
+    r"""(?i)[",“„]|^[\s']|\s$|\s(and|or)(\s|$)|^(not|one\s+of|at\s+least|before)(\s|$)"""
 )
-_DOUBLE_FULL_STOP: Final = re.compile(r"([.!?…。])[.。]$")
+_DOUBLE_FULL_STOP: Final = r"([.!?…。])[.。]$"
 """Occurs when a sentence ends in a value that has its own closing punctuation."""
 
-_CLAUSE: Final = re.compile(
-    rf"""\s*(?:
+_CLAUSE: Final = rf"""(?ix)\s*(?:
         (?P<share>\d+(?:[.,]\d+)?)\s*%(?:\s+of\s+(?:visitors|(?P<of>[a-z_]\w*)))?
         | (?P<negated>not\s+)?(?P<attribute>[a-z_]\w*)
           (?:\s+(?P<operator>{_ANY_OPERATOR})\s+
              (?P<operands>(?:{_OPERAND})(?:\s*,\s*(?:{_OPERAND}))*))?
-    )\s*(?:\band\s+(?=\S)|\Z)""",
-    re.IGNORECASE | re.VERBOSE,
-)
+    )\s*(?:\band\s+(?=\S)|\Z)"""
 
 
 class VisitorFacts(Protocol):
@@ -236,7 +233,7 @@ def parse_condition(text: str) -> Condition:
     clauses: list[Clause] = []
     at = 0
     while at < len(text) or not clauses:
-        found = _CLAUSE.match(text, at)
+        found = re.compile(_CLAUSE).match(text, at)
         clause = found and _clause(found)
         if found is None or clause is None:
             raise SchemaError(
@@ -316,7 +313,7 @@ class Conditional:
             f"{parse_condition(text).in_words(write(value))}." for text, value in self.cases
         ]
         sentences.append(_("Else: %s.") % write(self.value))
-        return " ".join(_DOUBLE_FULL_STOP.sub(r"\1", sentence) for sentence in sentences)
+        return " ".join(re.sub(_DOUBLE_FULL_STOP, r"\1", sentence) for sentence in sentences)
 
     def written(self, write: Callable[[Any], str]) -> str:
         """The short form: “staff: on; 10 %: on; else: off”."""
@@ -378,7 +375,7 @@ def _unquoted(text: str) -> str:
 
 
 def _quoted(operand: str) -> str:
-    is_plain = operand and not _NEEDS_QUOTES.search(operand)
+    is_plain = operand and not re.search(_NEEDS_QUOTES, operand)
     return operand if is_plain else json.dumps(operand, ensure_ascii=False)
 
 
