@@ -152,7 +152,7 @@ client.force_login(User.objects.get())
 assert "Status" in client.get("/admin/").text
 """
 
-MAX_MODULES = 95
+MAX_MODULES = 88
 """Of our own, in a web process that reads. Each costs about a millisecond: benchmarks/start.py."""
 
 
@@ -174,7 +174,7 @@ def test_site_and_index_of_the_admin_load_no_page_and_nothing_that_writes(web_pr
     own = {name for name in reading if name.startswith("raft_config")}
     pages = {name.rpartition(".")[2] for name in own if name.startswith("raft_config.admin.")}
     assert pages == {"index", "model_admins"}
-    assert not reading & {*HEAVY}
+    assert not reading & {*HEAVY, "raft_config.schema.pictures"}
     assert len(own) <= MAX_MODULES, sorted(own)
 
 

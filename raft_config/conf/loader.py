@@ -9,7 +9,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from functools import cache
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from django.conf import ENVIRONMENT_VARIABLE, settings
 from django.core.signals import setting_changed
@@ -20,7 +20,10 @@ from ..core.settings import MIN_HEARTBEATS_PER_TIMEOUT
 from ..exceptions import ConfigurationError
 from . import parsers
 from .isolation import for_tests
-from .options import DEFAULT_TIMING, ETCD, KEYS, TIMING_KEYS, RaftConfig, Target, name_of
+from .options import DEFAULT_TIMING, ETCD, KEYS, TIMING_KEYS, RaftConfig, name_of
+
+if TYPE_CHECKING:
+    from .notify_target import Target
 
 _logged: Final[set[str]] = set()
 

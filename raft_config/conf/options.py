@@ -8,9 +8,12 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, fields
 from types import MappingProxyType
-from typing import Any, Final, Protocol
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from ..core.settings import RaftSettings
+
+if TYPE_CHECKING:
+    from .notify_target import Target
 
 
 class PeersProvider(Protocol):
@@ -59,22 +62,6 @@ class EtcdOptions:
     """A file with this client's own certificate."""
     key: str = ""
     """A file with the key of that certificate."""
-
-
-@dataclass(frozen=True)
-class Target:
-    """One entry of NOTIFY."""
-
-    name: str
-    """Messages and the stored position use it, because a URL is a secret."""
-    kind: str
-    address: Any = field(repr=False)
-    """The URL, the mail addresses, or the callable or its path."""
-    digest: str = ""
-    """Of the address. It shows that the address has changed, without revealing it."""
-    keys: tuple[bytes, ...] = field(default=(), repr=False)
-    headers: tuple[tuple[str, str], ...] = field(default=(), repr=False)
-    groups: tuple[str, ...] | None = None
 
 
 @dataclass(frozen=True, kw_only=True, eq=False)

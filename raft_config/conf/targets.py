@@ -18,7 +18,8 @@ from urllib.parse import unquote_to_bytes, urlsplit
 from django.core.exceptions import ValidationError
 from django.core.validators import validate_email
 
-from .options import Target, name_of
+from .notify_target import Target
+from .options import name_of
 from .parsers import WrongValueError, callable_or_path, did_you_mean, identifier
 
 MIN_KEY_BYTES: Final = 24

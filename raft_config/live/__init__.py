@@ -21,12 +21,14 @@ if TYPE_CHECKING:
         CONSISTENCIES,
         Config,
         DeclaredConfig,
-        Meta,
         config,
         wait_until_applied,
     )
+    from .meta import Meta
 
 __all__ = ["CONSISTENCIES", "Config", "DeclaredConfig", "Meta", "config", "wait_until_applied"]
 
 # Lazy, because this package may be imported before Django's settings can be read.
-__getattr__ = exports(__name__, {"..writing.config_object": __all__})
+__getattr__ = exports(
+    __name__, {"..writing.config_object": set(__all__) - {"Meta"}, ".meta": ["Meta"]}
+)

@@ -27,7 +27,7 @@ from django.utils.translation import gettext as _
 
 from ..compat import send_noting_refusals
 from ..conf import get_config, name_of
-from ..conf.options import Target
+from ..conf.notify_target import Target
 from ..process.connections import close_if_own
 from ..process.forks import fork_gate, on_fork
 from ..process.queries import query_in_thread

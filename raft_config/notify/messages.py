@@ -17,7 +17,7 @@ from django.utils.translation import gettext as _
 
 from ..approvals import requests
 from ..conf import get_config
-from ..conf.options import Target
+from ..conf.notify_target import Target
 from ..conf.site import admin_path, guessed_url
 from ..exceptions import HistoryUnavailableError, noop
 from ..history import records as history

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, fields, replace
 
-from ..conf.options import Target
+from ..conf.notify_target import Target
 from ..exceptions import ConflictError, RaftConfigError
 from ..node.node import Node
 from ..state_machine import BOOKMARKS, REWRITE_VERSION, Bookmark

@@ -14,7 +14,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
-from ..conf.options import Target
+from ..conf.notify_target import Target
 from ..conf.problem_log import OngoingProblems
 from ..conf.targets import KINDS
 from ..exceptions import ConflictError

@@ -6,16 +6,15 @@ import threading
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import TypeVar
+from typing import Final, TypeVar
 
 Found = TypeVar("Found")
 
 
-@dataclass(frozen=True, slots=True)
 class Answering:
     """The last attempt has succeeded, or none was made yet."""
 
-    error: None = None
+    error: Final = None
 
 
 @dataclass(frozen=True, slots=True)

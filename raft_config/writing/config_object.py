@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping
-from dataclasses import dataclass
 from datetime import datetime
 from functools import cache
 from importlib import import_module
@@ -28,24 +27,10 @@ from ..schema import bind
 from ..schema.strict_json import plain_value
 from ..storage.local.version_file import version_file_of
 
+if TYPE_CHECKING:
+    from ..live.meta import Meta
+
 CONSISTENCIES: Final = ("local", "linearizable")
-
-
-@dataclass(frozen=True, slots=True)
-class Meta:
-    """How current this node's values are. Indexes count entries of the log, from 1."""
-
-    node_id: str
-    index: int
-    """Values are those after this entry."""
-    leader_id: str | None
-    """None: no leader is known, so nobody can change anything at present."""
-    age_seconds: float | None
-    """Time since this node last heard from the leader, which is up to REST_INTERVAL_SECONDS in an
-    idle cluster; 0 on the leader, None without one."""
-    values_age_seconds: float = 0.0
-    """Time since this process last confirmed its values with the node's database. It is about a
-    second at most, unless that fails; infinite if the process has only the defaults."""
 
 
 class DeclaredConfig(Reader):
@@ -158,6 +143,7 @@ class DeclaredConfig(Reader):
     def meta(self) -> Meta:
         """How current the values are; one query. Without the database no leader is known."""
         from ..core.state import Follower  # noqa: PLC0415 - pages that only read need no Raft
+        from ..live.meta import Meta  # noqa: PLC0415
         from ..node.node import get_node  # noqa: PLC0415
 
         node, loaded = get_node(), latest()

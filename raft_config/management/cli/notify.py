@@ -13,7 +13,7 @@ from ...cluster.report import findings
 from ...cluster.report.notify_check import check_notifications
 from ...conf import did_you_mean
 from ...conf.loader import wrong_targets
-from ...conf.options import Target
+from ...conf.notify_target import Target
 from ...exceptions import noop
 from ...node.node import Node, get_node
 from ...state_machine import HISTORY_ENTRIES, Note
