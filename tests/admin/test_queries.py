@@ -15,7 +15,7 @@ from raft_config import Conditional, Setting, approvals, config, rollouts
 from raft_config.admin.cluster.operations import ACTIONS
 from raft_config.admin.model_admins import OPERATIONS, RoutedAdmin
 from raft_config.exceptions import AwaitingApprovalError
-from raft_config.models import ScheduledChange
+from raft_config.models import Node, ScheduledChange
 from raft_config.permissions import create_group_permissions
 
 from .conftest import SETTINGS, Browser
@@ -108,6 +108,13 @@ def test_every_page_takes_few_queries_and_writes_nothing(viewer, monkeypatch):
             if others := [sql for sql in found if not sql.startswith(READS) or "FOR UPDATE" in sql]:
                 writes[url] = others
     assert (too_many, writes) == ({}, {})
+
+
+def test_first_status_page_of_a_new_site_is_well_and_creates_no_node():
+    browser = Browser(User.objects.create_superuser("ada"))
+    page = browser.client.get(reverse("admin:raft_config_node_changelist"))
+    assert "All is well." in page.text
+    assert not Node.objects.exists()
 
 
 def test_each_operation_has_its_route():

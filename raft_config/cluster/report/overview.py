@@ -15,6 +15,7 @@ from ...conf.peers import new_peers
 from ...node.copies import Standing
 from ...node.node import Node, get_node
 from ...node.runtime import CANNOT_TAKE_PART
+from ...storage.summary import NodeSummary
 from ...storage.write_faults import require_readable
 from .diagnosis import diagnose
 from .finding_types import Finding, Level
@@ -78,16 +79,25 @@ def read(*, trial: bool = True) -> ClusterOverview:
     """
     node = get_node()
     require_readable(node.config.database)
-    if not node.config.has_peers and node.config.engine != ETCD:
-        summary = node.summary()
-        if summary.state.is_alone and summary.state.is_leader:  # there is no peer to query
-            observed = combine(node, {}, trial=trial, summary=summary)
-            return overview_of(observed, *check_notifications(node))
-    with suppress(*CANNOT_TAKE_PART):  # the findings say so
-        node.lead_if_alone()
-    answers = {} if may_be_a_copy(node, trial=trial) else recent_survey(node)
-    observed = combine(node, answers, trial=trial)
+    summary, answers = _summary_if_alone(node, may_write=trial), {}
+    if summary is None:
+        with suppress(*CANNOT_TAKE_PART):  # the findings say so
+            node.lead_if_alone()
+        if not may_be_a_copy(node, trial=trial):
+            answers = recent_survey(node)
+    observed = combine(node, answers, trial=trial, summary=summary)
     return overview_of(observed, *check_notifications(node))
+
+
+def _summary_if_alone(node: Node, *, may_write: bool) -> NodeSummary | None:
+    """The summary of a node that has no peer to query and needs no election; otherwise None."""
+    if node.config.has_peers or node.config.engine == ETCD:
+        return None
+    summary = node.storage.summary(node.clock())
+    if summary is None:
+        # The first change will elect it. A node with a URL must lead now, so that others can join.
+        return None if may_write or node.config.url else NodeSummary(node.first_state())
+    return summary if summary.state.is_alone and summary.state.is_leader else None
 
 
 def may_be_a_copy(node: Node, *, trial: bool = True) -> bool:
