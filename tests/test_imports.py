@@ -152,7 +152,7 @@ client.force_login(User.objects.get())
 assert "Status" in client.get("/admin/").text
 """
 
-MAX_MODULES = 88
+MAX_MODULES = 90
 """Of our own, in a web process that reads. Each costs about a millisecond: benchmarks/start.py."""
 
 

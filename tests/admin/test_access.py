@@ -52,7 +52,7 @@ def test_staff_without_permission_sees_nothing(staff, changes):
 
 def test_cluster_has_a_permission_of_its_own(staff):
     staff("change_storedvalue", name="eve").get(CLUSTER, status=403)
-    assert "leader" in staff("view_node", name="bob").text(CLUSTER)
+    assert "All is well." in staff("view_node", name="bob").text(CLUSTER)
 
 
 def test_viewer_sees_every_page_and_changes_nothing(staff, editor, changes):

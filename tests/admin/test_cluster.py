@@ -108,6 +108,7 @@ def test_only_node_is_neither_called_undriven_nor_offered_to_be_replaced(editor,
     text = editor.text(CLUSTER)
     assert "needs no driver" in text
     assert [phrase for phrase in ("not driven", *actions) if phrase in text] == []
+    get_node().lead_if_alone()
     monkeypatch.setattr(ClusterOverview, "is_alone", False)
     text = editor.text(CLUSTER)
     assert [phrase for phrase in ("not driven", *actions) if phrase not in text] == []

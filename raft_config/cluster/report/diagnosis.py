@@ -254,8 +254,7 @@ def _quorum(observed: Observation) -> Finding:
             remedy = findings.NOTHING_LOST
         return findings.NO_QUORUM("leader", remedy=remedy, up=up, voters=voters, **places)
     kind = findings.QUORUM if spare else findings.NO_SPARE_VOTER
-    is_unused = observed.is_alone and not (observed.own.term or observed.config.may_have_peers)
-    if observed.leader_id is None and not is_unused:  # its first change will elect it
+    if observed.leader_id is None and not observed.is_unused:
         kind = findings.NO_LEADER
     elif observed.is_alone:
         kind = findings.SINGLE_NODE

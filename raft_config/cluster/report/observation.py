@@ -102,6 +102,12 @@ class Observation:
         return len(self.nodes) == 1
 
     @property
+    def is_unused(self) -> bool:
+        """A single site that has stored nothing. Its first change or operation will elect it."""
+        is_single = self.is_alone and not (self.config.may_have_peers or self.config.engine == ETCD)
+        return is_single and not self.own.term
+
+    @property
     def may_be_a_copy(self) -> bool:
         return self.here.standing != Standing.ORIGINAL.value
 

@@ -69,7 +69,8 @@ class ClusterOverview(Observation):
     @property
     def can_change_members(self) -> bool:
         """Whether a leader could add, remove, move or promote a node, or transfer leadership."""
-        return self.leader_id not in (None, ETCD) and not self.summary.stops_changes
+        has_leader = self.leader_id not in (None, ETCD) or self.is_unused
+        return has_leader and not self.summary.stops_changes
 
 
 def read(*, trial: bool = True) -> ClusterOverview:
