@@ -181,8 +181,8 @@ def test_file_that_is_no_text_or_no_json_is_refused(tmp_path):
     path = tmp_path / "settings.json"
     path.write_bytes(b'{"NOTE":\n "Caf\xe9"}')
     assert "Line 2 has a character that is not UTF-8" in run("import", path).error
-    path.write_text('{\n "NOTE": "x",\n}')
-    assert "not valid JSON: line 3, column 1" in run("import", path).error
+    path.write_text('{\n "NOTE": "x"\n "LIMIT": 1\n}')
+    assert "not valid JSON: line 3, column 2" in run("import", path).error
 
 
 # -- what is stored and not declared

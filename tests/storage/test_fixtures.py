@@ -77,6 +77,7 @@ def test_member_of_a_cluster_refuses_a_dump_of_its_tables(one_of_three, dump):
 def test_member_whose_database_is_loaded_into_an_empty_one_stays_the_same(one_of_three, dump):
     """The others know it by its incarnation."""
     elect(one_of_three)
+    one_of_three.close()  # a late reply of a peer would create the row again
     path, before = dump(), one_of_three.state.incarnation
     call_command("flush", interactive=False, verbosity=0)
     call_command("loaddata", path, verbosity=0)

@@ -109,7 +109,7 @@ def test_maintenance_renames_what_is_requested_and_removes_none_of_it():
         (holding(Rewrite("")), "a change of settings"),
         (replace(FILE, texts={SEAL: "1"}), "a change of settings"),
         (replace(FILE, texts={"A": 1}), "must be texts"),
-        (replace(holding(Command("", expires_at=5.0)), texts={"A": None}), "cannot expire"),
+        (replace(holding(Command("", expires_at=5.0)), texts={"A": None}), "cannot be temporary"),
         (replace(APPROVE, status="expired"), "approved, declined or withdrawn"),
         (replace(APPROVE, comment="x" * 1001), "comment is longer"),
     ],
