@@ -174,12 +174,14 @@ def require_quiet(said, count):
     assert re.fullmatch(rf"\.{{{count}}} Ran {count} tests in \S+ OK", " ".join(lines)), said
 
 
+@pytest.mark.slow
 def test_tests_without_a_database_have_the_defaults_and_print_nothing(cluster):
     cluster.write("shop/apps.py", READS_AT_START)
     cluster.write("test_it.py", HEADER + WITHOUT_DATABASE + REFUSED)
     require_quiet(cluster.run("django", "test"), 6)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("cluster", "options"),
     [("raft", []), pytest.param("etcd", ["--parallel=2"], marks=pytest.mark.long)],

@@ -4,6 +4,8 @@ import os
 import subprocess
 import sys
 
+import pytest
+
 from .test_docs import ROOT
 
 SCRIPT = """
@@ -37,6 +39,7 @@ print("LIMIT is", config.LIMIT)
 """
 
 
+@pytest.mark.slow
 def test_one_node_is_migrated_examined_changed_and_backed_up(tmp_path):
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     done = subprocess.run(  # noqa: S603 - our own script

@@ -90,6 +90,7 @@ def test_value_of_another_group_in_a_forged_form_is_not_taken(staff, editor):
     assert config.LIMIT == 10
 
 
+@pytest.mark.slow
 def test_hidden_settings_are_not_spoken_of_on_any_page(staff, changes):
     viewer = staff("change_group_look")
     first, both, last = changes

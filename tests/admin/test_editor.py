@@ -85,6 +85,7 @@ def test_one_save_is_one_entry_of_what_was_changed_with_its_author(editor):
     assert (config.SITE_NAME, config.NOTE) == ("Bakery", "one\ntwo")
 
 
+@pytest.mark.slow
 def test_whose_username_is_a_number_changes_puts_back_and_cancels(
     editor, monkeypatch, django_user_model
 ):
@@ -128,6 +129,7 @@ def test_comment_or_time_without_a_change_is_not_ignored(editor, typed, expected
     assert typed.items() <= read_form(page.content.decode()).items()
 
 
+@pytest.mark.slow
 def test_group_of_a_thousand_settings_can_be_saved(editor, settings):
     declared = {f"S{number:04}": Setting(number, group="Big") for number in range(1000)}
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}

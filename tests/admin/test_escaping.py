@@ -49,6 +49,7 @@ def declare(settings):
     return declare
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_rules", [False, True])
 def test_values_rules_labels_and_comments_are_escaped(editor, declare, has_rules):
     def value(number):
@@ -61,6 +62,7 @@ def test_values_rules_labels_and_comments_are_escaped(editor, declare, has_rules
         assert ("<kbd" in html, "&lt;kbd" in html) == (False, True), page.wsgi_request.path
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [{"secret": True}, {"type": password_field}])
 def test_no_secret_is_shown_and_its_continuation_has_its_value(editor, declare, options):
     declare(**options)

@@ -84,6 +84,7 @@ def test_newest_comes_first_and_older_ones_page_by_index(editor, elsewhere, monk
     assert "Newest" in last
 
 
+@pytest.mark.slow
 def test_filters_find(editor, elsewhere):
     first = elsewhere(LIMIT=20, user="bob")
     second = elsewhere(SITE_NAME="Bakery", user="carol")

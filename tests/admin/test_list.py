@@ -184,6 +184,7 @@ def test_long_value_is_edited_on_its_own_page(editor, elsewhere):
     assert editor.form(f"{EDIT}?name=NOTE")["value-NOTE"] == "x" * 5000
 
 
+@pytest.mark.slow
 def test_filters_find(editor, elsewhere):
     elsewhere(LIMIT=20)
     for query, found in [

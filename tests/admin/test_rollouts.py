@@ -28,6 +28,7 @@ def start(editor, page=PAGE, **typed):
     return editor.send_again(editor.send(page, 200, **typed))
 
 
+@pytest.mark.slow
 def test_editor_starts_it_with_the_suggested_steps_and_moves_it_on_to_everybody(editor):
     assert PAGE in markup_of(editor.get(LIMIT))
     assert "Rolling out 20: staff, step 1 of 3" in text_of(start(editor, value="20"))
@@ -92,6 +93,7 @@ def test_buttons_say_when_they_only_file_a_request_and_the_page_shows_it(editor,
     assert "A request waits for its approval." in shown
 
 
+@pytest.mark.slow
 def test_old_page_takes_no_second_step_but_can_take_it_back(editor):
     start(editor, value="20")
     old = editor.form(PAGE)

@@ -55,6 +55,7 @@ def test_temporary_change_applies_now_and_plans_its_end(editor):
     assert planned.values == {"LIMIT": None}
 
 
+@pytest.mark.slow
 def test_moments_that_make_no_sense_are_refused(editor):
     form = editor.get(LIMIT)
     for moments, expected in [
@@ -202,6 +203,7 @@ def test_overdue_change_is_reported_on_every_page(editor, plan):
     assert "A scheduled change is overdue" in editor.text(LIMIT)
 
 
+@pytest.mark.slow
 def test_cancel_is_offered_only_to_those_who_may_cancel_all_of_it(editor, staff):
     editor.send(LIST, LIMIT="30", SITE_NAME="Sale", apply_at=moment(hours=1))
     eve, url = (

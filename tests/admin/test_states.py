@@ -5,6 +5,8 @@ from __future__ import annotations
 import html
 import re
 
+import pytest
+
 from raft_config import approvals
 
 from ..browser import every_state
@@ -23,6 +25,7 @@ def words(cell):
     return re.sub(rf"\w+ ({TIME}|00:00)", "THEN", text)
 
 
+@pytest.mark.slow
 def test_each_state_is_one_line_with_one_action_and_has_its_filter(editor, settings):
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": every_state.SETTINGS}
     every_state.fill(visitors=50)

@@ -57,6 +57,7 @@ def test_state_is_in_the_language_of_the_reader(editor, settings):
     assert "„Sprache ist de und 5 %“: an" in editor.text(HISTORY)
 
 
+@pytest.mark.slow
 def test_one_click_switches_off_and_resuming_shows_first_who_gets_it(editor):
     config.set("OPEN", HALF)
     text = text_of(editor.post(OFF + "OPEN", button_form(editor), follow=True))
@@ -108,6 +109,7 @@ def test_button_of_what_is_no_flag_says_what_everybody_gets_and_asks_first(edito
     assert "30 for everybody · its conditions are switched off Resume" in text
 
 
+@pytest.mark.slow
 def test_own_page_changes_and_schedules_what_is_kept(editor):
     config.set("LIMIT", Conditional(10, {"staff": 50}))
     config.switch_off("LIMIT")

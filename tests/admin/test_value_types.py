@@ -138,6 +138,7 @@ def mode_field():
     return forms.ChoiceField(choices=[("safe", "Safe"), ("fast", "Very Fast")])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "other", "label"),
     [
@@ -178,6 +179,7 @@ def test_enum_gives_its_members_and_takes_no_other_value(declare, editor, settin
             config.MODE = wrong
 
 
+@pytest.mark.slow
 def test_lists_and_flags_give_members_too(declare, editor):
     declare(
         ORDER=Setting([Mode.VERY_FAST, Mode.SAFE]),

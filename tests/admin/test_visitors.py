@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 
+import pytest
 from django.contrib.auth.models import Permission, User
 from django.utils.html import escape
 
@@ -75,6 +76,7 @@ def test_empty_row_removes_a_condition(editor):
     assert (config.OPEN, latest().conditional) == (False, {})
 
 
+@pytest.mark.slow
 def test_what_is_wrong_is_reported_and_nothing_is_stored(editor):
     mistakes = {
         "plan is pro": "Visitors have no attribute",

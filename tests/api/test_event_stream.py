@@ -262,6 +262,7 @@ def test_server_continues_a_stream_after_a_broken_connection(listen):
         assert next(line for line in lines if line.startswith("id: ")) == f"id: {later}"
 
 
+@pytest.mark.slow
 def test_client_that_leaves_frees_its_place(listen, site):
     site.RAFT_CONFIG = {**site.RAFT_CONFIG, "WATCH_MAX_WAITERS": 2}
     index = change({"MAX_ITEMS": 0})

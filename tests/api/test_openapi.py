@@ -37,6 +37,7 @@ def document():
     return found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("version", ["3.0.3", "3.1.1"])
 def test_document_is_valid_and_made_without_warnings(version):
     validate_schema(make(version))

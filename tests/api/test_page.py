@@ -36,6 +36,7 @@ def sessions(text):
         yield command, printed
 
 
+@pytest.mark.slow
 def test_page_runs_as_it_stands(server, ada, tmp_path, capsys):
     site = server.rstrip("/")
     names = {"SITE": site, "AUTH": ("ada", "secret"), "path": path}

@@ -94,6 +94,7 @@ def test_clients_that_try_again_cause_no_mails_to_admins(api, failing, caplog, e
     )
 
 
+@pytest.mark.slow
 def test_node_that_is_cut_off_reads_what_it_has_and_changes_nothing(api, site):
     peers = {name: f"http://127.0.0.1:1/{name}" for name in "abc"}
     site.RAFT_CONFIG = {

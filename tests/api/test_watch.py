@@ -212,6 +212,7 @@ def test_further_clients_get_503_when_all_places_are_taken(watch, api, threads, 
     assert WAITERS.count == 0
 
 
+@pytest.mark.slow
 def test_quiet_wait_asks_once_holds_no_connection_and_ends_at_the_same_index(
     watch, threads, monkeypatch
 ):

@@ -52,6 +52,7 @@ def urls(prefix):
         yield pattern
 
 
+@pytest.mark.slow
 def test_odd_bodies_are_refused(site, admin_client):
     proposals.propose({"MAX_ITEMS": 30})
     before = tables()

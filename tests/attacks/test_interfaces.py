@@ -79,6 +79,7 @@ def ask(client, method, url, body=None, **options):
 # -- nobody, and somebody without any permission
 
 
+@pytest.mark.slow
 def test_api_lets_nobody_in(facts, person):
     clients = [Client(), person()]
     before = tables()
@@ -91,6 +92,7 @@ def test_api_lets_nobody_in(facts, person):
     assert tables() == before
 
 
+@pytest.mark.slow
 def test_admin_lets_nobody_in(facts, person):
     client = person()
     before = tables()
@@ -195,6 +197,7 @@ def test_the_engines_tables_answer_no_guesses_at_what_they_hide(facts, person, q
 # -- what a browser may be made to send
 
 
+@pytest.mark.slow
 def test_a_forged_request_of_another_site_changes_nothing(facts, person):
     client = person("change_storedvalue", enforce_csrf_checks=True)
     before = tables()

@@ -238,6 +238,7 @@ def test_a_member_at_an_address_that_is_no_base_url_is_refused(peer, address):
 # -- what came before
 
 
+@pytest.mark.slow
 def test_a_captured_request_is_taken_once_by_each_process_and_has_one_effect(server, peer):
     """Nonces are in the memory of a process: another one, or a later one, knows nothing of them.
 
@@ -353,6 +354,7 @@ CHUNK = bytes(1_000_000)
 REQUEST = f"POST {path_of('raft')} HTTP/1.1\r\nHost: 127.0.0.1\r\n"
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("unharmed")
 def test_bodies_of_100_megabytes_take_no_memory(server, peer):
     server.restart()

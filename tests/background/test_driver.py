@@ -57,6 +57,7 @@ def test_standby_does_nothing_while_the_driver_works(leader, standby, monkeypatc
     assert 0 < standby.drive_if_overdue(leader) < 1
 
 
+@pytest.mark.slow
 def test_leader_whose_driver_is_busy_goes_on_sending_heartbeats(leader, standby):
     leader.run_for(0.01)
     leader.clock.skipped += 0.5
@@ -66,6 +67,7 @@ def test_leader_whose_driver_is_busy_goes_on_sending_heartbeats(leader, standby)
     assert leader.state.is_leader
 
 
+@pytest.mark.slow
 def test_status_shows_that_only_a_web_process_drives_the_node(leader, standby):
     leader.clock.skipped += 0.5
     before = len(leader.transport.sent)
@@ -74,6 +76,7 @@ def test_status_shows_that_only_a_web_process_drives_the_node(leader, standby):
     assert not status.read().is_driven
 
 
+@pytest.mark.slow
 def test_web_process_that_is_meant_to_drive_counts_as_the_driver_and_goes_on(leader, standby):
     leader.config = replace(leader.config, driver="web")
     leader.clock.slow_down()
@@ -92,6 +95,7 @@ def test_of_two_web_processes_that_drive_one_stops(leader, standby, monkeypatch)
     assert [standby.drive_if_overdue(leader) > 0 for _ in range(3)] == [False, False, True]
 
 
+@pytest.mark.slow
 def test_follower_whose_driver_has_stopped_campaigns(leader, standby):
     """It may be the only one whose log is complete enough to win."""
     leader.receive(from_peer(leader, append(leader.state.current_term + 1)))
@@ -108,6 +112,7 @@ def test_driver_on_another_machine_is_recognised_by_the_row_of_the_node(node, st
     assert node.state == before
 
 
+@pytest.mark.slow
 def test_instant_from_before_a_restart_of_the_machine_keeps_nobody_waiting(leader, standby):
     leader.run_for(0.01)
     leader.monotonic = lambda: leader.clock() - 100_000
@@ -117,6 +122,7 @@ def test_instant_from_before_a_restart_of_the_machine_keeps_nobody_waiting(leade
     eventually(lambda: len(leader.transport.sent) > before)
 
 
+@pytest.mark.slow
 def test_node_drained_by_its_driver_campaigns_when_nobody_else_leads(
     node, peers, standby, monkeypatch
 ):

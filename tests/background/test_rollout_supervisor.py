@@ -176,6 +176,7 @@ def test_take_back_that_fails_is_a_finding_and_is_tried_until_it_succeeds(sends,
     assert (rollouts.status("FLAG").state, findings()) == ("taken back", {})
 
 
+@pytest.mark.slow
 def test_rollout_is_refused_while_a_member_runs_an_earlier_release(node, monkeypatch):
     reply_to = fakes.reply_to
     monkeypatch.setattr(fakes, "reply_to", lambda *sent: replace(reply_to(*sent), version=2))

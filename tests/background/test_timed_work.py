@@ -39,6 +39,7 @@ def after(seconds):
     return datetime.now(timezone.utc) + timedelta(seconds=seconds)
 
 
+@pytest.mark.slow
 def test_scheduled_change_is_made_once_without_a_driver(web_processes):
     config.set("LIMIT", 50, apply_at=after(0.5))
     for process in web_processes:
@@ -80,6 +81,7 @@ def test_no_thread_keeps_time_in_the_tests_of_a_project(monkeypatch, web_process
     assert not refresher_of(get_config()).worker.jobs
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_request", [False, True])
 def test_work_moves_to_a_servers_workers_but_not_to_their_children(web_processes, has_request):
     work, refresher = web_processes[0], refresher_of(get_config())

@@ -58,6 +58,7 @@ def test_history_of_a_misspelt_name_is_refused_and_that_of_a_former_setting_show
     assert len(run("history", "MAX_ITEMS").lines) == 1
 
 
+@pytest.mark.slow
 def test_history_may_be_limited():
     put("MAX_ITEMS=30", "--user", "eve")
     put("NOTE=x", "--user", "bob")
@@ -83,6 +84,7 @@ def test_changes_until_a_day_include_those_of_that_day():
     assert len(run("history", "--since", today).lines) == 1
 
 
+@pytest.mark.slow
 def test_nobody_can_forge_a_line_of_the_history_or_reach_the_terminal():
     forged = "x\n9999  2030-01-01 08:00:00  root (cli, a)  TAX: 1 -> 2\x1b[2J\x9b1m\u202eevil"
     put("NOTE=x", "--comment", forged, "--user", "eve\nroot")
@@ -138,6 +140,7 @@ def test_reset_can_be_reverted():
     assert config.MAX_ITEMS == 30
 
 
+@pytest.mark.slow
 def test_restore_brings_everything_back_to_how_it_was():
     then = put("MAX_ITEMS=30", "TAX=0.07")
     put("MAX_ITEMS=40", "NOTE=x")

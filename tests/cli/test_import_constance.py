@@ -39,6 +39,7 @@ assert config.FEEDBACK == "no"
 """
 
 
+@pytest.mark.slow
 def test_values_that_differ_from_their_default_are_moved_as_one_entry(project):
     _, _, dry, moved, _, again, history = project(
         ["migrate", "--verbosity=0"],

@@ -35,6 +35,7 @@ CONDITIONS = (
 )
 
 
+@pytest.mark.slow
 def test_flags_switches_and_samples_become_settings_with_conditions(project):
     _, _, dry, copied, _, again = project(
         ["migrate", "--verbosity=0"],

@@ -74,6 +74,7 @@ def test_what_is_no_secret_is_asked_for_as_well(stdin, monkeypatch):
     assert config.MAX_ITEMS == 30
 
 
+@pytest.mark.slow
 def test_nothing_that_is_printed_holds_a_secret(stdin, tmp_path):
     first = put(stdin)
     second = put(stdin, "hunter3", "--json").json["index"]

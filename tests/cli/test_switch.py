@@ -1,5 +1,7 @@
 """switch-off, resume."""
 
+import pytest
+
 from raft_config import Conditional, config
 
 from .conftest import run
@@ -7,6 +9,7 @@ from .conftest import run
 OFF = "OPEN = false (switched off for everybody; kept: staff: true; else: false)"
 
 
+@pytest.mark.slow
 def test_every_action_shows_that_a_setting_is_off():
     config.set("OPEN", Conditional(False, {"staff": True}))
     assert run("switch-off", "OPEN", "--comment", "errors").lines[0] == OFF

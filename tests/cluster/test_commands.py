@@ -157,6 +157,7 @@ def test_transfer_to_a_silent_node_is_refused(leader, peers):
     assert (ended.code, ended.error) == (1, "Refused: Node b does not answer. Start it first.")
 
 
+@pytest.mark.slow
 def test_transfer_that_nobody_takes_up_ends_with_3(leader):
     ended = run("b", "--yes", "--timeout", "0.2", command="raft_transfer")
     assert ended.code == 3

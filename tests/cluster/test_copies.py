@@ -77,6 +77,7 @@ def test_url_and_place_decide(restart, url, at_home, elsewhere, after_an_upgrade
     assert found == [at_home, elsewhere, after_an_upgrade]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("url", ["leads to the original", "refuses", "is down"])
 def test_copy_sends_nothing_but_its_question_and_stores_nothing(restart, peers, url):
     node = restart(url)

@@ -161,6 +161,7 @@ def leave_logging_alone(**_):
     """What other tests of this process look for in the log is still to be found."""
 
 
+@pytest.mark.slow
 def test_worker_is_found_for_its_queue_and_for_no_other(app):
     app.amqp.queues.select_add("raft.b")
     with start_worker(app, perform_ping_check=False, queues=["raft.b"], pool="solo"):
@@ -197,6 +198,7 @@ def test_ticks_that_nobody_takes_are_counted(app, monkeypatch):
     assert inspect_queue("raft.a") == Queue("raft.a", waiting=3)
 
 
+@pytest.mark.slow
 def test_broker_that_does_not_answer_holds_nobody_up(app):
     app.conf.broker_url = "redis://127.0.0.1:1/0"
     begun = time.monotonic()

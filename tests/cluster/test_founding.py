@@ -117,6 +117,7 @@ def orders():
             yield pytest.param(order, id=", ".join(order), marks=marks)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("order", list(orders()))
 def test_new_nodes_wait_for_the_old_server_and_then_join_it(sites, order):
     for condition, new in zip(order, ("b", "c", ""), strict=True):
@@ -184,6 +185,7 @@ def remedies(sites, node_id):
     return {finding.remedy for finding in found}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first", ["b", *(pytest.param(n, marks=pytest.mark.long) for n in "ac")])
 def test_two_clusters_are_an_error_on_both_sides_whose_remedy_keeps_the_values(split, first):
     assert split.findings("a")[0].code == "other-cluster"
@@ -217,6 +219,7 @@ def test_machines_that_have_run_alone_wait_for_the_old_server_too(sites):
     await_one_cluster(sites)
 
 
+@pytest.mark.slow
 def test_old_server_whose_only_change_is_scheduled_is_the_one_to_join(sites):
     """No server has a value yet, and the other one comes first by name."""
     sites.replace("a")

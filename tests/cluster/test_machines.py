@@ -108,6 +108,7 @@ def halted(leader, peers):
     return index
 
 
+@pytest.mark.slow
 def test_doctor_names_the_command_first_and_blames_no_url(halted):
     first, *others = findings("raft_doctor")
     assert (first["code"], f"raft_skip {halted}`" in first["remedy"]) == ("halted", True)
@@ -116,6 +117,7 @@ def test_doctor_names_the_command_first_and_blames_no_url(halted):
     assert not {"no-leader", "not-at-own-url", "halted"} & {finding["code"] for finding in others}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("missed", "code"), [(1, "halted"), (0, "no-leader")])
 def test_doctor_waits_for_a_healthy_node_only_if_it_can_be_elected(halted, peers, missed, code):
     peers.facts["b"] |= {"last_log_index": halted}
@@ -123,6 +125,7 @@ def test_doctor_waits_for_a_healthy_node_only_if_it_can_be_elected(halted, peers
     assert findings("raft_doctor")[0]["code"] == code
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("facts", "refusal"),
     [

@@ -232,6 +232,7 @@ def test_follower_that_plans_for_itself_tells_who_is_up_too(node, peers):
 # -- leading
 
 
+@pytest.mark.slow
 def test_transfer_that_is_not_taken_up_leaves_the_leader(leader, peers):
     with pytest.raises(UnavailableError, match="remains the leader"):
         perform(Operation("transfer", "c"), timeout_seconds=0.1)
@@ -261,6 +262,7 @@ def test_reachability_does_not_end_a_drain(node):
     assert (node.state.may_lead, node.state.drained) == (True, True)
 
 
+@pytest.mark.slow
 def test_leader_that_nobody_can_replace_leads_until_its_process_ends(leader, peers):
     prepare_to_stop(leader)  # nobody takes over
     assert (leader.state.is_leader, leader.state.drained) == (True, False)

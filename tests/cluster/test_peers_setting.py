@@ -299,6 +299,7 @@ def test_lone_node_keeps_its_id_when_the_settings_name_another_one(start):
         join.add_joining_node(node, "c", URLS["c"], "life of c")
 
 
+@pytest.mark.slow
 def test_node_whose_url_did_not_answer_leads_again_once_it_has_no_peers(start):
     node = start(PEERS={"a": URLS["a"]})
     config.set("LIMIT", 5)
@@ -311,6 +312,7 @@ def test_node_whose_url_did_not_answer_leads_again_once_it_has_no_peers(start):
 # -- nodes that move
 
 
+@pytest.mark.slow
 def test_all_nodes_may_move_at_once(start):
     """The agreed URLs reach nobody, and without a leader no other ones can be agreed on."""
     elect(start(PEERS=URLS))

@@ -58,6 +58,7 @@ def follow(project, story, comparison=Comparison, kind=Steps):
         steps.follow(story)
 
 
+@pytest.mark.slow
 def test_nodes_agree_with_the_model(project):
     search(project, 0, examples=1, steps=40)
 

@@ -53,6 +53,7 @@ def tell(tmp_path):
     return tell
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first", STATES)
 def test_each_pair_of_states_with_each_action(tell, first):
     tell("limit", first, [*STATES][[*STATES].index(first) + 1 :], ACTIONS)

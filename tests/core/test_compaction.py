@@ -121,6 +121,7 @@ def test_new_snapshot_does_not_wait_for_a_peer_that_is_down():
     assert of_type(sending(contact_at=NOW - TIMEOUT).step(Applied(4)), Compact) != []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("limits", [{"snapshot_entries": 20}, {"snapshot_bytes": 2000}])
 def test_log_does_not_grow_for_ever_while_a_live_peer_cannot_store_the_snapshot(limits):
     """Its disk may be full, or a proxy refuses what is that long; heartbeats it answers."""

@@ -6,6 +6,8 @@ import os
 import subprocess
 import sys
 
+import pytest
+
 from demo_site.processes import ROOT
 
 PLANT_ALL = (
@@ -18,6 +20,7 @@ PLANT_ALL = (
 )
 
 
+@pytest.mark.slow
 def test_every_bug_can_still_be_planted() -> None:
     ended = subprocess.run(  # noqa: S603 - our own command
         [sys.executable, "-c", PLANT_ALL],

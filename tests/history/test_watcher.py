@@ -227,6 +227,7 @@ def test_no_thread_runs_without_listeners(settings):
     assert not refresher_of(get_config()).worker.is_running
 
 
+@pytest.mark.slow
 def test_change_of_another_process_is_announced(signals, settings):
     watcher.listen()
     config.set("QUIET", 5)
@@ -255,6 +256,7 @@ def change_elsewhere(settings):
     subprocess.run(command, env=environment, check=True)  # noqa: S603 - our own command
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:.*is multi-threaded, use of fork:DeprecationWarning")
 def test_forked_process_calls_its_own_listeners(signals):
     """Like a web worker that is forked after the app was loaded."""
@@ -316,6 +318,7 @@ def test_listener_that_cannot_be_imported_does_not_stop_the_others(settings, sig
     assert "The on_change of LIMIT cannot be called" in caplog.text
 
 
+@pytest.mark.slow
 def test_change_during_the_start_of_the_watcher_is_announced(signals, settings, monkeypatch):
     def load_and_be_overtaken():
         found = cache.latest()

@@ -55,6 +55,7 @@ def test_write_after_a_write_loads_no_other_setting(node, monkeypatch):
 # -- no read raises because the database or the cluster is ill
 
 
+@pytest.mark.slow
 def test_setting_is_read_before_the_models_are_there():
     """In an app's own `__init__.py` or `apps.py`, which Django imports before any model."""
     code = "from raft_config import config; print(config.SHOP_NAME)"

@@ -161,6 +161,7 @@ def test_entry_that_another_leader_has_replaced_is_proposed_again(node):
     assert node.storage.values().keys() == {"NAME", "OTHER"}
 
 
+@pytest.mark.slow
 def test_leader_frees_its_worker_and_commits_by_the_reply_that_is_brought(node):
     elect(node)
     node.clock.slow_down()

@@ -252,6 +252,7 @@ def test_tick_tells_what_a_process_applied_that_died_before_it_could_tell(leader
     assert file.words[1] == leader.state.last_applied > 0
 
 
+@pytest.mark.slow
 def test_run_for_ticks_when_something_is_due_and_ends_in_time(leader, peers):
     peers.sent.clear()
     begun_at = time.monotonic()
@@ -261,6 +262,7 @@ def test_run_for_ticks_when_something_is_due_and_ends_in_time(leader, peers):
     assert 2 <= len(heartbeats) <= 6
 
 
+@pytest.mark.slow
 def test_driver_whose_processes_take_turns_is_not_late(leader, make):
     """A worker's pool gives one beat to this process, and the next one to another."""
     other = make(clock=leader.clock)
@@ -1048,6 +1050,7 @@ def test_clock_that_is_put_back_makes_no_write_wait_for_an_hour(leader, peers):
         leader.propose([put("X", "1")], timeout_seconds=0.05)
 
 
+@pytest.mark.slow
 def test_peer_that_begins_to_refuse_is_an_event_with_the_reason(make):
     class Refusing(Peers):
         def send(self, envelope, base_url):

@@ -92,6 +92,7 @@ def test_leader_takes_a_change_after_a_rest_at_the_first_attempt(node):
     assert (node.state.last_applied, node.state.is_resting) == (accepted.index, False)
 
 
+@pytest.mark.slow
 def test_waking_leader_holds_no_worker_that_the_fetch_of_a_follower_needs(node):
     let_leader_rest(node)
     node.clock.slow_down()
@@ -103,6 +104,7 @@ def test_waking_leader_holds_no_worker_that_the_fetch_of_a_follower_needs(node):
     assert node.propose_briefly([put("BANNER", "back")]).index == node.state.last_log_index
 
 
+@pytest.mark.slow
 def test_leader_without_a_majority_stores_nothing_after_a_rest(node):
     let_leader_rest(node)
     node.transport.down = {"b", "c"}

@@ -48,6 +48,7 @@ def test_no_attempt_is_made_before_retry_after(hook, retry_after, seconds):
     assert hook.values == [1]
 
 
+@pytest.mark.slow
 def test_chat_gets_one_message_a_second_also_from_two_processes(hook, configure, monkeypatch):
     configure({"SLACK": hook.url})
     monkeypatch.setattr(sending, "KINDS", KINDS)
@@ -125,6 +126,7 @@ def recipients(mailbox):
     return [addresses for addresses, _mail in mailbox.mails]
 
 
+@pytest.mark.slow
 def test_deferred_address_gets_the_mail_later_and_nobody_gets_it_twice(configure, mailbox):
     configure(TEAM)
     config.set("LIMIT", 1)

@@ -28,6 +28,7 @@ from .conftest import SETTINGS, codes, finish, look, send
 from .receivers import web_server
 
 
+@pytest.mark.slow
 def test_changes_arrive_in_order_and_once_and_add_nothing_to_the_history(hook):
     for value in range(25):
         config.set("LIMIT", value)
@@ -68,6 +69,7 @@ def test_with_nothing_to_send_nothing_is_written_or_asked(hook, django_assert_nu
     assert (get_node().state.last_log_index, sending.sender._threads) == (index, {})
 
 
+@pytest.mark.slow
 def test_receiver_that_is_down_for_an_hour_misses_nothing_and_is_a_finding(hook):
     with time_machine.travel(time.time(), tick=False) as clock:
         hook.status = 503

@@ -76,6 +76,7 @@ def test_chat_gets_2000_characters_at_most_and_who_made_the_change(hook, configu
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("count", "kept"), [(3, [1]), (1000, [])])
 def test_body_that_is_too_large_loses_its_largest_values_and_says_so(settings, count, kept):
     texts = {f"TEXT_{number}": Setting("é" * 5000) for number in range(count)}

@@ -263,6 +263,7 @@ def test_unknown_writes_that_nobody_saw_cost_no_states() -> None:
     assert check([*history, read("never written", 200, 201)], max_states=1) is not None
 
 
+@pytest.mark.slow
 def test_a_set_of_concurrent_writes_is_visited_once_for_each_last_write() -> None:
     # 12 * 2**11 ways to choose a set and its last member, against 12! orders.
     history = [write(i, i, 100 + i) for i in range(12)]

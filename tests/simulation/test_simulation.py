@@ -17,6 +17,7 @@ REGRESSIONS = [(20, 3), (104, 5), (173, 3), (300, 3), (520, 5), (827, 3), (1075,
 """Seeds and sizes that once failed, through a fault of the core or of the simulator itself."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("nodes", [*one_now([3, 1, 2]), 5])
 @pytest.mark.parametrize("first", one_now(range(0, 100, BATCH)))
 def test_nothing_is_violated(first: int, nodes: int) -> None:
@@ -26,6 +27,7 @@ def test_nothing_is_violated(first: int, nodes: int) -> None:
     assert counts["commits"] > 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rollbacks", one_now([False, True]))
 @pytest.mark.parametrize("nodes", one_now([3, 2, 5]))
 @pytest.mark.parametrize("first", one_now(range(0, 100, BATCH)))
@@ -38,6 +40,7 @@ def test_cluster_that_rests_is_as_safe_and_wakes_in_time(
     assert counts["rests"] >= counts["wake-ups"] > 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("nodes", one_now([3, 2, 5]))
 def test_fetched_messages_violate_nothing(nodes: int) -> None:
     counts = Counter[str]()
@@ -48,6 +51,7 @@ def test_fetched_messages_violate_nothing(nodes: int) -> None:
     assert counts["commits"] > 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("nodes", one_now([3, 5]))
 @pytest.mark.parametrize("first", one_now(range(0, 100, BATCH)))
 def test_older_copy_of_a_database_loses_nothing_that_was_acknowledged(
@@ -65,6 +69,7 @@ def test_seed_that_failed_once_is_well_now(seed: int, nodes: int) -> None:
     run_seed(seed, nodes=nodes, steps=2000, schedules=False)
 
 
+@pytest.mark.slow
 def test_same_seed_gives_the_same_trace() -> None:
     one, other = run_seed(7, steps=800), run_seed(7, steps=800)
     assert one.trace_hash == other.trace_hash

@@ -78,6 +78,7 @@ def kill_everywhere(child, database, node, event, arguments):
     raise AssertionError("the event takes more statements than it should")
 
 
+@pytest.mark.slow
 def test_error_at_any_statement_takes_everything_back():
     chaos = Chaos(2)
     node = chaos.nodes["a"]

@@ -39,6 +39,7 @@ class Shadow:
             assert_equal_storage(self.node.storage, self.database)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", one_now(range(4)))
 def test_random_events_give_the_same_in_the_database_and_in_memory(seed):
     chaos = Chaos(seed)
@@ -50,6 +51,7 @@ def test_random_events_give_the_same_in_the_database_and_in_memory(seed):
     assert shadow.node.storage.machine.history
 
 
+@pytest.mark.slow
 def test_node_that_missed_everything_takes_the_same_snapshot():
     chaos = Chaos(9)
     late = chaos.nodes.pop("c")

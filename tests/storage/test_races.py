@@ -82,6 +82,7 @@ def received(sender, message):
     return Receive(Envelope(sender, "", "a", "", 1, message))
 
 
+@pytest.mark.slow
 def test_two_candidates_of_one_term_get_exactly_one_vote(children):
     def check(outcomes):
         votes = [message.message for outcome in outcomes for message in sent(outcome.effects)]
@@ -158,6 +159,7 @@ def test_commands_committed_by_a_heartbeat_are_applied_once(children):
     race(children, state, stored, events, check=check)
 
 
+@pytest.mark.slow
 def test_processes_that_create_the_row_at_once_agree_on_one_incarnation(children):
     processes = children(4)
     for _ in range(20):

@@ -105,6 +105,7 @@ def test_file_that_a_cleaner_took_away_is_mapped_anew(path):
     assert other.token() == one.token()
 
 
+@pytest.mark.slow
 def test_other_process_sees_it_through_the_file():
     mine = VersionFile(get_config())
     seen = mine.token()

@@ -202,6 +202,7 @@ def test_every_message_is_decoded_as_it_was_encoded(made, data):
     assert decode_envelope(encode_envelope(sent)) == sent
 
 
+@pytest.mark.slow
 def test_the_largest_batch_of_the_largest_setting_fits_in_a_body():
     most = 5 * 1024 * 1024
     overhead = 64  # what a batch counts for each entry beside its command

@@ -498,6 +498,7 @@ REQUESTS = [
 ]
 
 
+@pytest.mark.slow
 @writes
 def test_client_of_the_api_gets_the_answers_that_it_expects():
     client = Client()
@@ -594,6 +595,7 @@ SCRIPT = [
 ]
 
 
+@pytest.mark.slow
 @writes
 def test_script_finds_the_exit_codes_and_the_json_that_it_expects():
     config.set("PAGE_SIZE", 5)

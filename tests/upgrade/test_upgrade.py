@@ -43,6 +43,7 @@ def test_values_history_and_schedules_mean_what_they_meant(database):
     assert planned == {"CLOSED", "MAX_ITEMS"}
 
 
+@pytest.mark.slow
 def test_log_and_snapshot_are_replayed_to_the_same_tables(database):
     assert "Everything is in order." in manage(database, "raft_verify", "--local")
 

@@ -321,6 +321,7 @@ def test_renamed_setting_keeps_its_value_until_it_is_changed(settings):
     assert latest().stored == {}
 
 
+@pytest.mark.slow
 def test_temporary_change_of_a_renamed_setting_ends_with_the_value_of_its_former_name(settings):
     config.set("LIMIT", 20)
     renamed = {"MAXIMUM": Setting(10, renamed_from=("LIMIT",))}
