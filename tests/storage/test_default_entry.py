@@ -107,6 +107,11 @@ def test_read_takes_no_lock_for_a_transaction_that_has_none(path):
         assert not vendor_of("default").locks_out_readers()
 
 
+def test_transaction_with_wal_locks_out_no_reader(node):
+    with node_transaction("default"):
+        assert not vendor_of("default").locks_out_readers()
+
+
 def test_counts_move_to_a_file_of_their_own_and_the_database_is_not_written(path):
     RolloutCounts.objects.create(rollout="id" + GUARD, progress='{"verdict": "why"}')
     tallies, now, before = Tallies("default"), time.time(), path.read_bytes()

@@ -85,3 +85,10 @@ def test_only_events_of_that_kind_and_time_have_happened_since(rings):
     rings.note(5.0, "election")
     asked = [("election", 5.0), ("election", 5.1), ("leader", 0.0)]
     assert [rings.happened_since(*arguments) for arguments in asked] == [True, False, False]
+
+
+def test_latest_event_is_the_newest_of_the_given_kinds(rings):
+    for at, kind in enumerate(("driver stopped", "driver resumed", "leader")):
+        rings.note(float(at), kind)
+    assert rings.latest_of("driver stopped", "driver resumed").at == 1.0
+    assert rings.latest_of("election") is None

@@ -241,6 +241,17 @@ def test_copy_of_a_single_node_on_a_server_does_not_count_in_the_originals_file(
     assert "older copy" not in caplog.text
 
 
+def test_member_on_another_server_keeps_the_incarnation_that_its_peers_know(
+    one_of_three, monkeypatch
+):
+    before = one_of_three.state.incarnation
+    monkeypatch.setattr("raft_config.storage.database.vendor_of", lambda _: Mock(is_file=False))
+    monkeypatch.setattr("raft_config.storage.database.place_of", lambda _: "staging")
+    one_of_three.storage._own_incarnation = ""  # as in a new process
+    elect(one_of_three)
+    assert one_of_three.state.incarnation == before
+
+
 def test_copy_from_before_others_joined_takes_part_in_nothing(lone_node):
     """It thinks that it is alone, and would take changes beside the cluster."""
     copy = copied()

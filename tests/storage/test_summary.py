@@ -1,8 +1,11 @@
 """What a status report reads from a node's tables."""
 
 import pytest
+from django.db import connection
+from django.test.utils import CaptureQueriesContext
 
 from raft_config.core.log import Entry
+from raft_config.models import Node
 from raft_config.storage.journal_tables import Rings
 
 from .helpers import follower, state_of, statements, storage_of
@@ -55,3 +58,16 @@ def test_last_contact_is_that_with_the_leader_which_was_lost_last(rings):
         rings.note(at, "no leader", detail=contact)
         found.append(storage.summary(NOW).lost_contact_at)
     assert found == [None, 3.5, 8.25, None]
+
+
+def test_database_without_a_row_has_no_summary_and_no_state():
+    storage = storage_of(state_of())
+    Node.objects.all().delete()
+    assert (storage.summary(NOW), storage.load_with_halt()) == (None, (None, False))
+
+
+def test_fault_is_looked_for_without_a_write_if_no_trial_is_wanted():
+    storage = storage_of(state_of())
+    with CaptureQueriesContext(connection) as queries:
+        assert storage.write_fault(trial=False) is None
+    assert [query["sql"] for query in queries if "INSERT" in query["sql"]] == []

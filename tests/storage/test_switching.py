@@ -1,4 +1,4 @@
-"""Switches that never enter the log."""
+"""Switches and replacements that never enter the log."""
 
 import pytest
 
@@ -25,3 +25,9 @@ def test_invalid_switch_is_refused(command, problem):
 def test_switch_without_a_time_is_accepted():
     command = Command("r", switch={"A": True, "B": False})
     assert check_command(encode_command(command)) == command
+
+
+def test_replaced_changes_must_be_indexes():
+    check_command(encode_command(Command("r", {"A": "1"}, replaces=(7,))))
+    with pytest.raises(InvalidCommandError):
+        check_command(encode_command(Command("r", {"A": "1"}, replaces=(-7,))))

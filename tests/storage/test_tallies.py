@@ -135,3 +135,11 @@ def test_tally_is_close_to_an_earlier_one_until_a_sum_has_grown_by_a_twentieth()
     assert not tally(bucket(1, requests=106)).is_close_to(earlier)
     assert not tally(bucket(1, requests=100, refused=1)).is_close_to(earlier)
     assert not tally(bucket(1, requests=100), step=1).is_close_to(earlier)
+
+
+def test_counts_by_client_replace_those_by_id_where_they_differ():
+    rows = ((500_000, 1, 5, 1, 0, 0, 0, 10), (500_000, 2, 6, 1, 0, 0, 0, 10))
+    client = (500_000, 9, 7, 2, 0, 0, 0, 20)
+    old = Group(2, 0, rows)
+    tally = Tally(new=replace(old, client_rows=(client,)), old=old)
+    assert tally.by_client == Tally(new=Group(2, 0, (client,)), old=old)

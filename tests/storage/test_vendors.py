@@ -241,6 +241,13 @@ def test_mysql_limits_only_the_waits_for_locks_outside_a_transaction():
     assert cursor[1:] == ["SET SESSION innodb_lock_wait_timeout = 50"]
 
 
+@pytest.mark.parametrize(
+    ("flags", "is_read_only"), [((0, "OFF"), False), (("ON", 0), True), ((0, 1), True)]
+)
+def test_mysql_is_read_only_if_the_server_or_the_session_is(flags, is_read_only):
+    assert mysql(Cursor(flags)).is_read_only() is is_read_only
+
+
 def test_place_in_mysql_names_the_database_and_a_time():
     assert mysql(Cursor(("shop", 1766300000.0))).place() == "shop/1766300000"
 
