@@ -1,6 +1,6 @@
 """Changing the settings. A change takes effect on every node or on none.
 
-    plan     describe the change, and what follows from it            (plan, consequences)
+    plan     describe the change, and what follows from it            (plan, change_effects)
     build    validate the values, encode them, say who and why        (command_builder)
     admit    a change that needs an approval becomes a request        (gate)
     send     to the leader, here or by one signed POST                (delivery, leader_client)

@@ -32,6 +32,7 @@ from ..live.tracebacks import hides_secrets
 from ..schema import Conditional, SchemaError, declared, present_names
 from ..state_machine import ROLLOUTS, Answer, Command
 from . import delivery
+from .change_effects import effects_of
 from .command_builder import (
     Author,
     changeable_setting,
@@ -44,7 +45,7 @@ from .command_builder import (
     with_former_names,
 )
 from .consequence_log import consequences_for, logged
-from .consequences import Consequence, Effects, effects_of, if_approval_needed, if_muted
+from .consequences import Consequence, Effects, if_approval_needed, if_muted
 from .differences import Difference, text_to_show
 from .files import store_contents
 from .trial import Present, is_node_muted

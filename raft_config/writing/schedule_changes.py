@@ -32,8 +32,9 @@ from ..state_machine import (
     read_scheduled,
 )
 from . import consequence_log, delivery
+from .change_effects import effects_of_cancelling
 from .command_builder import Author, changeable_setting, check_together
-from .consequences import Consequence, Effects, effects_of_cancelling, if_approval_needed
+from .consequences import Consequence, Effects, if_approval_needed
 from .plan import ChangePlan, Encoded
 from .reverts import plan_revert
 from .trial import Clash, Present

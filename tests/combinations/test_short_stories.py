@@ -130,7 +130,7 @@ PLANTED = {
         ("scheduled with an end", "renamed", "schedule"),
     ),
     "nobody is told that an end is dropped": (
-        ("raft_config.writing.consequences._Change.dropped_ends", lambda *_: ()),
+        ("raft_config.writing.change_effects._Change.dropped_ends", lambda *_: ()),
         ("temporary", "scheduled", "set"),
     ),
 }

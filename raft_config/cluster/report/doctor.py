@@ -29,13 +29,15 @@ from ...storage.write_faults import require_readable
 from ...transport.calls import Probe, read_reply
 from ...transport.client import HttpTransport
 from . import findings
-from .diagnosis import Probes, ReverseProbe, diagnose, local_time, with_protocol
+from .diagnosis import diagnose, local_time
 from .driver_check import inspect_queue
 from .facts import Facts
 from .finding_types import Finding, Level, as_sentence
+from .member_check import with_protocol
 from .notify_check import check_notifications
 from .observation import Observation, combine
 from .overview import may_be_a_copy
+from .probes import Probes, ReverseProbe
 from .survey import members_and_peers, ping, query_all, query_facts, query_others
 
 STUCK_SECONDS = 3.0

@@ -1,0 +1,109 @@
+"""The first finding of a diagnosis: whether settings can be changed, and if not, why."""
+
+from __future__ import annotations
+
+from ...conf import ETCD, get_config
+from ...conf.translation import localized_message
+from ...exceptions import RaftConfigError
+from . import findings
+from .facts import Facts
+from .finding_types import Finding
+from .observation import Observation
+from .probes import Probes
+from .wrong_databases import (
+    how_to_recover,
+)
+
+
+def check_availability(observed: Observation, probes: Probes) -> Finding:
+    if observed.own.write_fault:
+        return write_fault(observed.own, "node")
+    if not observed.voters:
+        return not_a_member(observed, probes)
+    if halted := all_halted(observed):
+        names = {
+            "node": ", ".join(facts.node_id for facts in halted),
+            "reason": halted[0].halted_by,
+        }
+        return findings.ALL_HALTED("node", index=halted[0].last_applied + 1, **names)
+    if ETCD in observed.configuration.voters:
+        etcd = next(member for member in observed.nodes if member.node_id == ETCD)
+        is_up = observed.leader_id is not None and etcd.is_up
+        kind = findings.ETCD_ANSWERS if is_up else findings.ETCD_DOWN
+        return kind("leader", problem=etcd.problem)
+    quorum = _quorum(observed)
+    # A move needs a quorum, and a node that is behind may have missed that it was cancelled.
+    is_current = observed.leader and observed.leader.last_applied <= observed.own.last_applied
+    if observed.here.is_sealed and is_current and not quorum.stops_changes:
+        return findings.MOVE_UNFINISHED("node", node=observed.own.node_id)
+    return quorum
+
+
+def all_halted(observed: Observation) -> list[Facts]:
+    """The nodes that have halted for the same reason, if no healthy one is left to lead."""
+    if ETCD in observed.configuration.voters:
+        return [observed.own] if observed.own.halted_by else []
+    up = [member.facts for member in observed.voters if member.is_up and member.facts]
+    halted, majority = [facts for facts in up if facts.halted_by], observed.configuration.majority
+    # Halted nodes still vote, but not for a node that has missed the entry at which they stopped.
+    can_lead = any(
+        facts.node_id == observed.leader_id
+        or sum(other.log <= facts.log for other in up) >= majority
+        for facts in up
+        if not facts.halted_by
+    )
+    if len(up) < majority or not halted or can_lead:
+        return []
+    furthest = max(halted, key=lambda facts: facts.last_applied)
+    return [facts for facts in halted if facts.halted_by == furthest.halted_by]
+
+
+def _quorum(observed: Observation) -> Finding:
+    if observed.is_leader_slow:
+        return findings.LEADER_SLOW("leader", leader=observed.leader_id)
+    up, voters, spare = observed.up_voters, len(observed.voters), observed.spare_voters
+    if spare < 0 and (refusing := [member.node_id for member in observed.voters if member.refuses]):
+        return findings.REFUSED_BY_MEMBERS("leader", nodes=", ".join(refusing))
+    if spare < 0 and (moving := [member for member in observed.others if member.follows_etcd]):
+        return findings.MOVE_UNFINISHED("leader", node=moving[0].node_id)
+    if spare < 0:
+        remedy, places = how_to_recover(observed)
+        if observed.configuration.is_majority(observed.sound_voters):
+            remedy = findings.NOTHING_LOST
+        return findings.NO_QUORUM("leader", remedy=remedy, up=up, voters=voters, **places)
+    kind = findings.QUORUM if spare else findings.NO_SPARE_VOTER
+    if observed.leader_id is None and not observed.is_unused:
+        kind = findings.NO_LEADER
+    elif observed.is_alone:
+        kind = findings.SINGLE_NODE
+    return kind("leader", up=up, voters=voters, spare=spare)
+
+
+def not_a_member(observed: Observation, probes: Probes) -> Finding:
+    if observed.config.engine == ETCD:
+        if isinstance(probes.join, RaftConfigError):
+            return findings.ETCD_DOWN("leader", problem=localized_message(probes.join))
+        return findings.NOT_A_MEMBER("node", url=ETCD)
+    peers = [
+        url for node_id, url in observed.config.peers.items() if node_id != observed.own.node_id
+    ]
+    url = observed.config.join or ", ".join(peers)
+    names = {"node": observed.own.node_id, "url": url}
+    if not url:
+        return findings.NOT_A_MEMBER("node", remedy=findings.NOTHING_TO_JOIN)
+    if isinstance(probes.join, RaftConfigError):
+        remedy = "" if observed.config.join else findings.NODE_REFUSES.remedy
+        problem = localized_message(probes.join)
+        return findings.JOIN_FAILS("node", remedy=remedy, problem=problem, **names)
+    database = observed.own.node_id, observed.own.incarnation
+    if probes.join is None or not probes.join.knows_another_database_of(*database):
+        return findings.NOT_A_MEMBER("node", **names)
+    member_id = probes.join.node_id
+    remedy = "" if probes.join.leader_id else findings.LEADER_FIRST
+    return findings.NAME_IN_USE("node", remedy=remedy, other=member_id, survivor=member_id, **names)
+
+
+def write_fault(facts: Facts, subject: str) -> Finding:
+    kind = findings.DATABASE_FAULTS.get(facts.write_fault, findings.DATABASE_AWAY)
+    migrate = findings.migrate_command(get_config())
+    return kind(subject, node=facts.node_id, problem="", migrate=migrate)
