@@ -123,7 +123,7 @@ MEASURES: Final = (
     ),
     Measure(
         "time",
-        gettext_lazy("Time for an answer"),
+        gettext_lazy("Response time"),
         lambda b: (b.microseconds, b.requests - b.failed),
         factor=3.0,
         margin=2_000_000,
@@ -184,7 +184,7 @@ def judge(tally: Tally, rollout: Rollout, *, gap: str = "", can_defer: bool = Fa
 def _harm(tally: Tally, found: Mapping[Measure, Comparison], rollout: Rollout) -> Verdict | None:
     steps, failures = len(rollout.steps), found[FAILED]
     if failures.evidence >= PROOF * steps:
-        weighted = _("With busy visitors counting less, that is %(new)s against %(old)s.")
+        weighted = _("Adjusted for heavy users, that is %(new)s against %(old)s.")
         reason = f"{counts_in_words(tally)} {weighted % _facts(FAILED, failures)}"
         return Verdict(GuardOutcome.FAILS, reason, FAILED.key)
     for measure, rates in found.items():

@@ -108,7 +108,7 @@ def test_value_that_fails_more_often_is_taken_back_with_its_reason(supervisor):
     assert conditions("LIMIT") == [("language is de", 30)]
     assert json.loads(latest().stored_value("LIMIT").text).items() >= json.loads(before).items()
     reason = f"Taken back: {new} of {new} requests failed with the new value, 0 of {1300 - new:,} "
-    reason += "with the old one. With busy visitors counting less, that is 100.0 % against 0.0 %."
+    reason += "with the old one. Adjusted for heavy users, that is 100.0 % against 0.0 %."
     assert comments("LIMIT")[-1] == ("guard", reason)
     assert rollouts.status("LIMIT").state == "taken back"
 

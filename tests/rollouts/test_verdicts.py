@@ -173,5 +173,5 @@ def test_figures_show_all_that_was_measured_and_which_one_decides():
         "time",
     ]
     assert [figure for figure in found if figure.decides] == [
-        ("time", "Time for an answer", "900 ms", "4.5 ms", True)
+        ("time", "Response time", "900 ms", "4.5 ms", True)
     ]
