@@ -49,7 +49,7 @@ def check_consequences(said, before, after, setting, *, is_cancellation):
     following = [
         (firing.at, firing.new.plain, firing.new.when) for firing in future if firing.at > start
     ]
-    told = [
+    predicted = [
         (
             consequence.at,
             consequence.then.value,
@@ -59,18 +59,20 @@ def check_consequences(said, before, after, setting, *, is_cancellation):
         if consequence.at and consequence.then
     ]
     expected = [] if is_cancellation else following[:1]
-    assert told == expected, f"what follows: it says {told}, and not {expected}"
+    assert predicted == expected, f"what follows: it says {predicted}, and not {expected}"
 
     _check_timeline(said, before, after, setting)
     ends = {firing.at for firing in future if firing.is_end}
     dropped = [firing for firing in without if firing.is_end and firing.at not in ends]
-    told = {consequence.at for consequence in said if consequence.kind == "end_dropped"}
-    assert told <= {firing.at for firing in dropped}, f"it says that an end is dropped: {told}"
-    told |= {seconds(plan.until) for plan in before.data.plans if plan not in after.data.plans}
+    announced = {consequence.at for consequence in said if consequence.kind == "end_dropped"}
+    assert announced <= {firing.at for firing in dropped}, (
+        f"it says that an end is dropped: {announced}"
+    )
+    announced |= {seconds(plan.until) for plan in before.data.plans if plan not in after.data.plans}
     missed = [
         firing
         for firing in dropped
-        if firing.new not in (firing.old, made) and firing.at not in told
+        if firing.new not in (firing.old, made) and firing.at not in announced
     ]
     assert not missed, f"it does not say that an end is dropped: {missed}"
 
@@ -98,18 +100,18 @@ def _served_by(model, setting):
 def _check_timeline(said, before, after, setting):
     """The timeline in the answer is true, and a value that loses time gives a warning."""
     served = _served_by(after, setting)
-    timeline = next((told.timeline for told in said if told.timeline), None)
+    timeline = next((consequence.timeline for consequence in said if consequence.timeline), None)
     assert timeline or len({*served.values()}) == 1, "it has no timeline"
     for at, value in served.items() if timeline else ():
         *_earlier, span = (span for span in timeline.spans if (span.start or 0) <= at)
-        told = span.state.in_force
-        told = (told.value, told.cases) if isinstance(told, Conditional) else (told, ())
-        assert told == (value.plain, value.when), f"at {at} it says {told}, and not {value}"
+        shown = span.state.in_force
+        shown = (shown.value, shown.cases) if isinstance(shown, Conditional) else (shown, ())
+        assert shown == (value.plain, value.when), f"at {at} it says {shown}, and not {value}"
 
     lost_before, lost = _lost_times(before, setting), _lost_times(after, setting)
     is_worse = any(not lost_before.get(plan) for plan, times in lost.items() if times)
-    if is_worse and not any(told.kind == "cancels" for told in said):
-        assert any(told.kind == "cut_short" for told in said), f"no warning of {lost}"
+    if is_worse and not any(consequence.kind == "cancels" for consequence in said):
+        assert any(consequence.kind == "cut_short" for consequence in said), f"no warning of {lost}"
 
 
 def _lost_times(model, setting):

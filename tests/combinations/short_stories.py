@@ -121,7 +121,7 @@ CHANGES = (
 class Saved(NamedTuple):
     database: object
     comparison: ComparisonOfStates
-    told: list
+    steps_taken: list
     number: int
 
 
@@ -132,7 +132,7 @@ class ShortStories(LocalSteps):
         model = Model()
         model.settings = {setting: replace(model.settings[setting], needs_approval=needs_approval)}
         super().__init__(node, model)
-        self.setting, self.interfaces, self.told = setting, cycle(interfaces), []
+        self.setting, self.interfaces, self.steps_taken = setting, cycle(interfaces), []
         self.readers = sorted({*interfaces})
         self.count = 0
         """The stories in which the action was possible."""
@@ -159,7 +159,7 @@ class ShortStories(LocalSteps):
         saved = self._save()
         for steps in actions.values():
             with self._noting_failure():
-                if self.told != saved.told:
+                if self.steps_taken != saved.steps_taken:
                     self._load(saved)
                 if self._tell(steps):
                     self.count += 1
@@ -170,7 +170,7 @@ class ShortStories(LocalSteps):
         try:
             yield
         except Exception as error:  # noqa: BLE001 - the test fails with all of them
-            self.failures.append(("".join(f"{step},\n" for step in self.told), error))
+            self.failures.append(("".join(f"{step},\n" for step in self.steps_taken), error))
 
     def _tell(self, steps):
         """Return whether each step was possible."""
@@ -180,12 +180,12 @@ class ShortStories(LocalSteps):
             interface = next(self.interfaces)
             given = {INTERFACE: interface, SETTING: self.setting, str([SETTING]): [self.setting]}
             filled = [given.get(str(argument), argument) for argument in arguments]
-            self.told.append((name, *filled))
+            self.steps_taken.append((name, *filled))
             before, self.nodes[0].said = deepcopy(self.model), None
             getattr(self, name)(*filled)
             self.comparison.check(self.nodes)
             if vars(before) == vars(self.model) and name != "export":
-                self.told.pop()
+                self.steps_taken.pop()
                 return False
             self._check_consequences(name, filled, before)
         return True
@@ -216,10 +216,10 @@ class ShortStories(LocalSteps):
 
     def _save(self):
         comparison = deepcopy(self.comparison)
-        return Saved(self.nodes[0].save(), comparison, [*self.told], next(self.numbers))
+        return Saved(self.nodes[0].save(), comparison, [*self.steps_taken], next(self.numbers))
 
     def _load(self, saved):
-        self.comparison, self.told = deepcopy(saved.comparison), [*saved.told]
+        self.comparison, self.steps_taken = deepcopy(saved.comparison), [*saved.steps_taken]
         self.model, self.numbers, self.exports = self.comparison.model, count(saved.number), []
         self.nodes[0].load(saved.database)
         self._restart()

@@ -125,11 +125,11 @@ PLANTED = {
         ("raft_config.history.forecast.Timeline.spans", property(lambda self: self.changes[:2])),
         ("scheduled", "renamed", "schedule"),
     ),
-    "nobody is told that a value is cut short": (
+    "no warning says that a value is cut short": (
         ("raft_config.writing.trial.Trial.clashes", lambda *_: ()),
         ("scheduled with an end", "renamed", "schedule"),
     ),
-    "nobody is told that an end is dropped": (
+    "no warning says that an end is dropped": (
         ("raft_config.writing.change_effects._Change.dropped_ends", lambda *_: ()),
         ("temporary", "scheduled", "set"),
     ),
