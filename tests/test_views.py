@@ -352,7 +352,7 @@ def test_follower_names_the_leader_also_to_an_unknown_node(node):
         vote().replace(b'"RequestVote"', b'"Envelope"'),
         b"version=1&sender=a",
     ],
-    ids=lambda body: repr(body[:20]),
+    ids=lambda body: body[:10].hex(),
 )
 def test_a_malformed_message_is_a_signed_400(node, body):
     response = post("raft", body)
