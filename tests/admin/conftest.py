@@ -18,7 +18,7 @@ from raft_config.writing.plan import ChangePlan
 
 from ..support.html_forms import read_form
 
-TIME = r"(\d+(:\d\d)? [ap]\.m\.|noon|midnight)"
+TIME = r"(\d+(:\d\d)? [ap]\.m\.|noon|00:00)"
 """A time of day as Django writes it."""
 
 LIST = "/admin/raft_config/storedvalue/"

@@ -22,7 +22,7 @@ def rows(editor, query=""):
 def words(cell):
     cell = re.sub(r'<span class="visually-hidden">.*?</span>', "", cell)
     text = " ".join(html.unescape(re.sub("<[^>]*>", " ", cell)).split())
-    return re.sub(rf"\w+ ({TIME}|00:00)", "THEN", text)
+    return re.sub(rf"\w+ {TIME}", "THEN", text)
 
 
 @pytest.mark.slow
