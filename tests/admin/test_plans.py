@@ -123,6 +123,8 @@ def test_edit_is_prefilled_and_replaces_the_plan(editor):
     form = editor.form(url)
     shown = [form[key] for key in ("value-LIMIT", "when", "apply_at", "expires_at")]
     assert shown == ["20", "temporarily", typed(1), typed(9)]
+    assert "The default in the code" not in editor.text(url)  # that is 10, not the planned 20
+    assert "Default: 10" in editor.text(url)
     assert "Nothing was changed." in text_of(editor.send(url))
 
     editor.send(url, LIMIT="35")

@@ -47,4 +47,4 @@ class PlanEditor(Editor):
         self, template: str, title: str, problem: PageProblem | None, **context: Any
     ) -> HttpResponseBase:
         lead = _("Saving replaces the plan. It keeps its conditions, if it has any.")
-        return super().render(template, title, problem, lead=lead, **context)
+        return super().render(template, title, problem, lead=lead, edits_plan=True, **context)
