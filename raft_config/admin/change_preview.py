@@ -70,9 +70,11 @@ class ChangePreview:
 
     def warnings_except(self, *kinds: ConsequenceKind) -> list[str]:
         found = (
-            said for said in self.consequences if said.kind not in (ConsequenceKind.MUTED, *kinds)
+            effect
+            for effect in self.consequences
+            if effect.kind not in (ConsequenceKind.MUTED, *kinds)
         )
-        return [said.text for said in found if said.is_warning]
+        return [effect.text for effect in found if effect.is_warning]
 
     def steps(self) -> list[Step]:
         return [
@@ -91,11 +93,12 @@ class ChangePreview:
         """The consequences other than warnings; "" for a permanent change that applies at once."""
         # Unless another plan interferes, the period and the returning value are the whole timeline.
         is_involved = any(
-            said.clash or said.kind is ConsequenceKind.OVERWRITTEN for said in self.consequences
+            effect.clash or effect.kind is ConsequenceKind.OVERWRITTEN
+            for effect in self.consequences
         )
         left_out = ConsequenceKind.RETURNS if is_involved else ConsequenceKind.TIMELINE
-        found = (said for said in self.consequences if said.kind is not left_out)
-        return " ".join(said.text for said in found if not said.is_warning)
+        found = (effect for effect in self.consequences if effect.kind is not left_out)
+        return " ".join(effect.text for effect in found if not effect.is_warning)
 
 
 def _line(name: str, old_text: str | None, new_text: str | None) -> str:

@@ -31,7 +31,7 @@ class Offer(NamedTuple):
 def offers_for(preview: ChangePreview) -> list[Offer]:
     """The offers to continue the longer value afterwards, and to replace the other plan."""
     plan, offers = preview.plan, []
-    clashes = [said.clash for said in preview.consequences if said.clash]
+    clashes = [effect.clash for effect in preview.consequences if effect.clash]
     # Each continuation would be a request of its own, which could be approved without the others.
     for clash in () if needing_approval(plan.names) else clashes:
         if continuations := plan_continuations(plan, clash):

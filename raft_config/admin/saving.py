@@ -172,9 +172,9 @@ class SavingView:
             index = preview.plan.propose(**options).index
             user = options["user"]
             logger.info("User %.300r changed %s at index %d", user, ", ".join(names), index)
-            said, warnings = effect, preview.warnings
+            outcome, warnings = effect, preview.warnings
             if afterwards and self._schedule_all(afterwards, options):
-                said = " ".join(timeline_in_words(timeline(name), WORDING) for name in names)
+                outcome = " ".join(timeline_in_words(timeline(name), WORDING) for name in names)
                 warnings = preview.warnings_except(
                     ConsequenceKind.CUT_SHORT,
                     ConsequenceKind.OVERWRITTEN,
@@ -191,7 +191,7 @@ class SavingView:
             if query := self.page.list_query(self.request):
                 url += f"?{urlencode({'list': query})}"
             # A value may end with a full stop of its own.
-            saved = f"{text % '; '.join(preview.lines()).removesuffix('.')} {said}".strip()
+            saved = f"{text % '; '.join(preview.lines()).removesuffix('.')} {outcome}".strip()
             return format_html('{} <a class="raft-undo" href="{}">{}</a>', saved, url, undo)
 
         return self.save(propose, names, request_id)

@@ -28,18 +28,18 @@ class HistoryView(SettingsView):
     @conditional_read("history", answers.HistorySerializer, query=inputs.HistoryQuery)
     def get(self, _request: Request) -> Response:
         """List changes, newest first. `next` is the `before` of the following page."""
-        asked = self.query
-        limit = asked.get("limit", DEFAULT_PAGE)
+        query = self.query
+        limit = query.get("limit", DEFAULT_PAGE)
         index = latest().version
         found = history.changes(
             names=self.requested_names(),
-            user=asked.get("user", ""),
-            origin=asked.get("origin", ""),
-            since=asked.get("since"),
-            until=asked.get("until"),
-            text=asked.get("search", ""),
-            before_index=asked.get("before"),
-            after_index=asked.get("after"),
+            user=query.get("user", ""),
+            origin=query.get("origin", ""),
+            since=query.get("since"),
+            until=query.get("until"),
+            text=query.get("search", ""),
+            before_index=query.get("before"),
+            after_index=query.get("after"),
             limit=limit,
         )
         data = {

@@ -66,7 +66,7 @@ def _visible(user: Any, number: int) -> ChangeRequest:
 
 
 def _rows(user: Any, found: list[ChangeRequest]) -> list[dict[str, Any]]:
-    outdated = requests.why_each_outdated(
+    outdated = requests.outdated_reasons(
         [change_request for change_request in found if change_request.status == RequestStatus.OPEN],
         user,
     )

@@ -94,10 +94,10 @@ def why_outdated(request: ChangeRequest, reader: Any = None) -> str:
 
     The text does not name a setting that the user `reader` may not see.
     """
-    return why_each_outdated([request], reader)[request.number]
+    return outdated_reasons([request], reader)[request.number]
 
 
-def why_each_outdated(among: Sequence[ChangeRequest], reader: Any = None) -> dict[int, str]:
+def outdated_reasons(among: Sequence[ChangeRequest], reader: Any = None) -> dict[int, str]:
     """`why_outdated` by number, for a list: more requests take no more queries."""
     reasons = outdated_among(among)
     for request in among if reader is not None else ():

@@ -80,17 +80,17 @@ def supervise_once(node: Node, now: float, known: dict[str, Rollout]) -> bool:
     that this node's chart shows the failures for which another node has taken it back.
     """
     tallies, found = Tallies(node.config.database), stored_rollouts()
-    looked_at = known | found
+    supervised = known | found
     known.clear()
     known.update(found)
-    ids = [rollout.id for rollout in looked_at.values()]
+    ids = [rollout.id for rollout in supervised.values()]
     due = [
         rollout_id
         for rollout_id in ids
         if tallies.claim(rollout_id + COUNTS, now, SUPERVISE_SECONDS)
     ]
-    batch.store(looked_at.values(), now, due)
-    for name, rollout in looked_at.items():
+    batch.store(supervised.values(), now, due)
+    for name, rollout in supervised.items():
         # This process may not use the stored value, for example in another release of the site.
         # Then it only reports that it has no counts, and leaves the judging to other processes.
         setting = setting_of(name)

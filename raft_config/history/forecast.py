@@ -145,8 +145,8 @@ class Timeline:
         For a permanent value only the start counts. `plan` may be from another timeline.
         """
         parts = [part for span in self.changes if (part := span.during(plan.start, plan.until))]
-        asked = parts if plan.until else parts[:1]
-        return [part for part in asked if not part.state.has_value_of(plan.state)]
+        requested = parts if plan.until else parts[:1]
+        return [part for part in requested if not part.state.has_value_of(plan.state)]
 
 
 def timeline_of(state: SettingState, now: float) -> Timeline:

@@ -202,10 +202,10 @@ def _uncertain(
 
 
 def _assumptions(conditional: Conditional, visitor: Visitor) -> Iterator[str]:
-    asked = {name for name in conditional.attributes if not visitor.is_given(name)}
-    if asked & USER_ATTRIBUTES.keys() and not visitor.attribute("user"):
+    missing = {name for name in conditional.attributes if not visitor.is_given(name)}
+    if missing & USER_ATTRIBUTES.keys() and not visitor.attribute("user"):
         yield _("not logged in")
-    for name in sorted(asked & {"language", "site", NODE}):
+    for name in sorted(missing & {"language", "site", NODE}):
         if found := visitor.attribute(name):
             first = found[0] if isinstance(found, list) else found
             yield clause_phrase(Clause(name, "is", (str(first),)))

@@ -217,10 +217,10 @@ def _mail(target: Target, message: Message, reached: Sequence[str]) -> DeliveryR
     except SMTPResponseException as error:
         return DeliveryResult(f"SMTP {error.smtp_code}", reached=reached)
     codes = {_envelope(address): code for address, (code, _text) in refusals.items()}
-    said = ", ".join(f"SMTP {code} for {address}" for address, code in codes.items())
+    reasons = ", ".join(f"SMTP {code} for {address}" for address, code in codes.items())
     if reached and all(code in PERMANENT_SMTP_CODES for code in codes.values()):
-        return DeliveryResult(refused=said)
-    return DeliveryResult(said, reached=reached)
+        return DeliveryResult(refused=reasons)
+    return DeliveryResult(reasons, reached=reached)
 
 
 def _envelope(address: str) -> str:

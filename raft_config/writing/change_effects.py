@@ -148,29 +148,33 @@ class _Change:
         """Whether visitors get the value for the whole time that was asked for."""
         return not (self.after.is_off or self.trial.timeline.gaps(self.trial.own))
 
-    def _say(self, kind: ConsequenceKind, text: str, **facts: object) -> Consequence:
+    def _consequence(self, kind: ConsequenceKind, text: str, **facts: object) -> Consequence:
         return Consequence(kind, self.name, text % {"name": self.name, **facts})
 
     def _at(self, kind: ConsequenceKind, text: str, span: Span) -> Consequence:
         value, at = self.wording.quoted(span.state), self.wording.time(span.start or 0)
-        said = self._say(kind, text, value=value, at=at)
+        consequence = self._consequence(kind, text, value=value, at=at)
         return replace(
-            said, at=span.start, then=None if kind is ConsequenceKind.END_DROPPED else span.state
+            consequence,
+            at=span.start,
+            then=None if kind is ConsequenceKind.END_DROPPED else span.state,
         )
 
     def of_rollout(self) -> Iterator[Consequence]:
         old, new = self.before.rollout, self.after.rollout
         if new and self.after.is_off:
-            yield self._say(
+            yield self._consequence(
                 ConsequenceKind.HIDDEN, _("The roll-out of %(name)s waits until it is resumed.")
             )
         elif new and (new != old or self.before.is_off):
             yield from self._steps(new)
         elif old and not new and self.command.expires_at:
             text = _("The roll-out of %(name)s and its guard stop until this change ends.")
-            yield self._say(ConsequenceKind.ROLLOUT_ENDED, text)
+            yield self._consequence(ConsequenceKind.ROLLOUT_ENDED, text)
         elif old and not new and old.is_finished_by(self.after.value_text):
-            yield self._say(ConsequenceKind.ROLLOUT, _("The roll-out of %(name)s is finished."))
+            yield self._consequence(
+                ConsequenceKind.ROLLOUT, _("The roll-out of %(name)s is finished.")
+            )
         elif old and not new:
             yield self._ends_rollout()
 
@@ -193,9 +197,9 @@ class _Change:
             f"{phrase(parse_condition(step.condition))} ({step.duration})" for step in to_come
         )
         facts = {"steps": ", ".join(listed), "value": self.wording.quoted(final)}
-        said = self._say(ConsequenceKind.ROLLOUT, text, **facts)
+        consequence = self._consequence(ConsequenceKind.ROLLOUT, text, **facts)
         needs = _rollout_requirement(rollout, self.after.value_text or "")
-        yield replace(said, text=f"{said.text} {needs}".strip(), then=final)
+        yield replace(consequence, text=f"{consequence.text} {needs}".strip(), then=final)
         for gap in _unwatched_steps(rollout, self.after.value_text or ""):
             yield Consequence(ConsequenceKind.UNGUARDED, self.name, gap)
 
@@ -208,12 +212,12 @@ class _Change:
         keeps_conditions = keeps_conditions and rules_matter(self.after.conditional)
         if self.after.is_off and self.name not in self.command.switch:
             text = _("%(name)s stays switched off for everybody until it is resumed.")
-            yield self._say(ConsequenceKind.HIDDEN, text)
+            yield self._consequence(ConsequenceKind.HIDDEN, text)
         elif keeps_conditions and self.name not in self.command.switch:
             text = _("%(name)s keeps its conditions, so some visitors get another value.")
             if self.after.value is not True:
                 text += " " + _("To stop that, switch it off for everybody.")
-            yield self._say(ConsequenceKind.CONDITIONS_KEPT, text)
+            yield self._consequence(ConsequenceKind.CONDITIONS_KEPT, text)
 
     def doubts(self, reader: Any) -> Iterator[Consequence]:
         """Warnings about likely mistakes in the conditions, or in the steps of a roll-out."""
@@ -277,4 +281,4 @@ class _Change:
     def was_temporary(self) -> Iterator[Consequence]:
         if not self.before.has_value_of(self.after):
             text = _("The last time that %(name)s had this value, it was temporary. Now it stays.")
-            yield self._say(ConsequenceKind.WAS_TEMPORARY, text)
+            yield self._consequence(ConsequenceKind.WAS_TEMPORARY, text)

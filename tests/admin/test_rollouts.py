@@ -77,7 +77,7 @@ def test_mistake_is_shown_and_what_was_typed_is_kept(editor, typed, problem):
 def test_step_that_the_guard_holds_comes_first_in_the_list_and_refreshes_with_its_reason(editor):
     rollouts.start("LIMIT", 20, [("50 %", "1h")])
     visit("LIMIT", range(100), fails=lambda limit: limit == 20, status=404)
-    Supervisor().look()
+    Supervisor().poll()
     assert re.search("Needs attention LIMIT .* the step waits See why", editor.text(LIST))
     part = editor.get(f"{LIST}rollout/progress/?name=LIMIT")
     assert "<html" not in markup_of(part)
@@ -108,7 +108,7 @@ def test_timeline_draws_both_rates_and_says_why_it_was_taken_back(editor):
     supervisor = Supervisor()
     for fails in (lambda _limit: False, lambda limit: limit == 20):
         visit("LIMIT", range(40), fails=fails)
-        supervisor.look()
+        supervisor.poll()
     page = editor.get(PAGE)
     assert dict(re.findall(r'class="raft-rate-(\w+)" d="([^"]*)"', markup_of(page))) == {
         "old": "M0.0 160.0 L600.0 160.0 h0",
@@ -166,7 +166,7 @@ def test_review_says_what_the_last_step_needs_and_the_timeline_which_had_too_lit
     editor.send_again(review)
     rollouts.next_step("LIMIT")
     visit("LIMIT", range(9))
-    Supervisor().look(86400)
+    Supervisor().poll(86400)
     assert "10 % 1 day too few requests to judge 50 %" in editor.text(PAGE)
 
 
@@ -174,7 +174,7 @@ def taken_back_by_the_guard():
     """The address of the button that dismisses it."""
     rollouts.start("LIMIT", 20, [("50 %", "1h")])
     visit("LIMIT", range(200), fails=lambda limit: limit == 20)
-    Supervisor().look()
+    Supervisor().poll()
     return f"{LIST}dismiss/?name=LIMIT&index={history.changes()[0].index}"
 
 

@@ -67,15 +67,15 @@ def findings():
 def test_step_needs_the_counts_of_every_node_but_not_traffic_on_each(sends, monkeypatch):
     supervisor = Supervisor()
     sends("b", **HEALTHY)
-    supervisor.look(HOUR)
+    supervisor.poll(HOUR)
     with monkeypatch.context() as patch:  # not for the node, which would miss its heartbeats
         patch.setattr(progress, "time", SimpleNamespace(time=lambda: time.time() + HOUR))
         assert "The counts of these nodes are missing: c." in findings()["rollout-waits"]
     sends("c", step=1)  # as from before a restore
-    supervisor.look()
+    supervisor.poll()
     assert rollouts.status("FLAG").rollout.step == 0
     sends("c")
-    supervisor.look()
+    supervisor.poll()
     assert (rollouts.status("FLAG").rollout.step, findings()) == (1, {})
 
 
@@ -87,7 +87,7 @@ def test_node_of_an_older_release_is_named_as_such_and_gets_no_counts_to_pass_a_
     earlier = {key: fact for key, fact in fakes.facts("c").items() if key != "counts"}
     earlier["tallies"], facts = peers.facts.pop("c")["counts"], fakes.facts
     monkeypatch.setattr(fakes, "facts", lambda node: earlier if node == "c" else facts(node))
-    Supervisor().look(HOUR)
+    Supervisor().poll(HOUR)
     reason = "These nodes run an older release, and must be upgraded first: c."
     assert rollouts.status("FLAG").obstacle == reason
     assert "tallies" not in json.loads(dump_json(describe(leader)))
@@ -96,10 +96,10 @@ def test_node_of_an_older_release_is_named_as_such_and_gets_no_counts_to_pass_a_
 def test_step_with_few_requests_defers_only_with_the_counts_of_every_node(sends):
     supervisor = Supervisor()
     sends("b", old=group(range(3), chance=0.1, is_new=False))
-    supervisor.look(HOUR)
+    supervisor.poll(HOUR)
     assert rollouts.status("FLAG").obstacle == "The counts of these nodes are missing: c."
     sends("c")
-    supervisor.look()
+    supervisor.poll()
     assert rollouts.status("FLAG").rollout.deferred_steps == (0,)
 
 
@@ -108,14 +108,14 @@ def test_removed_node_and_learner_that_is_down_hold_up_no_step(sends, monkeypatc
     supervisor = Supervisor()
     sends("b")
     sends("c", **HEALTHY)
-    supervisor.look()
+    supervisor.poll()
     silent = {} if is_removed else {"d": PeerAnswer(error=UnavailableError("It is down."))}
 
     def without_c(futures):
         return {"b": collect(futures)["b"], **silent}
 
     monkeypatch.setattr("raft_config.background.rollout_supervisor.collect", without_c)
-    supervisor.look(HOUR)
+    supervisor.poll(HOUR)
     assert rollouts.status("FLAG").rollout.step == 1
 
 
@@ -125,7 +125,7 @@ def test_doctor_offers_no_next_step_for_a_value_that_seems_harmful(sends):
         new=group(range(2), chance=0.1, requests=99, failed=99),
         old=group(range(6), chance=0.1, is_new=False, requests=99),
     )
-    Supervisor().look()
+    Supervisor().poll()
     (finding,) = (finding for finding in overview.read().findings if "rollout" in finding.code)
     assert (finding.code, "--take-back" in finding.remedy) == ("rollout-seems-harmful", True)
 
@@ -133,30 +133,30 @@ def test_doctor_offers_no_next_step_for_a_value_that_seems_harmful(sends):
 def test_counts_of_several_nodes_take_it_back_although_one_has_gone_silent(sends, peers):
     supervisor = Supervisor()
     sends("b", **broken(1))
-    supervisor.look()
+    supervisor.poll()
     peers.facts.clear()
     sends("c", **broken(1))
-    supervisor.look()
+    supervisor.poll()
     assert rollouts.status("FLAG").state == "running"  # the same visitor
     sends("c", **broken(2, 3, 4))
-    supervisor.look()
+    supervisor.poll()
     found = rollouts.status("FLAG")
     assert (found.state, found.tally.new.failed) == ("taken back", 20)
 
 
 def test_chart_has_the_failures_for_which_another_node_has_taken_it_back(sends):
     supervisor = Supervisor()
-    supervisor.look()
+    supervisor.poll()
     sends("b", **broken(*range(9)))
     rollouts.take_back("FLAG")
-    supervisor.look()
+    supervisor.poll()
     found = rollouts.status("FLAG")
     assert ([point.new for point in found.progress.points], len(found.changes)) == ([None, 1.0], 2)
 
 
 def test_node_tells_the_others_what_it_has_counted(sends, leader):
     values = visit("FLAG", range(50))
-    Supervisor().look(0)
+    Supervisor().poll(0)
     (tally,) = describe(leader).tallies
     assert (tally.node_id, tally.new.requests) == ("a", values.count(True))
 
@@ -169,10 +169,10 @@ def test_take_back_that_fails_is_a_finding_and_is_tried_until_it_succeeds(sends,
     sends("b", **broken(*range(9)))
     with monkeypatch.context() as patch:
         patch.setattr(delivery, "send", refuse)
-        supervisor.look()
+        supervisor.poll()
     assert "There is no majority." in findings()["rollout-not-taken-back"]
     sends("b", **HEALTHY)
-    supervisor.look()
+    supervisor.poll()
     assert (rollouts.status("FLAG").state, findings()) == ("taken back", {})
 
 

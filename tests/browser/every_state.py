@@ -101,8 +101,8 @@ def fill(visitors=250):
     for name in ("NEW_SEARCH", "RECOMMENDATIONS"):
         rollouts.start(name, True, steps, **ada)
         rollouts.next_step(name, **ada)
-    for look in range(6):
-        ids = range(look * visitors, (look + 1) * visitors)
+    for batch in range(6):
+        ids = range(batch * visitors, (batch + 1) * visitors)
         visit("NEW_SEARCH", ids)
-        visit("RECOMMENDATIONS", ids, fails=lambda on, look=look: on and look > 1)
-        supervisor.look()
+        visit("RECOMMENDATIONS", ids, fails=lambda on, batch=batch: on and batch > 1)
+        supervisor.poll()

@@ -35,10 +35,10 @@ def test_it_shows_the_counts_and_why_the_guard_has_taken_it_back():
     run("rollout", "OPEN", "off", "--step", "50 %", "1h")
     supervisor = Supervisor()
     visit("OPEN", range(40))
-    supervisor.look()
+    supervisor.poll()
     assert run("rollout", "OPEN").lines[-1].startswith("  0 of ")
     visit("OPEN", range(40), fails=lambda is_open: not is_open)
-    supervisor.look()
+    supervisor.poll()
     assert run("rollout", "OPEN").lines[-2].startswith("  Taken back: ")
     assert "# Taken back: " in run("history").lines[0]
 

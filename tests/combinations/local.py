@@ -87,7 +87,7 @@ class LocalNode:
         """What the driver and the supervisor of roll-outs would do."""
         get_node().tick()
         if any(state.rollout for state in current_states().values()):
-            self._supervisor.look()
+            self._supervisor.poll()
 
     def stop(self):
         self._deployed.close()

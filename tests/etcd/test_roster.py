@@ -150,7 +150,7 @@ def test_rollout_tells_a_node_of_an_older_release_from_one_without_counts(node):
     rollouts.start("LIMIT", 20, [("50 %", "1h")])
     driver(node, "b", replace(CURRENT, tallies=()))
     node.etcd._txn([], [node.etcd._put("nodes/c", b'{"version":3,"tallies":[]}')])
-    Supervisor().look(3600)
+    Supervisor().poll(3600)
     assert rollouts.status("LIMIT").obstacle == (
         "These nodes run an older release, and must be upgraded first: c. "
         "The counts of these nodes are missing: b."

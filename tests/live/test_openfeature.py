@@ -154,7 +154,7 @@ def test_request_that_reads_a_flag_is_counted_for_its_rollout(client, rf):
         return HttpResponse()
 
     settings_for_visitor(view)(rf.get("/"))
-    Supervisor().look()
+    Supervisor().poll()
     tally = rollouts.status("CHECKOUT").tally
     assert (tally.new.requests, tally.old.requests) == ((1, 0) if found[0] else (0, 1))
 

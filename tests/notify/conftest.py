@@ -89,7 +89,7 @@ def finish(sender=None):
         thread.join(60)
 
 
-def look():
+def poll():
     """As a process of the site that has just started."""
     sender = sending.Sender()
     sender.poll()

@@ -22,7 +22,7 @@ from raft_config.notify import sender as sending
 
 from ..cli.conftest import run
 from ..support.peers import PATIENCE_SECONDS
-from .conftest import codes, look, send
+from .conftest import codes, poll, send
 from .receivers import SECRET, TOKEN
 
 NOW = 4_000_000_000
@@ -44,7 +44,7 @@ def test_no_attempt_is_made_before_retry_after(hook, retry_after, seconds):
             send()
         assert len(hook.attempts) == 1
         clock.shift(1)
-        look()
+        poll()
     assert hook.values == [1]
 
 
@@ -57,7 +57,7 @@ def test_chat_gets_one_message_a_second_also_from_two_processes(hook, configure,
     for values in ((1, 2), (3,)):
         for value in values:
             config.set("LIMIT", value)
-        look()
+        poll()
     assert [later - earlier >= 1 for earlier, later in pairwise(arrivals)] == [True, True]
 
 
@@ -67,7 +67,7 @@ def test_receiver_that_is_gone_gets_nothing_more_until_an_operator_acts(hook, co
     with time_machine.travel(NOW, tick=False) as clock:
         for value in (1, 2):
             config.set("LIMIT", value)
-            look()
+            poll()
             clock.shift(3600)
         assert (len(hook.attempts), codes()) == (1, ["notify-gone"])
         sample = metrics.registry().get_sample_value
@@ -77,7 +77,7 @@ def test_receiver_that_is_gone_gets_nothing_more_until_an_operator_acts(hook, co
             assert run("notify", "--send").code == 0
         else:
             configure({**hook.target, "WEBHOOK": f"{hook.url}/new"})
-            look()
+            poll()
         assert (hook.values, codes()) == ([1, 2], [])
         assert sample("raft_config_notify_failing", {"target": "hook"}) == 0
 

@@ -132,10 +132,10 @@ def test_each_step_and_the_end_of_a_rollout_are_one_message(hook):
     supervisor = Supervisor()
     rollouts.start("LIMIT", 30, [("staff", "1h"), ("50 %", "1h")], guard=False, user="ada")
     for _ in range(2):
-        supervisor.look(3601)
+        supervisor.poll(3601)
     rollouts.start("NEW_CART", True, [("50 %", "1d")])
     visit("NEW_CART", range(100), fails=bool)
-    supervisor.look()
+    supervisor.poll()
     send()
     said = [
         (message["type"], message["data"]["comment"].partition(":")[0]) for message in hook.taken
@@ -156,12 +156,12 @@ def test_step_that_waits_and_step_that_is_held_are_one_message_each(hook):
     index = rollouts.start("NEW_CART", True, [("50 %", "1h")])
     due_at = rollouts.status("NEW_CART").due_at
     for seconds in (0, 3600, 60, 3600):
-        supervisor.look(seconds)
+        supervisor.poll(seconds)
     RolloutCounts.objects.update(progress="{}")  # like another node, which does not know of it
-    supervisor.look()
+    supervisor.poll()
     for _ in range(2):
         visit("NEW_CART", range(100), fails=bool, status=404)
-        supervisor.look()
+        supervisor.poll()
     send()
     assert [message["type"] for message in hook.taken[1:]] == ["rollout.waiting"] * 2
     waits, held = (message["data"]["text"] for message in hook.taken[1:])

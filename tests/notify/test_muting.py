@@ -20,7 +20,7 @@ from raft_config.storage import database, rebuild
 
 from ..cli.conftest import run
 from ..support.html_forms import read_form
-from .conftest import SETTINGS, codes, look
+from .conftest import SETTINGS, codes, poll
 
 
 @pytest.fixture(autouse=True)
@@ -56,10 +56,10 @@ def test_moved_database_keeps_sending_also_when_its_settings_change_afterwards(
     config.set("LIMIT", 1)
     move()
     settings.ALLOWED_HOSTS = ["10.0.0.8", "shop.example.com"]  # on another machine
-    look()
+    poll()
     settings.SECRET_KEY = "a new one"
     config.set("LIMIT", 2)
-    look()
+    poll()
     assert (hook.values, codes(), gauge()) == ([1, 2], [], 0)
     assert status.is_copy()  # it may still be one, for the project's own precautions
 
@@ -68,18 +68,18 @@ def test_key_that_is_replaced_with_the_move_is_known_by_its_fallback(hook, move,
     config.set("LIMIT", 1)
     move()
     settings.SECRET_KEY, settings.SECRET_KEY_FALLBACKS = "a new one", [settings.SECRET_KEY]
-    look()
+    poll()
     assert hook.values == [1]
 
 
 def test_site_is_noted_when_it_starts_because_it_may_move_before_any_change(hook, move):
     config.set("LIMIT", 1)
-    look()
+    poll()
     StoredValue.objects.filter(name=muting.SITES).delete()  # as an earlier release has left it
-    look()
+    poll()
     move()
     config.set("LIMIT", 2)
-    look()
+    poll()
     assert hook.values == [1, 2]
 
 
@@ -93,7 +93,7 @@ def test_copy_with_another_setting_is_muted(hook, move, settings, configure, dif
         others = {"SECRET_KEY": "of staging", "ALLOWED_HOSTS": ["a.example.com"], "DEBUG": True}
         setattr(settings, differs, others[differs])
     config.set("LIMIT", 2)
-    look()
+    poll()
     assert (hook.attempts, codes()) == ([], ["notify-muted"])
 
 
@@ -101,7 +101,7 @@ def test_copy_that_gets_the_place_which_production_has_left_is_muted(hook, move,
     config.set("LIMIT", 1)
     former = Node.objects.get().home
     move()
-    look()
+    poll()
     move(former)
     settings.SECRET_KEY = "of staging"
     assert codes() == ["notify-muted"]
@@ -122,7 +122,7 @@ def test_muted_node_says_so_everywhere_until_it_is_unmuted(hook, move, settings,
     config.set("LIMIT", 1)
     move()
     become_staging(settings)
-    look()
+    poll()
     assert "it sends no notifications" in caplog.text
     tested = run("notify", "--test")
     assert (tested.code, tested.lines[0]) == (1, "hook: failed (muted)")
@@ -130,7 +130,7 @@ def test_muted_node_says_so_everywhere_until_it_is_unmuted(hook, move, settings,
     assert (run("notify", "--send").code, run(command="raft_doctor").code) == (6, 1)
     assert (hook.attempts, gauge()) == ([], 1)
     assert run("notify", "--unmute").code == 0
-    look()
+    poll()
     assert (hook.values, run(command="raft_doctor").code, gauge()) == ([1], 0, 0)
 
 
@@ -161,10 +161,10 @@ def test_detached_copy_is_muted_even_with_the_settings_of_production(hook, move)
     move()
     assert "notify --unmute" in run("--detach", "--confirm=detach", command="raft_recover").out
     config.set("LIMIT", 2)
-    look()
+    poll()
     assert (hook.attempts, codes()) == ([], ["notify-muted"])
     assert run("notify", "--unmute").code == 0
-    look()
+    poll()
     assert hook.values == [1, 2]
 
 
@@ -188,7 +188,7 @@ def test_container_with_another_name_and_folder_goes_on_sending(hook, settings, 
     deployed = {"NODE_ID": "web-7f9c", "VERSION_FILE": str(tmp_path / "new" / "version")}
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, **deployed}
     config.set("LIMIT", 2)
-    look()
+    poll()
     assert hook.values == [1, 2]
 
 
@@ -197,7 +197,7 @@ def backup(hook, tmp_path, monkeypatch):
     """With a message that was sent, and one that waits."""
     monkeypatch.chdir(tmp_path)
     config.set("LIMIT", 1)
-    look()
+    poll()
     config.set("LIMIT", 2)
     assert run("kept", command="raft_backup").code == 0
     return "kept"
@@ -206,11 +206,11 @@ def backup(hook, tmp_path, monkeypatch):
 def test_restore_in_place_is_reported_and_later_changes_have_new_ids(hook, backup):
     for value in range(3, 9):
         config.set("LIMIT", value)
-    look()
+    poll()
     before, hook.taken = hook.taken, []
     assert run(backup, "--replace", "--confirm=replace a", command="raft_restore").code == 0
     config.set("LIMIT", 9)
-    look()
+    poll()
     repeated, restored, later = hook.taken
     assert (repeated, restored["type"], hook.values) == (before[1], "cluster.restored", [2, 9])
     assert later["data"]["index"] in [message["data"]["index"] for message in before]
@@ -223,10 +223,10 @@ def test_backup_that_production_restores_on_a_new_machine_keeps_sending(
     call_command("flush", interactive=False)
     move()
     assert "mute" not in run(backup, "--yes", command="raft_restore").out
-    look()
+    poll()
     settings.SECRET_KEY = "a new one"
     config.set("LIMIT", 3)
-    look()
+    poll()
     assert hook.values == [1, 2, 3]
 
 
@@ -239,7 +239,7 @@ def test_copy_is_muted_before_its_new_log_is_applied(
 
     def look_first(*arguments):
         assert muting.is_muted(get_node())
-        look()
+        poll()
         announce(*arguments)
 
     monkeypatch.setattr(recovery, "_announce", look_first)
@@ -251,7 +251,7 @@ def test_copy_is_muted_before_its_new_log_is_applied(
     else:
         assert run("--detach", "--confirm=detach", command="raft_recover").code == 0
     config.set("LIMIT", 3)
-    look()
+    poll()
     assert (hook.values, codes()) == ([1], ["notify-muted"])
     assert run(command="raft_verify").code == 0
 
@@ -262,8 +262,8 @@ def test_backup_that_staging_restores_waits_for_an_operator(hook, backup, move, 
     settings.SECRET_KEY = "of staging"
     assert "notify --unmute" in run(backup, "--yes", command="raft_restore").out
     config.set("LIMIT", 3)
-    look()
+    poll()
     assert hook.values == [1]
     assert run("notify", "--unmute").code == 0
-    look()
+    poll()
     assert hook.values == [1, 2, 3]

@@ -24,7 +24,7 @@ from ..cli.conftest import run
 from ..support import peers
 from ..support.peers import eventually
 from ..support.single_node import shorten_history, stop_periodic_check
-from .conftest import SETTINGS, codes, finish, look, send
+from .conftest import SETTINGS, codes, finish, poll, send
 from .receivers import web_server
 
 
@@ -32,8 +32,8 @@ from .receivers import web_server
 def test_changes_arrive_in_order_and_once_and_add_nothing_to_the_history(hook):
     for value in range(25):
         config.set("LIMIT", value)
-    look()
-    look()
+    poll()
+    poll()
     assert hook.values == [*range(25)]
     assert len({message["id"] for message in hook.taken}) == Change.objects.count() == 25
     assert run("stale").code == 0
@@ -43,24 +43,24 @@ def test_new_target_gets_the_next_change_and_not_the_past(hook, configure):
     configure()
     config.set("LIMIT", 1)
     configure(hook.target)
-    look()
+    poll()
     configure()  # a node that is not deployed yet
     config.set("LIMIT", 2)
     configure(hook.target)
-    look()
+    poll()
     assert hook.values == [2]
 
 
 def test_site_without_a_change_stores_nothing(hook):
     """It could not join a cluster otherwise."""
     get_node().tick()
-    look()
+    poll()
     assert (StoredValue.objects.count(), codes()) == (0, [])
 
 
 def test_with_nothing_to_send_nothing_is_written_or_asked(hook, django_assert_num_queries):
     config.set("LIMIT", 1)
-    look()
+    poll()
     index = get_node().state.last_log_index
     stop_periodic_check()
     sending.sender.poll()
@@ -86,7 +86,7 @@ def test_receiver_that_is_down_for_an_hour_misses_nothing_and_is_a_finding(hook)
         assert found.health is overview.Health.HEALTHY  # a deploy does not wait for a receiver
         hook.status = 200
         clock.shift(300)
-        look()
+        poll()
     assert len({headers["Webhook-Id"] for headers, _ in hook.attempts[:-1]}) == 1
     assert (hook.values, codes()) == ([1, 2], [])
 
@@ -125,7 +125,7 @@ def test_after_a_crash_only_the_last_message_is_repeated_when_the_lease_ends(hoo
             send()
         assert run("notify", "--send").lines == ["hook: 2 waiting"]
         clock.shift(sending.LEASE_SECONDS + 1)
-        look()
+        poll()
     assert hook.values == [1, 2, 2, 3]
     assert hook.taken[1] == hook.taken[2]
 
@@ -136,7 +136,7 @@ def test_pause_from_a_clock_that_was_ahead_is_not_waited_for(hook):
     with time_machine.travel(time.time() + 86_400):
         send()
     hook.status = 200
-    look()
+    poll()
     assert hook.values == [1]
 
 
@@ -185,7 +185,7 @@ def test_skipping_drops_what_waits(hook):
     assert run("notify", "--skip", "hook").code == 0
     hook.status = 200
     config.set("LIMIT", 2)
-    look()
+    poll()
     assert hook.values == [2]
 
 
@@ -197,7 +197,7 @@ def test_skipping_one_message_lets_the_later_ones_through(hook):
     assert "Name the targets" in run("notify", "--skip-one").error
     said = run("notify", "--skip-one", "hook")
     assert said.lines == ["Dropped: [shop] Changed: FEE", "hook: 1 waiting"]
-    look()
+    poll()
     assert (hook.values, codes()) == ([2], [])
     assert run("notify", "--skip-one", "hook").lines == ["hook: 0 waiting"]
 
@@ -263,7 +263,7 @@ def test_with_an_older_member_changes_go_on_and_a_finding_names_it(member, hook,
     monkeypatch.setattr(peers, "reply_to", older)
     peers.elect(member)
     config.set("LIMIT", 1)
-    look()
+    poll()
     assert (hook.attempts, member.storage.values().keys()) == ([], {"LIMIT"})
     assert (
         run("notify")

@@ -39,7 +39,7 @@ def visitors_counted():
 def test_health_check_is_one_visitor_and_passes_no_step(supervisor):
     for _ in range(200):
         get(HTTP_USER_AGENT="kube-probe/1.31")
-    supervisor.look(HOUR)
+    supervisor.poll(HOUR)
     found = rollouts.status("CART")
     assert found.obstacle == (
         "Too few visitors: 1 with the new value and 1 with the old one. Each value needs 5. "
@@ -47,21 +47,21 @@ def test_health_check_is_one_visitor_and_passes_no_step(supervisor):
     )
     assert found.figures[0][2:4] == ("1", "1")
     visit("CART", range(200))
-    supervisor.look()
+    supervisor.poll()
     assert rollouts.status("CART").state == "finished"
 
 
 def test_many_clients_without_cookies_pass_it_also_behind_a_proxy(supervisor):
     for number in range(200):
         get(HTTP_X_FORWARDED_FOR=f"192.0.2.{number // 2}, 10.0.0.1")
-    supervisor.look(HOUR)
+    supervisor.poll(HOUR)
     assert rollouts.status("CART").state == "finished"
 
 
 def test_one_client_without_cookies_can_show_harm_because_it_gets_both_values(supervisor):
     for _ in range(80):
         get(lambda _request: HttpResponse(status=500 if config.CART else 200))
-    supervisor.look()
+    supervisor.poll()
     assert rollouts.status("CART").state == "taken back"
 
 
@@ -69,7 +69,7 @@ def test_browser_is_one_visitor_before_and_after_it_gets_its_cookie(supervisor):
     first = get()
     for _ in range(3):
         get(HTTP_COOKIE=f"{VISITOR_COOKIE}={first.cookies[VISITOR_COOKIE].value}")
-    supervisor.look()
+    supervisor.poll()
     assert sum(visitors_counted()) == 1
 
 
@@ -82,7 +82,7 @@ def test_token_client_counts_once_although_middleware_has_read_before_its_login(
 
     for _ in range(20):
         get(view, HTTP_COOKIE=cookie)
-    supervisor.look()
+    supervisor.poll()
     tally = rollouts.status("CART").tally
     expected = (20, 0) if config.context(user="ada").CART else (0, 20)
     assert ((tally.new.requests, tally.old.requests), sum(visitors_counted())) == (expected, 1)
@@ -96,7 +96,7 @@ def test_harm_of_the_value_that_the_middleware_has_read_is_still_found(superviso
 
     for number in range(600):
         get(view, HTTP_AUTHORIZATION=f"user-{number}")
-    supervisor.look()
+    supervisor.poll()
     assert rollouts.status("CART").state == "taken back"
 
 

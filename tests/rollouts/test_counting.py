@@ -63,7 +63,7 @@ def answer(view, request=None):
 
 def counted(supervisor, after=3):
     """The requests and failures with both values together."""
-    supervisor.look(after)
+    supervisor.poll(after)
     tally = rollouts.status("CART").tally
     return tally.new.requests + tally.old.requests, tally.new.failed + tally.old.failed
 
@@ -148,11 +148,11 @@ def test_slow_request_counts_once_and_has_failed_after_30_seconds(
         clock.now += 2
         assert counted(supervisor) == (0, 0)
         clock.now = seconds
-        supervisor.look(seconds - 2)
+        supervisor.poll(seconds - 2)
         return HttpResponse()
 
     answer(view)
-    supervisor.look()
+    supervisor.poll()
     assert counted(supervisor, 60) == (1, failed)
 
 
@@ -166,10 +166,10 @@ def test_requests_of_a_killed_process_stop_the_step_and_then_take_it_back(superv
     assert len(running) == reads.count(True)
     counting.running.intersection_update(running)
     clock.now += 2
-    supervisor.look(HOUR)
+    supervisor.poll(HOUR)
     counting.running.clear()
     assert rollouts.status("CART").obstacle.endswith("requests which have no answer yet.")
-    supervisor.look(35)
+    supervisor.poll(35)
     assert rollouts.status("CART").state == "taken back"
 
 
@@ -207,16 +207,16 @@ def test_counts_are_kept_while_the_database_fails(supervisor, monkeypatch):
     visit("CART", range(9))
     with monkeypatch.context() as patch, suppress(OperationalError):
         patch.setattr(Tallies, "add", refuse)
-        supervisor.look()
+        supervisor.poll()
     assert counted(supervisor) == (9, 0)
 
 
 def test_process_that_lacks_the_setting_leaves_the_turn_to_the_others(supervisor, deploy):
     visit("CART", range(60), fails=bool)
     deploy("OTHER")
-    supervisor.look()
+    supervisor.poll()
     deploy("CART")
-    supervisor.look(0)
+    supervisor.poll(0)
     assert rollouts.status("CART").state == "taken back"
 
 
@@ -224,12 +224,12 @@ def test_step_stays_held_until_a_person_moves_it_on():
     supervisor = Supervisor()
     rollouts.start("CART", True, [*HALF, ("60 %", "1h")], min_requests=20)
     visit("CART", range(60), fails=bool, status=403)
-    supervisor.look()
+    supervisor.poll()
     reason = rollouts.status("CART").waiting_for
     assert reason.startswith("Answers with a status from 400 to 499: 100.0 % with the new value")
     RolloutCounts.objects.update(own="{}")  # as if later counts had outweighed these
     visit("CART", range(200))
-    supervisor.look(HOUR)
+    supervisor.poll(HOUR)
     found = rollouts.status("CART")
     assert (found.rollout.step, found.is_held, found.waiting_for) == (0, True, reason)
     rollouts.next_step("CART")

@@ -31,13 +31,13 @@ def supervisor(settings, tmp_path, transactional_db):
 def test_step_with_too_few_requests_ends_on_time_and_the_last_one_waits_for_evidence(supervisor):
     rollouts.start("CART", True, STEPS)
     visit("CART", range(20))
-    supervisor.look()
+    supervisor.poll()
     found = rollouts.status("CART")
     assert (found.rollout.step, found.verdict.outcome, found.obstacle) == (0, "defers", "")
     assert found.verdict.reason.endswith("so this one need not wait for more.")
-    supervisor.look(HOUR)
+    supervisor.poll(HOUR)
     visit("CART", range(20))
-    supervisor.look(HOUR)
+    supervisor.poll(HOUR)
     found = rollouts.status("CART")
     assert (found.rollout.step, found.verdict.outcome) == (1, "waits")
     assert found.changes[-1].note.comment == (
@@ -46,7 +46,7 @@ def test_step_with_too_few_requests_ends_on_time_and_the_last_one_waits_for_evid
     assert found.as_data()["deferred_steps"] == [1]
     assert "    10 %, 1h (too few requests to judge)" in run("rollout", "CART").lines
     visit("CART", range(600))
-    supervisor.look()
+    supervisor.poll()
     assert config.CART is True
 
 
@@ -54,21 +54,21 @@ def test_doubt_stops_a_step_that_could_defer(supervisor):
     rollouts.start("CART", True, STEPS)
     chosen = [n for n in range(200) if config.context(user=f"visitor-{n}").CART]
     visit("CART", chosen[:1], fails=bool)
-    supervisor.look(HOUR)
+    supervisor.poll(HOUR)
     found = rollouts.status("CART")
     assert (found.rollout.step, found.verdict.outcome) == (0, "doubts")
 
 
 def test_step_without_any_request_waits(supervisor):
     rollouts.start("CART", True, STEPS)
-    supervisor.look(HOUR)
+    supervisor.poll(HOUR)
     assert rollouts.status("CART").obstacle.startswith("No request has been counted")
 
 
 def test_explicit_min_requests_stops_any_step_also_if_it_is_the_default(supervisor):
     run("rollout", "CART", "on", "--step", *STEPS[0], "--step", *STEPS[1], "--min-requests", 100)
     visit("CART", range(20))
-    supervisor.look(HOUR)
+    supervisor.poll(HOUR)
     found = rollouts.status("CART")
     assert (found.rollout.step, found.verdict.outcome) == (0, "waits")
 
@@ -82,7 +82,7 @@ def test_rollout_that_release_0_1_0_has_stored_keeps_its_rule(supervisor):
     rollouts.pause("CART")
     rollouts.unpause("CART")
     visit("CART", range(20))
-    supervisor.look(HOUR)
+    supervisor.poll(HOUR)
     found = rollouts.status("CART")
     assert (found.rollout.step, found.verdict.outcome) == (0, "waits")
 

@@ -81,9 +81,9 @@ def test_healthy_rollout_reaches_everybody_and_nobody_loses_the_value_on_the_way
     reached = []
     for _step in STEPS:
         reached.append({n for n, new in enumerate(visit("CHECKOUT", range(700))) if new})
-        supervisor.look()
+        supervisor.poll()
         assert rollouts.status("CHECKOUT").rollout.step == len(reached) - 1
-        supervisor.look(HOUR)
+        supervisor.poll(HOUR)
         supervisor.skipped -= HOUR
     assert set() == reached[0] < reached[1] < reached[2] < set(range(700))
     assert (config.CHECKOUT, conditions(), rollouts.status("CHECKOUT").state) == (
@@ -104,7 +104,7 @@ def test_value_that_fails_more_often_is_taken_back_with_its_reason(supervisor):
     before = latest().stored_value("LIMIT").text
     rollouts.start("LIMIT", 50, [("10 %", "1d")])
     new = visit("LIMIT", range(1300), fails=lambda value: value == 50).count(50)
-    supervisor.look()
+    supervisor.poll()
     assert conditions("LIMIT") == [("language is de", 30)]
     assert json.loads(latest().stored_value("LIMIT").text).items() >= json.loads(before).items()
     reason = f"Taken back: {new} of {new} requests failed with the new value, 0 of {1300 - new:,} "
@@ -118,7 +118,7 @@ def test_failure_that_the_code_reports_counts_like_a_500_and_the_guard_works_in_
     rollouts.pause("CHECKOUT")
     report_failure()  # outside a request
     visit("CHECKOUT", range(40), fails=lambda new: new and report_failure())
-    supervisor.look()
+    supervisor.poll()
     assert (config.source("CHECKOUT"), comments()[-1][0]) == ("default", "guard")
 
 
@@ -127,7 +127,7 @@ def test_step_with_too_few_requests_waits_says_why_and_a_person_moves_it_on(supe
     visit("CHECKOUT", range(50))
     assert rollouts.status("CHECKOUT").waiting_for == ""
     with time_machine.travel(time.time() + HOUR):
-        supervisor.look()
+        supervisor.poll()
         assert rollouts.status("CHECKOUT").waiting_for.startswith("Too few requests: ")
     rollouts.next_step("CHECKOUT", user="ada", comment="It is night.")
     assert (config.CHECKOUT, comments()[-1]) == (
@@ -139,9 +139,9 @@ def test_step_with_too_few_requests_waits_says_why_and_a_person_moves_it_on(supe
 def test_without_a_guard_nothing_is_counted_and_time_alone_decides(supervisor):
     rollouts.start("CHECKOUT", True, HALF, guard=False)
     visit("CHECKOUT", range(100), fails=lambda new: new)
-    supervisor.look()
+    supervisor.poll()
     assert rollouts.status("CHECKOUT").tally.new.requests == 0
-    supervisor.look(HOUR)
+    supervisor.poll(HOUR)
     assert config.CHECKOUT is True
 
 
@@ -153,7 +153,7 @@ def test_only_requests_that_chance_has_put_into_a_group_are_counted(supervisor):
     visit("LIMIT", range(20), fails=lambda _limit: True)
     assert config.context(user="ada").CHECKOUT in (True, False)
     values = visit("CHECKOUT", range(20))
-    supervisor.look()
+    supervisor.poll()
     found = rollouts.status("CHECKOUT").as_data()
     assert found["new"] == {"requests": values.count(True), "failed": 0}
     assert found["old"] == {"requests": values.count(False), "failed": 0}
@@ -168,7 +168,7 @@ def test_counting_makes_no_query_no_entry_and_no_history(supervisor, monkeypatch
         visit("CHECKOUT", range(20))
     assert [query for query in queries if "last_applied" not in query["sql"]] == []
     for _ in range(12):
-        supervisor.look()
+        supervisor.poll()
     assert (LogEntry.objects.count(), Change.objects.count()) == before
     points = rollouts.status("CHECKOUT").progress.points
     assert 5 <= len(points) < 10
@@ -179,11 +179,11 @@ def test_supervisor_is_only_called_while_a_rollout_is_under_way(supervisor):
         return poll_node(get_config().database)[2]
 
     config.CHECKOUT = Conditional(False, {"10 %": True})
-    assert (is_called(), supervisor.look(), RolloutCounts.objects.count()) == (False, False, 0)
+    assert (is_called(), supervisor.poll(), RolloutCounts.objects.count()) == (False, False, 0)
     rollouts.start("CHECKOUT", True, HALF)
-    assert (is_called(), supervisor.look()) == (True, True)
+    assert (is_called(), supervisor.poll()) == (True, True)
     rollouts.take_back("CHECKOUT")
-    assert (supervisor.look(), is_called()) == (False, False)
+    assert (supervisor.poll(), is_called()) == (False, False)
     assert conditions() == [("10 %", True)]
 
 
@@ -191,11 +191,11 @@ def test_pause_holds_the_step_and_its_time_begins_again_afterwards(supervisor):
     rollouts.start("CHECKOUT", True, STEPS)
     rollouts.pause("CHECKOUT")
     with time_machine.travel(time.time() + 2 * HOUR):
-        supervisor.look()
+        supervisor.poll()
         rollouts.unpause("CHECKOUT")
-        supervisor.look(HOUR - 60)
+        supervisor.poll(HOUR - 60)
         assert str(rollouts.status("CHECKOUT")) == "Running. Step 1 of 3: staff."
-        supervisor.look(60)
+        supervisor.poll(60)
         assert str(rollouts.status("CHECKOUT")) == "Running. Step 2 of 3: 10 %."
 
 
@@ -206,7 +206,7 @@ def test_change_by_a_person_ends_it_also_if_a_step_is_on_its_way(supervisor, cap
     assert "This change ends the roll-out of LIMIT, and its guard." in caplog.text
     with pytest.raises(ConflictError):
         delivery.send(step)
-    assert not supervisor.look(HOUR)
+    assert not supervisor.poll(HOUR)
     assert (config.LIMIT, conditions("LIMIT")) == (15, [("staff", 50)])
     assert rollouts.status("LIMIT").state == "ended"
     with pytest.raises(InvalidCommandError, match="No roll-out of LIMIT is under way"):
@@ -246,7 +246,7 @@ def test_switching_off_holds_it_even_against_a_last_step_that_is_on_its_way(supe
         delivery.send(step)
     with pytest.raises(InvalidCommandError, match="held while the setting is switched off"):
         rollouts.next_step("LIMIT")
-    assert supervisor.look(HOUR)
+    assert supervisor.poll(HOUR)
     assert (rollouts.status("LIMIT").state, {*visit("LIMIT", range(40))}) == ("switched off", {10})
     config.resume("LIMIT")
     assert (rollouts.status("LIMIT").state, visit("LIMIT", range(40))) == ("running", before)
@@ -264,13 +264,13 @@ def test_start_and_skipping_need_an_approval_but_planned_steps_and_stopping_do_n
         rollouts.start("LIMIT", 50, STEPS, user=ada)
     with pytest.raises(AwaitingApprovalError) as waiting:
         rollouts.start("LIMIT", 50, STEPS, guard=False, user=ada, comment="More")
-    assert (supervisor.look(), rollouts.status("LIMIT")) == (False, None)
+    assert (supervisor.poll(), rollouts.status("LIMIT")) == (False, None)
     with time_machine.travel(time.time() + 5 * HOUR):
         approvals.approve(waiting.value.number, user=bob)
         assert comments("LIMIT")[0][1].endswith("(1h), then everybody. It has no guard. More")
-        assert supervisor.look()
+        assert supervisor.poll()
         assert rollouts.status("LIMIT").rollout.step == 0
-        supervisor.look(HOUR)
+        supervisor.poll(HOUR)
     assert rollouts.status("LIMIT").rollout.step == 1
     rollouts.pause("LIMIT")
     for action in (rollouts.unpause, rollouts.next_step):
@@ -310,7 +310,7 @@ def test_value_scheduled_while_a_temporary_change_hides_it_keeps_none_of_its_ste
 def test_it_comes_back_after_a_temporary_change(supervisor):
     rollouts.start("LIMIT", 50, HALF)
     config.set("LIMIT", Conditional(1), expires_at=timezone.now() + timedelta(minutes=5))
-    assert supervisor.look()
+    assert supervisor.poll()
     assert rollouts.under_way() == []
     delivery.send(FireSchedule.of(records.scheduled()[0].schedule_id, time.time()))
     assert str(rollouts.status("LIMIT")) == "Running. Step 1 of 1: 50 %."
@@ -328,7 +328,7 @@ def test_it_follows_a_rename_with_the_same_visitors(site, supervisor, is_pruned)
         assert run("stale", "--prune").code == 0
         site({"SIZE": Setting(10)})
     assert (visit("SIZE", range(100)), rollouts.status("SIZE").due_at) == (before, due_at)
-    supervisor.look(HOUR)
+    supervisor.poll(HOUR)
     assert conditions("SIZE") == [("50 %", 50)]
     assert all(new == 50 for old, new in zip(before, visit("SIZE", range(100))) if old == 50)  # noqa: B905
     rollouts.take_back("SIZE")
@@ -339,7 +339,7 @@ def test_step_that_is_no_longer_valid_waits_and_taking_back_still_works(site, su
     rollouts.start("LIMIT", 50, STEPS)
     site({"LIMIT": Setting(10, validators=[MaxValueValidator(30)])})
     with time_machine.travel(time.time() + HOUR):
-        supervisor.look()
+        supervisor.poll()
         assert "less than or equal to 30" in rollouts.status("LIMIT").waiting_for
     rollouts.take_back("LIMIT")
     assert conditions("LIMIT") == []
@@ -361,7 +361,7 @@ def test_step_that_waits_is_logged_once(supervisor, caplog):
     rollouts.start("LIMIT", 50, HALF)
     with time_machine.travel(time.time() + 3 * HOUR):
         for _ in range(3):
-            supervisor.look()
+            supervisor.poll()
     assert (
         len([message for message in caplog.messages if "The roll-out of LIMIT waits" in message])
         == 1

@@ -45,6 +45,6 @@ class Supervisor:
     def __init__(self):
         self.skipped, self.known = 0.0, {}
 
-    def look(self, after=SUPERVISE_SECONDS):
+    def poll(self, after=SUPERVISE_SECONDS):
         self.skipped += after
         return supervise_once(get_node(), time.time() + self.skipped, self.known)

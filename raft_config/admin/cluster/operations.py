@@ -42,7 +42,7 @@ class OperationLabels:
     button: str | Promise
     done: str | Promise
     """The success message. It omits how many nodes are up, because the page has newer figures."""
-    asks: tuple[str, ...] = ()
+    inputs: tuple[str, ...] = ()
     """What has to be typed: node_id, address."""
     is_destructive: bool = False
     promote: bool = True
@@ -119,7 +119,7 @@ def operate(page: PageAdmin, action: OperationLabels, request: HttpRequest) -> H
         promote=action.promote,
         user=username_of(request.user),
     )
-    is_complete = all(getattr(operation, name) for name in action.asks)
+    is_complete = all(getattr(operation, name) for name in action.inputs)
     url = get_node().config.url
     context: dict[str, Any] = {"action": action, "operation": operation, "own_url": url}
     show = partial(page.render, request, "operate", str(action.title), **context)

@@ -64,13 +64,13 @@ def _command_summary(data: bytes, visible: Collection[str] | None) -> str:
         parts = [_("maintenance")]
     else:
         switched_off = {name for name, is_off in command.switch.items() if is_off}
-        said = (
+        sentences = (
             (_("sets %s"), command.values),
             (_("resets %s"), command.reset),
             (_("Switched off: %s"), switched_off),
             (_("Resumed: %s"), command.switch.keys() - switched_off),
         )
-        parts = [sentence % _names(names, visible) for sentence, names in said if names]
+        parts = [sentence % _names(names, visible) for sentence, names in sentences if names]
     return "; ".join(parts) or _("changes nothing")
 
 

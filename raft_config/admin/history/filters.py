@@ -107,7 +107,7 @@ class HistoryForm(forms.Form):
             return [name for name, setting in self.settings.items() if setting.group == group]
         return visible
 
-    def asked(self) -> dict[str, Any]:
+    def criteria(self) -> dict[str, Any]:
         """The other filters, as `history.changes` takes them."""
         found = self.cleaned_data
         until = found["until"]

@@ -53,7 +53,9 @@ class HistoryPages(PageAdmin):
         """The changes that pass the filters, newest first."""
         form = HistoryForm(permissions.viewable(request.user), request.GET)
         names = form.names(visible_names(request.user)) if form.is_valid() else ()
-        found = records.changes(names=names, limit=PAGE_SIZE, **form.asked()) if names != () else []
+        found = (
+            records.changes(names=names, limit=PAGE_SIZE, **form.criteria()) if names != () else []
+        )
         last = found[-1].index if len(found) >= PAGE_SIZE else None
         planned: list[ChangeRow] = []
         if form.is_valid() and names != ():
@@ -99,8 +101,8 @@ class HistoryPages(PageAdmin):
         problem = bad_request(_("Choose two points to compare.")) if form.errors else None
         return self.render(request, "diff", _("Compare"), problem=problem, form=form, **context)
 
-    def _difference(self, request: HttpRequest, asked: Mapping[str, Any]) -> dict[str, Any]:
-        then, later, first, last = (asked[name] for name in ("then", "later", "from", "to"))
+    def _difference(self, request: HttpRequest, criteria: Mapping[str, Any]) -> dict[str, Any]:
+        then, later, first, last = (criteria[name] for name in ("then", "later", "from", "to"))
         if then:
             first = records.index_at(then)
         if later:

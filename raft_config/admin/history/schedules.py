@@ -150,7 +150,7 @@ class CancelPage(SavingView):
             due_at=with_zone(self.due_at),
             steps=[coming_step(*difference) for difference in differences],
             consequences=[
-                said for said in consequences if said.kind is not ConsequenceKind.CANCELS
+                effect for effect in consequences if effect.kind is not ConsequenceKind.CANCELS
             ],
             review=self.review_of(self.plan.names),
         )

@@ -56,24 +56,24 @@ def import_file(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
     text, name = request.POST.get(IMPORTED), request.POST.get("name", "")
     form = ImportForm(request.POST or None, request.FILES or None)
 
-    def ask(problem: PageProblem | None = None) -> HttpResponseBase:
+    def upload_page(problem: PageProblem | None = None) -> HttpResponseBase:
         return page.render(request, "import", _("Import settings"), problem=problem, form=form)
 
     if text is None:
         if not form.is_valid():
-            return ask()
+            return upload_page()
         file = form.cleaned_data["file"]
         if file.size > MAX_BYTES:
-            return ask(_too_large(_over_the_limit(file.size)))
+            return upload_page(_too_large(_over_the_limit(file.size)))
         name = file.name
         try:
             text = import_export.decode_text(file.read())
         except InvalidCommandError as error:
-            return ask(_unreadable(error))
+            return upload_page(_unreadable(error))
     prune = "prune" in request.POST
     carries = {IMPORTED: text, "name": name, **({"prune": "on"} if prune else {})}
     if not fits(sealed(carries.items())):
-        return ask(_too_large(_("The file is too large for this page.")))
+        return upload_page(_too_large(_("The file is too large for this page.")))
     review = PlanReview(
         page,
         request,
@@ -89,7 +89,7 @@ def import_file(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
     try:
         return review.respond()
     except InvalidImportError as error:
-        return ask(_unreadable(error))
+        return upload_page(_unreadable(error))
 
 
 def _over_the_limit(size: int) -> str:

@@ -78,8 +78,8 @@ class SettingPage(Editor):
         filled in.
         """
         posted = self.request.POST
-        is_asking = "_enter" in posted and bool(posted.get("user") or posted.get("known"))
-        return is_asking or posted.get("_edit") == "try"
+        names_visitor = "_enter" in posted and bool(posted.get("user") or posted.get("known"))
+        return names_visitor or posted.get("_edit") == "try"
 
     @property
     def is_confirmed(self) -> bool:
@@ -90,14 +90,14 @@ class SettingPage(Editor):
         if (end := row.details.state.end) and not row.details.is_off:
             self.form.preset(Period(expires_at=moment(end.at)))
         sent = request.POST or request.GET
-        asked = VisitorForm(sent if "user" in sent else None)
-        is_asked = asked.is_valid() and (self.is_tried or not request.POST)
+        visitor_form = VisitorForm(sent if "user" in sent else None)
+        names_visitor = visitor_form.is_valid() and (self.is_tried or not request.POST)
         whole = getattr(self.form, "whole", None) if request.POST else row.details.conditional
         context: dict[str, Any] = {"details": row.details, "summary": row.summary}
         if not self.setting.is_secret:
             context |= rollout_section(row.details) | {
-                "asked": asked,
-                "answer": self._answer(asked, whole) if is_asked else None,
+                "visitor_form": visitor_form,
+                "answer": self._answer(visitor_form, whole) if names_visitor else None,
             }
             if self.editable:
                 warnings = warnings_about(whole, request.user)
@@ -113,11 +113,13 @@ class SettingPage(Editor):
             **context,
         )
 
-    def _answer(self, asked: VisitorForm, unsaved: Any) -> Answer | None:
+    def _answer(self, visitor_form: VisitorForm, unsaved: Any) -> Answer | None:
         """The visitor's value: by the unsaved rules after a POST, otherwise by the stored ones."""
-        known = [pair.strip() for pair in asked.cleaned_data["known"].split(",") if pair.strip()]
+        known = [
+            pair.strip() for pair in visitor_form.cleaned_data["known"].split(",") if pair.strip()
+        ]
         try:
-            visitor = described_visitor(asked.cleaned_data["user"], known, self.request.user)
+            visitor = described_visitor(visitor_form.cleaned_data["user"], known, self.request.user)
             if not self.request.POST:
                 return self._in_words(explain(self.name, visitor))
             if unsaved is None:  # the form is invalid, and shows its errors

@@ -34,7 +34,7 @@ def list_page(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
         event for event in requests.events(LAST_EVENTS) if event[1].status != RequestStatus.OPEN
     ]
     waiting = requests.open_requests()
-    outdated = requests.why_each_outdated(waiting, user)
+    outdated = requests.outdated_reasons(waiting, user)
     return page.render(
         request,
         "requests",
@@ -99,7 +99,7 @@ class RequestPage(SavingView):
             steps=[coming_step(*difference) for difference in differences],
             consequences=[] if outdated else consequences,
             is_at_once=not (
-                cancels or any(said.kind is ConsequenceKind.PERIOD for said in consequences)
+                cancels or any(effect.kind is ConsequenceKind.PERIOD for effect in consequences)
             ),
             after=cancels
             and any(old != new for _name, old, new in differences)

@@ -159,7 +159,7 @@ class Joining:
 
     def _query_peers(self) -> tuple[Founded, Unknown]:
         """Query the nodes in PEERS. A node that is in neither result has answered, and is empty."""
-        config, asked_at = self._node.config, self._node.monotonic()
+        config, sent_at = self._node.config, self._node.monotonic()
         founded: Founded = {}
         unknown: Unknown = {}
         for node_id, answer in query_others(self._node, config.peers).items():
@@ -169,7 +169,7 @@ class Joining:
                 founded[config.peers[node_id]] = answer.facts
         if unknown:
             now = self._node.monotonic()
-            has_timed_out = now - asked_at >= config.rpc_timeout_seconds
+            has_timed_out = now - sent_at >= config.rpc_timeout_seconds
             self._pause_deadline = now + (PAUSE_SECONDS if has_timed_out else POLL_SECONDS)
         return founded, unknown
 

@@ -41,18 +41,18 @@ def inspect_queue(name: str) -> Queue | None:
             channel: Any = connection.channel()
             with suppress(*connection.channel_errors):  # there is no such queue yet
                 waiting = channel.queue_declare(name, passive=True).message_count
-            asked = current_app.control.inspect(timeout=ANSWER_SECONDS, connection=connection)
-            answers = asked.active_queues() or {}
+            inspector = current_app.control.inspect(timeout=ANSWER_SECONDS, connection=connection)
+            answers = inspector.active_queues() or {}
             consumers = sorted(
                 worker
                 for worker, queues in answers.items()
                 if name in [queue["name"] for queue in queues]
             )
             if consumers and not waiting:
-                asked = current_app.control.inspect(
+                inspector = current_app.control.inspect(
                     destination=consumers, timeout=ANSWER_SECONDS, connection=connection
                 )
-                waiting = _prefetched_ticks(name, asked.reserved() or {})
+                waiting = _prefetched_ticks(name, inspector.reserved() or {})
     except Exception as problem:  # noqa: BLE001 - each broker has errors of its own
         return Queue(name, problem=str(problem) or type(problem).__name__)
     return Queue(name, tuple(consumers), waiting)

@@ -21,7 +21,7 @@ from .write_options import change_options, note_options
 
 def _requests(terminal: Terminal, _options: Namespace) -> Exit:
     found = requests.open_requests()
-    outdated, present = requests.why_each_outdated(found), Present()
+    outdated, present = requests.outdated_reasons(found), Present()
     rows = [
         (request, outdated[request.number], requests.effects_of_request(request, present=present))
         for request in found

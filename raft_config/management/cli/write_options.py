@@ -163,12 +163,14 @@ def consequence_lines(done: Mapping[str, Any]) -> list[str]:
     If the change was made, its times are left out: the caller has already printed them.
     """
     found = done.get("consequences", ())
-    is_said = (
+    already_printed = (
         ConsequenceKind.RETURNS,
         *((ConsequenceKind.PERIOD, ConsequenceKind.CANCELS) if done["index"] else ()),
     )
     return [
-        one_line(consequence["text"]) for consequence in found if consequence["kind"] not in is_said
+        one_line(consequence["text"])
+        for consequence in found
+        if consequence["kind"] not in already_printed
     ]
 
 

@@ -61,7 +61,7 @@ SILENCE: Final = noop(
     "RAFT_CONFIG['ETCD']. Reads continue with what this node has applied."
 )
 
-SAID_BY_ETCD: Final = frozenset({"header", "result"})
+ETCD_RESPONSE_KEYS: Final = frozenset({"header", "result"})
 """Each answer of etcd has one of these fields; a stream has `result`."""
 
 Answer = dict[str, Any]
@@ -113,15 +113,15 @@ class EtcdClient:
                 if _all_unreached(problems):
                     raise
                 # An endpoint that did not answer may have stored it, although this one refuses.
-                said = "; ".join(map(localized_message, [*problems, error]))
-                raise PeerUnavailableError(SILENCE, problems=said) from error
+                reasons = "; ".join(map(localized_message, [*problems, error]))
+                raise PeerUnavailableError(SILENCE, problems=reasons) from error
             else:
                 self._preferred, self._answered_at = place % len(endpoints), time.monotonic()
                 return answer
-        said = "; ".join(map(localized_message, problems))
+        reasons = "; ".join(map(localized_message, problems))
         if _all_unreached(problems):
-            raise UnavailableError(SILENCE, problems=said)
-        raise PeerUnavailableError(SILENCE, problems=said)
+            raise UnavailableError(SILENCE, problems=reasons)
+        raise PeerUnavailableError(SILENCE, problems=reasons)
 
     def _first_to_answer(self) -> int:
         """The index of an endpoint that answers a linearizable read. Raises UnavailableError."""
@@ -248,7 +248,7 @@ def _answer(endpoint: str, status: int, body: bytes) -> Answer:
         found = dict(json.loads(body))
     except (ValueError, TypeError):  # not a JSON object, so this is not etcd
         found = {}
-    if status == HTTPStatus.OK and found.keys() & SAID_BY_ETCD:
+    if status == HTTPStatus.OK and found.keys() & ETCD_RESPONSE_KEYS:
         return found
     code = found.get("code")
     says = found.get("message") or ascii(body[:MAX_SHOWN].decode(errors="replace"))
