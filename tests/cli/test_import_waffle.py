@@ -75,7 +75,8 @@ def test_rules_that_never_decide_in_waffle_are_left_out(project):
         ["migrate", "--verbosity=0"], ["!", FLAGS + change], ["raft_config", "import_waffle"]
     )
     assert copied.code == 0
-    assert "authenticated: true; user is one of" in copied.out
+    assert "added logged-in users: true; added ann, bob: true" in copied.out
+    assert "staff" not in copied.out
 
 
 @pytest.mark.long
