@@ -53,8 +53,13 @@ def ring(cluster: FaultyCluster) -> Iterator[Proof]:
 
 @fault("bridge", nodes=5)
 def bridge(cluster: FaultyCluster) -> Iterator[Proof]:
-    """Two halves reach each other through one node alone."""
-    nodes = random.sample(cluster.node_ids, len(cluster.node_ids))
+    """Two halves reach each other only through one follower.
+
+    If the leader were the bridge, no message would cross the cut.
+    """
+    leader = cluster.wait_for_leader()
+    followers = [node_id for node_id in cluster.node_ids if node_id != leader]
+    nodes = [leader, *random.sample(followers, len(followers))]
     middle = len(nodes) // 2
     pairs = cluster.between(nodes[:middle], nodes[middle + 1 :])
     with ruled(cluster, pairs, CUT) as proof:
