@@ -35,7 +35,7 @@ def on_fork(
 
 
 class ForkGate:
-    """Makes a fork wait while a thread of ours reads settings, connects or sends a notification.
+    """Makes a fork wait while a thread of ours polls, connects, sends a notification or exits.
 
     The child would inherit the locks that such a thread holds, such as OpenSSL's, but not the
     thread. Its own first connection would then hang, and it would never see another change.
@@ -47,6 +47,8 @@ class ForkGate:
     def reset(self) -> None:
         self._lock = threading.RLock()
         self._inside: set[object] = set()
+        self._exiting: set[int] = set()
+        """The native ids of threads that have run their last line of ours."""
 
     @contextmanager
     def passing(self) -> Iterator[None]:
@@ -59,6 +61,18 @@ class ForkGate:
         finally:
             self._inside.discard(mine)
 
+    def note_exit(self) -> None:
+        """Delay forks until the operating system has removed the calling thread.
+
+        OpenSSL cleans up after a thread under a global lock, when Python already counts it as
+        ended. The poller's thread exits at the worst moment, because the fork has just stopped it.
+        """
+        with self._lock:
+            self._exiting = {*filter(_thread_exists, self._exiting), threading.get_native_id()}
+
+    def _is_busy(self) -> bool:
+        return bool(self._inside) or any(map(_thread_exists, self._exiting))
+
     def close(self) -> None:
         """Wait until nobody is inside, and then block entry until `open`.
 
@@ -66,7 +80,7 @@ class ForkGate:
         """
         deadline = time.monotonic() + FORK_SECONDS
         self._lock.acquire()
-        while self._inside and time.monotonic() < deadline:
+        while self._is_busy() and time.monotonic() < deadline:
             self._lock.release()
             time.sleep(0.002)
             self._lock.acquire()
@@ -76,6 +90,11 @@ class ForkGate:
 
 
 fork_gate: Final = ForkGate()
+
+
+def _thread_exists(native_id: int) -> bool:
+    """Only Linux tells; elsewhere it is False."""
+    return os.access(f"/proc/self/task/{native_id}", os.F_OK)
 
 
 def notice_fork() -> None:

@@ -10,7 +10,7 @@ from contextlib import suppress
 from contextvars import Context, copy_context
 from typing import Final, Generic, TypeVar
 
-from .forks import is_about_to_fork
+from .forks import fork_gate, is_about_to_fork
 
 SLICE_SECONDS: Final = 0.05
 
@@ -23,7 +23,15 @@ def start_thread(name: str, target: Callable[..., object], *arguments: object) -
     Sentry, OpenTelemetry and Python 3.14 hand the context of `Thread.start` to the new thread. Its
     work would belong to that request's trace for as long as it lives.
     """
-    thread = threading.Thread(None, target, name, arguments, daemon=True)
+
+    def run() -> None:
+        try:
+            target(*arguments)
+        finally:
+            if not has_green_threads():  # the real thread of a green one goes on
+                fork_gate.note_exit()
+
+    thread = threading.Thread(None, run, name, daemon=True)
     Context().run(thread.start)
     return thread
 

@@ -1,6 +1,7 @@
 """The states of the refresher, with the tests' database in the place of a server."""
 
 import asyncio
+import ctypes
 import math
 import os
 import sqlite3
@@ -8,6 +9,7 @@ import sys
 import threading
 import time
 from contextvars import ContextVar
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -407,3 +409,29 @@ def test_fork_waits_until_no_thread_is_inside_a_library(database, monkeypatch, j
     assert os.waitpid(child, 0)[1] == 0
     refresher().expire()
     assert (config.LIMIT, refresher().problem) == (20, None)  # the parent may ask again
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux lists the threads of a process")
+@pytest.mark.filterwarnings("ignore:.*is multi-threaded, use of fork:DeprecationWarning")
+def test_fork_waits_until_an_ended_thread_has_left_its_libraries(monkeypatch):
+    """Like OpenSSL, register a C function that runs after the thread's last line of Python."""
+    libc, key, semaphore = ctypes.CDLL(None), ctypes.c_uint(), (ctypes.c_long * 8)()
+    libc.sem_init(semaphore, 0, 0)
+    libc.pthread_key_create(ctypes.byref(key), libc.sem_wait)
+    clock = SimpleNamespace(monotonic=time.monotonic, sleep=lambda _: libc.sem_post(semaphore))
+    monkeypatch.setattr(forks, "time", clock)
+    monkeypatch.setattr(forks, "FORK_SECONDS", PATIENCE_SECONDS)
+    thread = start_thread("raft-test", libc.pthread_setspecific, key, semaphore)
+    eventually(lambda: thread not in threading.enumerate())
+    task = Path(f"/proc/self/task/{thread.native_id}")
+    assert task.exists()
+
+    if not (child := os.fork()):
+        os._exit(0)
+
+    was_waited_for = not task.exists()
+    libc.sem_post(semaphore)
+    eventually(lambda: not task.exists())
+    libc.pthread_key_delete(key)
+    os.waitpid(child, 0)
+    assert was_waited_for
