@@ -12,6 +12,8 @@ are taken, so their times are not known.
 from __future__ import annotations
 
 import heapq
+import math
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property
@@ -104,6 +106,8 @@ class Span:
 
     def during(self, start: float | None, end: float | None) -> Span | None:
         """The part of it between these times, if there is one."""
+        if self.start and self.end and (start or 0) <= self.start < self.end <= (end or math.inf):
+            return self
         first = max(filter(None, (self.start, start)), default=None)
         last = min(filter(None, (self.end, end)), default=None)
         is_over = first is not None and last is not None and last <= first
@@ -144,9 +148,15 @@ class Timeline:
 
         For a permanent value only the start counts. `plan` may be from another timeline.
         """
-        parts = [part for span in self.changes if (part := span.during(plan.start, plan.until))]
-        requested = parts if plan.until else parts[:1]
-        return [part for part in requested if not part.state.has_value_of(plan.state)]
+        # A setting may have a thousand plans, and a page asks for the gaps of each.
+        first = bisect_right(self.changes, plan.start or 0, key=lambda span: span.end or math.inf)
+        last = first + 1
+        if plan.until:
+            last = bisect_left(self.changes, plan.until, key=lambda span: span.start or 0)
+        others = (
+            span for span in self.changes[first:last] if not span.state.has_value_of(plan.state)
+        )
+        return [part for span in others if (part := span.during(plan.start, plan.until))]
 
 
 def timeline_of(state: SettingState, now: float) -> Timeline:

@@ -172,12 +172,14 @@ class SettingState:
 
     def has_value_of(self, other: SettingState) -> bool:
         """Whether both have the same value and conditions. A salt or a roll-out does not count."""
-        if self.value_text is None or other.value_text is None:
-            return self.value_text == other.value_text
+        return self._comparable == other._comparable
+
+    @cached_property
+    def _comparable(self) -> str | None:
         try:
-            return repr(parse_cases(self.value_text)) == repr(parse_cases(other.value_text))
+            return self.value_text and repr(parse_cases(self.value_text))
         except SchemaError:  # a later release has written it
-            return self.value_text == other.value_text
+            return self.value_text
 
     @cached_property
     def _decoded(self) -> tuple[Any, SchemaError | None]:

@@ -227,3 +227,18 @@ def test_page_whose_id_was_lost_says_so_and_works_the_next_time(editor):
     refused = editor.send(f"{SCHEDULES}{index}/cancel/", 400, nonce="lost")
     assert "Nothing was stored." in text_of(refused)
     assert "Cancelled the scheduled change of LIMIT." in text_of(editor.send_again(refused))
+
+
+def test_many_plans_are_listed_in_pages_with_their_warnings(editor, monkeypatch):
+    monkeypatch.setattr("raft_config.admin.history.schedules.PAGE_SIZE", 2)
+    start = timezone.now() + timedelta(days=1)
+    for value, hours in ((21, 1), (22, 2), (23, 3), (24, 3)):
+        config.set("LIMIT", value, apply_at=start + timedelta(hours=hours))
+
+    first, second = editor.text(SCHEDULES), editor.text(f"{SCHEDULES}?page=2")
+
+    assert re.findall(r"LIMIT \D*\d+ \D*(\d+) ", first) == ["21", "22"]
+    assert re.findall(r"LIMIT \D*\d+ \D*(\d+) ", second) == ["23", "24"]
+    assert "never takes effect" not in first
+    assert re.search("The value 23 of LIMIT, planned for .*, never takes effect", second)
+    assert 'href="?page=2"' in editor.get(SCHEDULES).text

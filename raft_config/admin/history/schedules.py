@@ -8,6 +8,7 @@ from typing import Any
 
 from django.contrib import messages
 from django.core.exceptions import PermissionDenied, ValidationError
+from django.core.paginator import Paginator
 from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect
 from django.utils.translation import gettext as _
 
@@ -37,6 +38,8 @@ from ..times import with_zone
 
 logger = logging.getLogger("raft_config")
 
+PAGE_SIZE = 50
+
 
 class ScheduledPages(PageAdmin):
     """To change a plan in any way, a user must be allowed to change each of its settings."""
@@ -50,18 +53,22 @@ class ScheduledPages(PageAdmin):
             for row in scheduled_rows(stored, request.user)
             if row.kind != "expiry" or any(step.is_change for step in row.steps)
         ]
-        names = sorted({step.name for row in rows for step in row.steps})
+        pages = Paginator(rows, PAGE_SIZE).get_page(request.GET.get("page"))
+        names = sorted({step.name for row in pages for step in row.steps})
+        shown = {row.index for row in pages}
         now, notes = get_node().clock(), dict[int, list[str]]()
         for state in current_states(names, stored).values():
             timeline = timeline_of(state, now)
-            for plan in timeline.plans:
+            for plan in (plan for plan in timeline.plans if plan.schedule_id in shown):
                 if note := gaps_in_words(plan, timeline.gaps(plan), WORDING):
                     notes.setdefault(plan.schedule_id, []).append(note)
         return self.render(
             request,
             "schedules",
             _("Scheduled changes"),
-            plans=[(row, notes.get(row.index, ()) if row.is_pending else ()) for row in rows],
+            plans=[(row, notes.get(row.index, ()) if row.is_pending else ()) for row in pages],
+            pages=pages,
+            page_numbers=pages.paginator.get_elided_page_range(pages.number),
             missing_driver=missing_driver(),
         )
 

@@ -141,8 +141,11 @@ class Summary:
     @property
     def more(self) -> str:
         """The text after `line` in the list: a request, what visitors will get, or `aside`."""
-        if not self.facts or self.details.state.requests:
-            return self.facts[0].text if self.facts else self.aside
+        state = self.details.state
+        if state.requests:
+            return self._request(state.requests[0]).text
+        if not ((state.planned or state.end) and self.timeline.plans):
+            return self.aside
         unnoticed = _("its plans change nothing for visitors")
         return changes_in_words(self.timeline, BRIEF) or self.aside or unnoticed
 
@@ -160,6 +163,10 @@ class Summary:
         state = self.details.state
         plans = self.timeline.plans if state.planned or state.end else ()
         return [*map(self._request, state.requests), *map(self._plan, plans)]
+
+    @cached_property
+    def _planners(self) -> dict[int, str]:
+        return {row.schedule_id: row.note.user for row in self.details.state.planned}
 
     @property
     def offered_facts(self) -> list[Fact]:
@@ -198,8 +205,7 @@ class Summary:
             text = _("%(value)s (replaced)") if plan.is_empty else text
         elif plan.start and plan.state.is_off:
             warning = _("Visitors get it only once the setting is resumed.")
-        authors = {row.schedule_id: row.note.user for row in state.planned}
-        user = authors.get(plan.schedule_id, state.end.note.user if state.end else "")
+        user = self._planners.get(plan.schedule_id, state.end.note.user if state.end else "")
         return Fact(text % facts, None, "", user, plan.schedule_id, tuple(verbs), warning)
 
     @property
