@@ -7,7 +7,7 @@ nodes have to agree on cannot take part in a rollback.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 from urllib.parse import quote, urlencode
 
 import django
@@ -39,6 +39,13 @@ from .unanswered_saves import cluster_problem, show_notices
 
 View = Callable[..., HttpResponseBase]
 
+ENTRIES: Final = {
+    "settings": StoredValue,
+    "history": Change,
+    "scheduled": ScheduledChange,
+    "status": Node,
+}
+
 
 class Tab(NamedTuple):
     """An entry of the navigation."""
@@ -60,6 +67,7 @@ class PageAdmin:
         self.opts = model_admin.opts
         self.url = model_admin.url
         self.entry = model_admin.entry
+        self.link = model_admin.link
 
     @hides_secrets
     def serve(self, request: HttpRequest, view: View, **captured: Any) -> HttpResponseBase:
@@ -138,6 +146,8 @@ class PageAdmin:
             "opts": self.opts,
             "breadcrumbs": self._breadcrumbs(request),
             "tabs": self._tabs(request, to_approve),
+            # A project may unregister any page, so a link to another model's asks this first.
+            "site_has": {name: bool(self.entry(model)) for name, model in ENTRIES.items()},
             "attention": self.attention(),
             "breadcrumbs_are_a_list": django.VERSION >= (6, 1),  # as in the admin's own pages
             "problem": problem or (problems.NOT_SAVED_YET if "_resumed" in request.POST else None),
@@ -159,11 +169,12 @@ class PageAdmin:
         """The list of settings as the user left it: with its filters, and at this setting's row."""
         query = self.list_query(request)
         row = f"#row-{quote(name)}" if name else ""
-        return f"{self.entry(StoredValue).url('changelist')}{query and '?'}{query}{row}"
+        url = self.link(StoredValue, "changelist") or self.url("changelist")
+        return f"{url}{query and '?'}{query}{row}"
 
     def list_query(self, request: HttpRequest) -> str:
         """The query string of the list's filters. The other pages receive it as `?list=`."""
-        is_list = request.path == self.entry(StoredValue).url("changelist")
+        is_list = request.path == self.link(StoredValue, "changelist")
         return (request.GET if is_list else QueryDict(request.GET.get("list"))).urlencode()
 
     def attention(self) -> Finding | None:
@@ -179,22 +190,19 @@ class PageAdmin:
             Node: capfirst(str(CLUSTER_PAGE_NAME)),
         }
         entries = [(self.entry(model), name) for model, name in names.items()]
-        url = self.entry(StoredValue).url("requests")
-        is_request = request.path == url
-        if self.admin_site.is_registered(Request):  # a project's own site may lack it
-            url = self.entry(Request).url("changelist")
-            is_request |= request.path == url
+        in_index, in_list = self.link(Request, "changelist"), self.link(StoredValue, "requests")
+        is_request = request.path in (in_index, in_list)
         if request.POST or not (is_request or request.path == self.url("changelist")):
             return []
         tabs = [
             Tab(entry.url("changelist"), name, entry.model is self.model and not is_request)
             for entry, name in entries
-            if entry.has_view_permission(request)
+            if entry and entry.has_view_permission(request)
         ]
-        if gate.is_in_use() and permissions.viewable(request.user):
+        if in_list and gate.is_in_use() and permissions.viewable(request.user):
             if to_approve is None:
                 to_approve = len(requests.waiting_for(request.user, requests.open_requests()))
-            tabs.insert(1, Tab(url, _("Requests"), is_request, to_approve))
+            tabs.insert(1, Tab(in_index or in_list, _("Requests"), is_request, to_approve))
         return tabs
 
     def _breadcrumbs(self, request: HttpRequest) -> list[tuple[str, str]]:

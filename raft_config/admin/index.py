@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any
 
 from django.apps.registry import Apps
 from django.contrib import admin
@@ -32,9 +32,16 @@ class ReadOnlyAdmin(ModelAdmin):
         full = f"{self.admin_site.name}:{self.opts.app_label}_{self.opts.model_name}_{name}"
         return reverse(full, kwargs=captured, current_app=self.admin_site.name)
 
-    def entry(self, model: type[models.Model]) -> ReadOnlyAdmin:
-        """The ModelAdmin of another model, for links to its pages."""
-        return cast(ReadOnlyAdmin, self.admin_site.get_model_admin(model))
+    def entry(self, model: type[models.Model]) -> ReadOnlyAdmin | None:
+        """Our ModelAdmin of another model; None if the project has unregistered or replaced it."""
+        site = self.admin_site
+        found = site.get_model_admin(model) if site.is_registered(model) else None
+        return found if isinstance(found, ReadOnlyAdmin) else None
+
+    def link(self, model: type[models.Model], name: str, **captured: Any) -> str:
+        """The URL of a page of another model; "" if this site lacks its pages."""
+        entry = self.entry(model)
+        return entry.url(name, **captured) if entry else ""
 
     def lookup_allowed(self, lookup: str, value: Any, request: HttpRequest | None = None) -> bool:
         """Allow none: filtering on values would let a user guess a secret, letter by letter."""
@@ -50,8 +57,16 @@ class ReadOnlyAdmin(ModelAdmin):
         return False
 
 
+class _NoRows(models.Manager["Request"]):
+    def get_queryset(self) -> models.QuerySet[Request]:
+        return super().get_queryset().none()
+
+
 class Request(models.Model):  # noqa: DJ008 - there are no instances
     """A placeholder model that gives the requests for approval an entry in the admin's index."""
+
+    objects = _NoRows()
+    """It has no table, but tools query each model that the admin has."""
 
     class Meta:
         """In a registry of its own, it gets no migration, no content type and no permissions."""

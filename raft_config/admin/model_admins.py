@@ -7,10 +7,11 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from typing import Any, ClassVar, Final, NamedTuple
+from typing import Any, ClassVar, Final, NamedTuple, NoReturn
 
 from django.contrib import admin
 from django.contrib.auth.decorators import login_not_required
+from django.core.exceptions import PermissionDenied
 from django.db.models import Model, QuerySet
 from django.http import HttpRequest, HttpResponseBase
 from django.urls import URLPattern, path
@@ -48,6 +49,17 @@ class Route(NamedTuple):
     arguments: dict[str, Any] | None = None
 
 
+DJANGO_ROUTES: Final = {
+    "add": "add/",
+    **{name: f"<path:object_id>/{name}/" for name in ("change", "delete", "history")},
+}
+
+
+def _forbidden(_request: HttpRequest, **_captured: str) -> NoReturn:
+    """Django's own page of a row would show what is stored, even a value that is masked."""
+    raise PermissionDenied
+
+
 class RoutedAdmin(ReadOnlyAdmin):
     """An entry of the index that leads to our own pages, and not to Django's change list."""
 
@@ -57,9 +69,17 @@ class RoutedAdmin(ReadOnlyAdmin):
 
     def get_urls(self) -> list[URLPattern]:
         prefix = f"{self.opts.app_label}_{self.opts.model_name}"
-        return [
+        routes = (Route("", "changelist", "page"), *self.routes)
+        own = [
             path(pattern, self._view(method or name), arguments or {}, name=f"{prefix}_{name}")
-            for pattern, name, method, arguments in (Route("", "changelist", "page"), *self.routes)
+            for pattern, name, method, arguments in routes
+        ]
+        # Django documents these names for every ModelAdmin, and other packages reverse them.
+        forbidden = exempt_from_atomic_requests(self.admin_site.admin_view(_forbidden))
+        return own + [
+            path(pattern, forbidden, name=f"{prefix}_{name}")
+            for name, pattern in DJANGO_ROUTES.items()
+            if all(route.name != name for route in routes)
         ]
 
     def _view(self, method: str) -> Callable[..., HttpResponseBase]:

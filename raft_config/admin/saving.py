@@ -147,9 +147,11 @@ class SavingView:
         except AwaitingApprovalError as waiting:
             text = _("Nothing is changed yet: a second person has to approve your request.")
             text = localized_message(waiting) if waiting.is_repeated else text
-            url = self.page.entry(StoredValue).url("request", number=waiting.number)
-            link = _("Request %d") % waiting.number
-            messages.warning(self.request, format_html('{} <a href="{}">{}</a>', text, url, link))
+            url = self.page.link(StoredValue, "request", number=waiting.number)
+            link = format_html(
+                '{} <a href="{}">{}</a>', text, url, _("Request %d") % waiting.number
+            )
+            messages.warning(self.request, link if url else text)
         except (RaftConfigError, ValidationError) as error:
             return self.refused(error)
         else:
@@ -184,14 +186,16 @@ class SavingView:
                 messages.warning(self.request, warning)
             if period.apply_at:
                 text, undo = _("Scheduled: %s."), _("Cancel")
-                url = self.page.entry(ScheduledChange).url("cancel", schedule_id=index)
+                url = self.page.link(ScheduledChange, "cancel", schedule_id=index)
             else:
                 text, undo = _("Saved: %s."), _("Undo")
-                url = self.page.entry(Change).url("revert", index=index)
-            if query := self.page.list_query(self.request):
+                url = self.page.link(Change, "revert", index=index)
+            if url and (query := self.page.list_query(self.request)):
                 url += f"?{urlencode({'list': query})}"
             # A value may end with a full stop of its own.
             saved = f"{text % '; '.join(preview.lines()).removesuffix('.')} {outcome}".strip()
+            if not url:
+                return saved
             return format_html('{} <a class="raft-undo" href="{}">{}</a>', saved, url, undo)
 
         return self.save(propose, names, request_id)

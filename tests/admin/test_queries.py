@@ -33,9 +33,9 @@ PAGES = {
     url.name.removeprefix("raft_config_"): url
     for model_admin in admin.site._registry.values()
     if isinstance(model_admin, RoutedAdmin)
-    for url in model_admin.get_urls()
+    for url in model_admin.get_urls()[: 1 + len(model_admin.routes)]
 }
-"""Every route, so a new page is held to the limit too."""
+"""Every route of ours, so a new page is held to the limit too."""
 
 QUERY_STRINGS = {
     "storedvalue_edit": ("name=LIMIT", "name=OPEN", "name=LOOSE", "name=PRICE", "group=Orders"),

@@ -193,9 +193,8 @@ def ways_in_the_code():
                 yield f"api {method.upper()} {route.name}"
     for model in list(admin.site._registry):
         if isinstance(pages := admin.site.get_model_admin(model), SettingsViewerAdmin):
-            yield from (
-                f"admin {url.name.removeprefix('raft_config_')}" for url in pages.get_urls()
-            )
+            ours = pages.get_urls()[: 1 + len(pages.routes)]  # Django's own are forbidden
+            yield from (f"admin {url.name.removeprefix('raft_config_')}" for url in ours)
 
 
 @pytest.fixture

@@ -83,7 +83,7 @@ class ClusterPages(PageAdmin):
         tables = [
             (entry.opts.verbose_name_plural, entry.url("changelist"))
             for entry in map(self.entry, (LogEntry, Member, Snapshot, AnsweredRequest))
-            if entry.has_view_permission(request)
+            if entry and entry.has_view_permission(request)
         ]
         return {
             "cluster": found,

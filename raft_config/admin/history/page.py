@@ -12,6 +12,7 @@ from itertools import islice
 from typing import Any
 from urllib.parse import urlencode
 
+from django.core.exceptions import PermissionDenied
 from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect
 from django.utils.translation import gettext as _
 
@@ -136,8 +137,9 @@ class HistoryPages(PageAdmin):
         found = _changes_at(index, visible_names(request.user))
         if not found:
             if any(permissions.may_see(request.user, name) for name in plan_cancel(index).names):
-                url = self.entry(ScheduledChange).url("cancel", schedule_id=index)
-                return HttpResponseRedirect(url)
+                if url := self.link(ScheduledChange, "cancel", schedule_id=index):
+                    return HttpResponseRedirect(url)
+                raise PermissionDenied
             with error_page_if_forgotten():
                 plan_revert(index)
             raise not_found(_("You can see no change at index %d.") % index)

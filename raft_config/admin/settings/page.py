@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from itertools import groupby
 from typing import Final, TypeVar
 
+from django.core.exceptions import PermissionDenied
 from django.core.paginator import Page, Paginator
 from django.http import HttpRequest, HttpResponseBase
 from django.utils.translation import gettext as _
@@ -148,7 +149,9 @@ class RequestsPages(PageAdmin):
     """The index entry for requests leads to the same list as their tab."""
 
     def page(self, request: HttpRequest) -> HttpResponseBase:
-        return list_page(SettingsPages(self.entry(StoredValue)), request)
+        if not (settings := self.entry(StoredValue)):  # it has the page of each request
+            raise PermissionDenied
+        return list_page(SettingsPages(settings), request)
 
 
 def _heading(summary: Summary, rest: str) -> str:
