@@ -41,6 +41,8 @@ SLACK = 0.5
 """A tick drives for this part of an interval longer, so that a late beat leaves no gap."""
 
 SENDER_HEADER = "raft_config_sender"
+BEGUN_HEADER = "raft_config_begun_on"
+"""In a retry: the node that ran the first attempt as the leader."""
 _MARK = "is_leader_only"
 
 
@@ -160,6 +162,7 @@ def leader_only(function: Callable[Arguments, Returned]) -> Callable[Arguments, 
     If each node has a beat, only the leader runs it, and the others return None. A majority
     confirms the leadership first, but it may change while the task runs: so the task must be safe
     to repeat. If the leader has just died, all wait for the next one, or else log a warning.
+    The retry of a run that the leader has begun takes place even if another node leads by then.
 
     If one beat serves all nodes (`beat_schedule("a", "b", "c")`), it sends the task only once, and
     the worker that takes it runs it. If nodes share a queue without that schedule, a follower that
@@ -174,6 +177,10 @@ def leader_only(function: Callable[Arguments, Returned]) -> Callable[Arguments, 
     def run(*args: Arguments.args, **kwargs: Arguments.kwargs) -> Returned | None:
         node = get_node()
         queue = _common_queue(node.config.node_id)
+        if begun_on := _begun_on():
+            # The new leader has no copy of a retry, unless it was broadcast.
+            is_ours = begun_on == node.config.node_id or not _is_broadcast()
+            return function(*args, **kwargs) if is_ours else None
         if queue and _has_one_beat(current_task.app):
             return function(*args, **kwargs)
         try:
@@ -186,6 +193,9 @@ def leader_only(function: Callable[Arguments, Returned]) -> Callable[Arguments, 
         except UnavailableError as error:
             logger.warning("The task %s may have run on no node: %s", function.__name__, error)
             return None
+        if current_task:  # Celery copies the headers into a retry
+            request = current_task.request
+            request.headers = {**(request.headers or {}), BEGUN_HEADER: node.config.node_id}
         return function(*args, **kwargs)
 
     setattr(run, _MARK, True)
@@ -193,19 +203,31 @@ def leader_only(function: Callable[Arguments, Returned]) -> Callable[Arguments, 
     return run
 
 
+def _begun_on() -> str:
+    """If the running task is the retry of a leader's run: that node.
+
+    The number of retries does not tell: a follower's copy may be retried too, before it was begun.
+    """
+    request = getattr(current_task, "request", None)  # outside a worker there is no task
+    if request is None or not request.retries:
+        return ""
+    return str((request.headers or {}).get(BEGUN_HEADER) or request.get(BEGUN_HEADER) or "")
+
+
+def _delivery() -> dict[str, Any]:
+    return getattr(getattr(current_task, "request", None), "delivery_info", None) or {}
+
+
 def _common_queue(node_id: str) -> str:
     """The queue of the running task; "" for a broadcast, or this node's own such as "reports.a"."""
-    request = getattr(current_task, "request", None)  # outside a worker there is no task
-    delivery = getattr(request, "delivery_info", None) or {}
-    if (exchange := delivery.get("exchange")) and _is_broadcast(current_task.app, exchange):
-        return ""
-    queue = delivery.get("routing_key") or ""
+    queue = "" if _is_broadcast() else _delivery().get("routing_key") or ""
     return "" if re.search(rf"(?<![^\W_]){re.escape(node_id)}(?![^\W_])", queue) else queue
 
 
-def _is_broadcast(app: Celery, name: str) -> bool:
-    """Whether each worker gets a copy of what is sent to the exchange of this name."""
-    exchanges = (queue.exchange for queue in app.amqp.queues.values())
+def _is_broadcast() -> bool:
+    """Whether each worker has got a copy of the running task."""
+    name = _delivery().get("exchange")
+    exchanges = (queue.exchange for queue in current_task.app.amqp.queues.values()) if name else ()
     return any(
         exchange.name == name and exchange.type == "fanout" for exchange in filter(None, exchanges)
     )

@@ -409,3 +409,60 @@ def test_task_of_a_followers_own_beat_is_left_out(deliver):
 def test_follower_that_takes_another_nodes_task_fails_instead_of_dropping_it(deliver):
     with pytest.raises(ConfigurationError, match="queue shared, which it shares with node b"):
         deliver({}, "shared", "b")
+
+
+@pytest.fixture
+def retried(node, monkeypatch):
+    """Run a task here that asks for a retry. Returns who then runs that, as a follower."""
+
+    def heartbeat(*_):
+        node.receive(from_peer(node, append(4)))
+
+    def retried(queue, receiver):
+        app = Celery("test", broker="memory://localhost", set_as_current=False)
+        app.conf.task_queues = [Broadcast("retried")]
+        declared, attempts = app.amqp.queues[queue], []
+
+        @app.task(name="invoices", shared=False, autoretry_for=[OSError], default_retry_delay=0)
+        @tasks.leader_only
+        def invoices():
+            attempts.append(invoices.request.retries)
+            if attempts == [0]:
+                raise OSError
+
+        def work():
+            message = channel.basic_get(declared.name, no_ack=True)
+            request = {**message.headers, "delivery_info": message.delivery_info}
+            build_tracer(invoices.name, invoices, app=app)(request["id"], (), {}, request)
+
+        with app.connection_for_read() as connection:
+            declared(channel := connection.channel()).declare()
+            invoices.apply_async(queue=queue)
+            work()
+            heartbeat()
+            monkeypatch.setattr(node.latest, "_sleep", heartbeat)
+            node.config = replace(node.config, node_id=receiver)
+            work()
+        return attempts
+
+    return retried
+
+
+@pytest.mark.parametrize(
+    ("queue", "receiver", "attempts"),
+    [("own.a", "a", [0, 1]), ("all", "c", [0, 1]), ("retried", "a", [0, 1]), ("retried", "c", [0])],
+)
+def test_retry_runs_once_although_another_node_leads_by_then(
+    node, retried, queue, receiver, attempts
+):
+    elect(node)
+    assert retried(queue, receiver) == attempts
+
+
+def test_retry_of_a_copy_that_no_leader_has_begun_is_left_out(node, retried, monkeypatch):
+    def fail_once(_seconds):
+        monkeypatch.delattr(node, "require_leadership")
+        raise OSError
+
+    monkeypatch.setitem(vars(node), "require_leadership", fail_once)
+    assert retried("own.a", "a") == []
