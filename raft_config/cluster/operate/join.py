@@ -263,17 +263,24 @@ class Joining:
         if own.address == url:
             self._is_url_known = True
             return
+        self._retry_at = node.monotonic() + PAUSE_SECONDS  # it gets no changes meanwhile
         try:
             if state.is_leader:
                 add_joining_node(node, node.node_id, url, state.incarnation)
-            elif state.leader_id:
-                leader = state.leader_id, node.address_of(state.leader_id)
-                # The same request would add a node again that was removed while it was down.
-                if node.node_id in query_facts(node, *leader).members:
-                    ask_to_be_added(node, *leader)
+            # The same request would add a node again that was removed while it was down.
+            elif (leader := _find_leader(node, state)) and node.node_id in leader.members:
+                ask_to_be_added(node, leader.node_id, node.address_of(leader.node_id))
         except RaftConfigError as error:
             text = f"The cluster has not accepted the new URL of node {node.node_id}, {url}"
             self._log_once(logging.WARNING, f"{text}: {error}")
+
+
+def _find_leader(node: Node, state: NodeState) -> Facts | None:
+    """Ask the members who leads: no leader's message reaches a node that has moved."""
+    found = [answer.facts for answer in query_others(node).values() if answer.facts]
+    ours = state.configuration.generation
+    leaders = [facts for facts in found if (facts.role, facts.generation) == ("leader", ours)]
+    return max(leaders, key=lambda facts: facts.term, default=None)
 
 
 def ask_to_be_added(node: Node, member_id: str, url: str, seconds: float = 0.0) -> int:
