@@ -17,6 +17,7 @@ from typing import cast
 from ..exceptions import InvariantViolatedError
 from .commit import agrees_at, follow_commit_index
 from .effects import Accepted, Refusal, Refused, Reply, Send
+from .election import hears_leader
 from .events import Fetch, Propose
 from .log import Entry
 from .messages import AppendEntries, AppendEntriesResponse, Rest
@@ -92,9 +93,13 @@ def answer_fetch(context: StepContext, event: Fetch) -> None:
 
     It is only a copy, and the progress stays as it was. So a peer that stops fetching, or loses
     this reply, still gets everything without a delay.
+
+    The reply counts as a heartbeat, but needs no write. So a leader whose own heartbeats are
+    overdue sends none: if it cannot store, it would stay in office for as long as anybody waits.
     """
     role = context.state.role
-    if isinstance(role, Leader) and (progress := role.progress.get(event.node_id)):
+    is_working = isinstance(role, Leader) and hears_leader(context)
+    if is_working and (progress := context.leader.progress.get(event.node_id)):
         _send_append(context, event.node_id, replace(progress, awaiting_deadline=0.0))
         context.effects.append(Reply(cast("Send", context.effects.pop()).envelope))
         context.set_role(role)

@@ -30,3 +30,13 @@ def test_whole_snapshot_arrives_although_every_posted_chunk_is_lost():
 def test_follower_sends_nothing_and_a_stranger_gets_nothing():
     assert messages_to(follower(leader_id="c").step(Fetch("b")), "b") == []
     assert messages_to(leader(term=1, log="1").step(Fetch("x")), "x") == []
+
+
+def test_leader_whose_heartbeats_are_overdue_sends_nothing():
+    """It may be unable to store, and each reply would postpone the election of another."""
+    node = leader(term=1, log="1")
+    due_at, timeout = node.role.heartbeat_deadline, node.settings.election_timeout_seconds
+    node.now = due_at + 0.9 * timeout
+    assert messages_to(node.step(Fetch("b")), "b")
+    node.now = due_at + 1.1 * timeout
+    assert node.step(Fetch("b")) == []

@@ -23,7 +23,7 @@ def main() -> int:
         "--rollbacks", action="store_true", help="replace databases by older copies of themselves"
     )
     parser.add_argument("--rests", action="store_true", help="let idle clusters rest")
-    parser.add_argument("--fetches", action="store_true", help="let nodes fetch their messages")
+    parser.add_argument("--fetches", action="store_true", help="let nodes fetch, and disks fill")
     options = parser.parse_args()
     counts: Counter[str] = Counter()
     failed: list[FailedSeedError] = []

@@ -58,6 +58,8 @@ class Faults:
             self._kinds += [self._add, self._add, self._remove, self._promote, self._move]
         if world.knobs.wipes:
             self._kinds += [self._wipe] * 5
+        if world.fetches:
+            self._kinds += [self._fill_disk] * 2
         if world.has_rollbacks:
             world.schedule(1.0, self._copy, None)
         # Dice of their own: these draws shift no other fault of the seed.
@@ -100,6 +102,10 @@ class Faults:
     def _pause(self) -> str:
         self._any_node().paused_until = self.world.now + self.world.rng.uniform(0.2, 6.0)
         return "pauses"
+
+    def _fill_disk(self) -> str:
+        self._any_node().full_until = self.world.now + self.world.rng.uniform(0.2, 6.0)
+        return "full disks"
 
     def _forget_leader(self) -> str:
         """It is cut off and its driver dies: clients still find it, and it believes to lead."""

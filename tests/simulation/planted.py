@@ -53,6 +53,8 @@ class Bug:
     """Whether databases are replaced by older copies of themselves."""
     rests: bool = False
     """Whether the cluster rests while the clients pause."""
+    fetches: bool = False
+    """Whether nodes fetch their messages, and disks fill."""
     paper_test: str = ""
     """The test that catches it ("module:function"), where the simulator would need too long."""
 
@@ -335,6 +337,14 @@ BUGS = [
         "isinstance(role, Leader) and not check_quorum(context, role)",
         "False",
         paper_test="tests.core.test_rest:test_older_copy_of_a_resting_leader_steps_down",
+    ),
+    Bug(
+        "a leader that cannot store answers fetches",
+        replication.answer_fetch,
+        " and hears_leader(context)",
+        "",
+        fetches=True,
+        steps=300,
     ),
     Bug(
         "a member that is down prevents the rest",

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass
 
+from raft_config.core.events import Fetch
+
 from .clients import Clients
 from .faults import Faults
 from .invariants import BrokenInvariantError, require
@@ -60,7 +62,7 @@ def run_seed(
 
     Half the worlds have scheduled changes, unless `schedules` says which. With `rollbacks`,
     databases are replaced by older copies of themselves. With `rests`, the cluster rests whenever
-    the clients pause. With `fetches`, nodes ask for their messages out of turn.
+    the clients pause. With `fetches`, nodes ask for their messages out of turn, and disks fill.
     """
     world = World(
         seed, nodes, schedules=schedules, rollbacks=rollbacks, rests=rests, fetches=fetches
@@ -72,6 +74,8 @@ def run_seed(
             world.run_step()
         _heal(world, clients, faults)
         _judge(world, clients)
+        if fetches:
+            _check_full_leader(world)
         if rests:
             check_rest(world)
     except Exception as error:
@@ -91,7 +95,7 @@ def _heal(world: World, clients: Clients, faults: Faults) -> None:
     world.cut_links.clear()
     down = _minority(world, faults) if world.knobs.leaves_minority_down else set()
     for sim in world.nodes.values():
-        sim.paused_until = sim.undriven_until = 0.0
+        sim.paused_until = sim.undriven_until = sim.full_until = 0.0
         if sim.node_id in down:
             sim.is_up = False
         elif not sim.is_up:
@@ -109,6 +113,32 @@ def _heal(world: World, clients: Clients, faults: Faults) -> None:
                 "Nodes are not equal, or changes not made, after healing:" + _states(world)
             )
         world.run_step()
+
+
+def _check_full_leader(world: World) -> None:
+    """A leader that can send but not store is replaced, although its followers keep fetching."""
+    leader = world.leader()
+    assert leader is not None
+    configuration = leader.node.state.configuration
+    others = [sim for sim in _live_members(world, leader) if sim is not leader]
+    if not configuration.is_majority([sim.node_id for sim in others]):
+        return
+    settings = world.knobs.settings
+    seconds = LEADER_WITHIN_TIMEOUTS * 2 * settings.election_timeout_seconds
+    leader.full_until = world.now + settings.rest_interval_seconds + seconds
+
+    def fetch(_: object) -> None:
+        if world.now < leader.full_until:
+            for sim in others:
+                world.handle(leader, Fetch(sim.node_id))
+            world.schedule(settings.heartbeat_interval_seconds, fetch, None)
+
+    fetch(None)
+    while world.leader() in (leader, None):
+        require(world.now < leader.full_until, "A leader that cannot store stays", world.now)
+        world.run_step()
+    leader.full_until = 0.0
+    world.counts["full leaders replaced"] += 1
 
 
 def _minority(world: World, faults: Faults) -> set[str]:

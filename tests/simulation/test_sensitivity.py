@@ -25,6 +25,7 @@ def fails(bug: Bug, seed: int) -> bool:
             schedules=bug.schedules,
             rollbacks=bug.rollbacks,
             rests=bug.rests,
+            fetches=bug.fetches,
         )
     except FailedSeedError:
         return True

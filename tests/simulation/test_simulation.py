@@ -48,6 +48,8 @@ def test_fetched_messages_violate_nothing(nodes: int) -> None:
         options = {"rests": seed % 2 == 0, "rollbacks": seed % 3 == 0}
         counts += run_seed(seed, nodes=nodes, steps=1000, fetches=True, **options).counts
     assert counts["fetches"] > 0
+    assert counts["writes failed"] > 0
+    assert counts["full leaders replaced"] > 0 or nodes == 2
     assert counts["commits"] > 0
 
 

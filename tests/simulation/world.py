@@ -15,10 +15,10 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import Any
 
-from raft_config.core.effects import Accepted, Compact, Effect, RoleChanged, StoreChunk
+from raft_config.core.effects import Accepted, Apply, Compact, Effect, RoleChanged, StoreChunk
 from raft_config.core.events import AllowLeadership, Drain, Event, Fetch, Propose, Receive, Tick
 from raft_config.core.messages import Envelope, RequestTermResponse
-from raft_config.core.raft import next_deadline
+from raft_config.core.raft import next_deadline, step
 from raft_config.core.state import NodeState
 from raft_config.exceptions import RolledBackError
 from raft_config.memory import MemoryNode, MemoryStateMachine, MemoryStorage
@@ -91,6 +91,8 @@ class SimNode:
         self.paused_until = 0.0
         self.undriven_until = 0.0
         """Until then it answers, but nothing ticks it."""
+        self.full_until = 0.0
+        """Until then its disk stores nothing. It still sends what needs no write."""
         self.clock_rate = 1.0
         self.clock_offset = 0.0
         self.node = MemoryNode(
@@ -134,6 +136,19 @@ class SimNode:
     def now(self) -> float:
         """What this machine's clock shows."""
         return self.world.now * self.clock_rate + self.clock_offset
+
+    def fails_to_store(self, event: Event) -> bool:
+        """Whether its disk is full, and this event would change what is stored."""
+        if self.world.now >= self.full_until:
+            return False
+        state, settings = self.node.state, self.world.knobs.settings
+        try:
+            after, effects = step(
+                state, event, log=self.storage.log, settings=settings, now=self.now, jitter=0.5
+            )
+        except RolledBackError:
+            return False
+        return after != state or any(isinstance(effect, Apply) for effect in effects)
 
     def send(self, envelope: Envelope) -> None:
         """Give a message to the network; it must say no more than what is on disk."""
@@ -237,6 +252,9 @@ class World:
     def handle(self, sim: SimNode, event: Event) -> list[Effect]:
         """Step one node, perhaps cutting its power in the middle, and check the world."""
         before = sim.node.state
+        if sim.fails_to_store(event):
+            self.counts["writes failed"] += 1
+            return []
         if not self.is_calm and self.rng.random() < self.knobs.crash_in_step:
             if self.rng.random() < 0.5:  # before the save: the step leaves nothing behind
                 self.power_cut(sim)
