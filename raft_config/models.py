@@ -263,6 +263,7 @@ class ScheduledChange(Noted):
     values = models.TextField()
     expires_at = models.FloatField(null=True)
     guard = models.PositiveBigIntegerField(default=0)
+    interrupts = models.TextField(null=True)  # noqa: DJ001 - an earlier release leaves it NULL
 
     class Meta:
         verbose_name = _("scheduled change")
@@ -283,6 +284,7 @@ class PlanRecord(Noted):
     apply_at = models.FloatField(null=True)
     expires_at = models.FloatField(null=True)
     is_cancelled = models.BooleanField()
+    replaced = models.TextField(null=True)  # noqa: DJ001 - an earlier release leaves it NULL
 
     class Meta:
         """Newest first. The permissions of the history apply."""

@@ -4,9 +4,9 @@ from django.contrib.auth.models import Permission
 from django.db.migrations.loader import MigrationLoader
 
 
-def test_new_project_takes_one_step_to_the_same_models_as_an_old_one():
+def test_new_project_takes_a_short_cut_to_the_same_models_as_an_old_one():
     squashed, stepwise = MigrationLoader(None), MigrationLoader(None, replace_migrations=False)
-    (step,) = (key for key in squashed.graph.nodes if key[0] == "raft_config")
+    (step,) = squashed.graph.root_nodes("raft_config")
     last = squashed.graph.nodes[step].replaces[-1]
     assert squashed.project_state(step).models == stepwise.project_state(last).models
 

@@ -14,7 +14,7 @@ from typing import Any, ClassVar
 from .configuration import Configuration
 from .log import SnapshotMeta
 
-PROTOCOL_VERSION = 4
+PROTOCOL_VERSION = 5
 """The protocol version that this release speaks. CONTRIBUTING.md lists what each one added."""
 
 REST_VERSION = 3

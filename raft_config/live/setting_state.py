@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any, Final, NamedTuple
 
@@ -52,6 +52,8 @@ class End(NamedTuple):
     schedule_id: int
     """Cancelling this schedule makes the value permanent."""
     note: Note
+    interrupts: bool = False
+    """Whether it lets a longer temporary value go on. If there is one, `returns` has an `end`."""
 
 
 class Planned(NamedTuple):
@@ -63,6 +65,8 @@ class Planned(NamedTuple):
     """When the value that it sets will end; None if that lasts."""
     schedule_id: int
     note: Note
+    interrupts: bool = False
+    """Whether a longer temporary value goes on after it."""
 
 
 @dataclass(frozen=True, repr=False)  # the texts may be secret
@@ -166,9 +170,14 @@ class SettingState:
         return display_text(self.name, self.value_text)
 
     @property
+    def running(self) -> list[tuple[SettingState, End]]:
+        """The temporary value and those that it interrupts, each with its end."""
+        return [(self, self.end), *self.end.returns.running] if self.end else []
+
+    @property
     def lasting(self) -> SettingState:
-        """What remains when a temporary value has ended."""
-        return self.end.returns if self.end else self
+        """What remains when all temporary values have ended."""
+        return self.end.returns.lasting if self.end else self
 
     def has_value_of(self, other: SettingState) -> bool:
         """Whether both have the same value and conditions. A salt or a roll-out does not count."""
@@ -209,6 +218,7 @@ def setting_state_of(
             scheduled.expires_at,
             scheduled.schedule_id,
             scheduled.note,
+            any(known in scheduled.interrupts for known in names),
         )
         for scheduled in pending
         if isinstance(scheduled, PlannedChange) and not scheduled.texts.keys().isdisjoint(names)
@@ -273,8 +283,22 @@ def _end_of(name: str, found: Mapping[str, Value], ends: Mapping[int, TemporaryE
     if end is None:
         return None
     # A temporary value may hide that of a former name, which comes back at its end.
-    returns = state_in(name, _first(map(lasting_text, found)))
-    return End(end.apply_at, returns, end.schedule_id, end.note)
+    return _chain(name, next(iter(found)), end, _first(map(lasting_text, found)), ends)
+
+
+def _chain(
+    name: str,
+    stored_name: str,
+    end: TemporaryEnd,
+    text: str | None,
+    ends: Mapping[int, TemporaryEnd],
+) -> End:
+    """An end that brings back `text`, with the ends of the values that it interrupts."""
+    returns, later = state_in(name, text), ends.get(end.interrupts.get(stored_name, 0))
+    if later and stored_name in later.texts and later.apply_at > end.apply_at:
+        rest = _chain(name, stored_name, later, later.texts[stored_name], ends)
+        returns = replace(returns, index=later.schedule_id, end=rest)
+    return End(end.apply_at, returns, end.schedule_id, end.note, stored_name in end.interrupts)
 
 
 def _first(texts: Iterable[str | None]) -> str | None:

@@ -23,6 +23,7 @@ from .._lazy import exports
 
 if TYPE_CHECKING:
     from .commands import FIRE_PREFIX as FIRE_PREFIX
+    from .commands import NEST_VERSION as NEST_VERSION
     from .commands import REWRITE_VERSION as REWRITE_VERSION
     from .commands import SKIP_PREFIX as SKIP_PREFIX
     from .commands import AnyCommand as AnyCommand
@@ -89,6 +90,7 @@ if TYPE_CHECKING:
 _NAMES = {
     ".commands": (
         "FIRE_PREFIX",
+        "NEST_VERSION",
         "REWRITE_VERSION",
         "SKIP_PREFIX",
         "AnyCommand",

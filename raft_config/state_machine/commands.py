@@ -32,6 +32,11 @@ REPLACE = "replace"
 
 REPLACE_VERSION = 4
 
+NEST = "nest"
+"""An update that lets a temporary value go on after another one, or brings one back."""
+
+NEST_VERSION = 5
+
 BOOKMARK = "bookmark"
 
 REWRITE = "rewrite"
@@ -46,6 +51,7 @@ _UPDATES = {
     2: CONDITIONAL_UPDATE,
     REWRITE_VERSION: SALTED_UPDATE,
     REPLACE_VERSION: REPLACE,
+    NEST_VERSION: NEST,
 }
 _OTHER_KINDS = (SWITCH, FIRE, CANCEL, COMBINE, REWRITE, REPLICATE, SKIP, FILE, CLOSE, BOOKMARK)
 
@@ -65,6 +71,10 @@ class Command:
 
     The scheduled changes in `replaces` are removed by the same entry. If one of them is no longer
     pending, nothing is changed.
+
+    A change ends the running temporary values of its settings, unless it `nests`. A temporary one
+    then only interrupts those that last longer. If it replaces one that is interrupted, it takes
+    that one's place. A permanent one that replaces nothing becomes the value that returns last.
     """
 
     request_id: str
@@ -76,6 +86,15 @@ class Command:
     expires_at: float | None = None
     switch: Mapping[str, bool] = field(default_factory=dict)
     replaces: tuple[int, ...] = ()
+    nests: bool = False
+    encloses: tuple[int, ...] = ()
+    """Scheduled temporary changes that are to interrupt this one, instead of ending it."""
+    resumes: Mapping[str, int] = field(default_factory=dict)
+    """The values that were temporary before, each with the id of the end that applies again."""
+
+    @property
+    def has_nesting(self) -> bool:
+        return bool(self.nests or self.encloses or self.resumes)
 
     @property
     def makes_schedule(self) -> bool:
@@ -215,12 +234,15 @@ _VERSIONS: Final = {FireSchedule: 1, CancelSchedule: 1, CombineParts: 2, Machine
 
 def version_needed(command: AnyCommand) -> int:
     """The protocol version that every member must speak before this command may be in the log."""
-    if isinstance(command, FileRequest) and f'"kind":"{REPLACE}"' in str(command.encoded_command):
-        return REPLACE_VERSION  # an older node could not make the change when it is approved
+    if isinstance(command, FileRequest):
+        # An older node could not make the change when it is approved.
+        for version in (NEST_VERSION, REPLACE_VERSION):
+            if f'"kind":"{_UPDATES[version]}"' in str(command.encoded_command):
+                return version
     if not isinstance(command, Command):
         return _VERSIONS.get(type(command), REWRITE_VERSION)
-    if command.replaces:
-        return REPLACE_VERSION
+    if command.has_nesting or command.replaces:
+        return NEST_VERSION if command.has_nesting else REPLACE_VERSION
     if not (command.switch or command.has_conditions):
         return 1
     has_salt = any(str(text).startswith(SALTED) for text in command.values.values())
@@ -285,10 +307,13 @@ def _content_of(command: AnyCommand) -> dict[str, Any]:  # noqa: PLR0911 - one f
             "removed": dict(command.removed),
             "note": note,
         }
+    is_nest = command.has_nesting
+    nesting = [command.nests, list(command.encloses), dict(command.resumes)]
     return {
-        "kind": SWITCH if command.switch else _UPDATES[version_needed(command)],
-        **({"switch": dict(command.switch)} if command.switch else {}),
-        **({"replaces": list(command.replaces)} if command.replaces else {}),
+        "kind": SWITCH if command.switch and not is_nest else _UPDATES[version_needed(command)],
+        **({"switch": dict(command.switch)} if command.switch or is_nest else {}),
+        **({"replaces": list(command.replaces)} if command.replaces or is_nest else {}),
+        **({"nesting": nesting} if is_nest else {}),
         "values": dict(command.values),
         "reset": list(command.reset),
         "expected": dict(command.expected),
@@ -346,6 +371,7 @@ def _decode(kind: str, found: Mapping[str, Any]) -> AnyCommand:  # noqa: PLR0911
             found["expected"],
             _note(found.get("note")),
         )
+    nests, encloses, resumes = found["nesting"] if kind == NEST else (False, (), {})
     return Command(
         request_id=request_id,
         values=found["values"],
@@ -354,8 +380,11 @@ def _decode(kind: str, found: Mapping[str, Any]) -> AnyCommand:  # noqa: PLR0911
         note=_note(found.get("note")),
         apply_at=_instant_or_none(found.get("apply_at")),
         expires_at=_instant_or_none(found.get("expires_at")),
-        switch=found["switch"] if kind == SWITCH else {},
-        replaces=tuple(found["replaces"]) if kind == REPLACE else (),
+        switch=found["switch"] if kind in (SWITCH, NEST) else {},
+        replaces=tuple(found["replaces"]) if kind in (REPLACE, NEST) else (),
+        nests=nests,
+        encloses=tuple(encloses),
+        resumes=resumes,
     )
 
 

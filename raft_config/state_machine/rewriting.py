@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from .commands import Rewrite
-from .state import Scheduled, State
+from .state import Content, State
 from .switching import inner_texts, is_off, off_text
 from .values import Value
 
@@ -39,10 +39,11 @@ def rewritten(state: State, command: Rewrite) -> State:
             found.values[name] = Value(text_for(name, value.text), value.index)
     for schedule_id, planned in state.scheduled.items():
         # A request is approved as a whole, so it keeps removed names. They make it out of date.
-        kept = _without(planned, () if planned.is_request else command.removed)
+        kept = _without(planned.values, () if planned.is_request else command.removed)
         if kept or not planned.values:
             texts = {name: text and text_for(name, text) for name, text in kept.items()}
-            found.scheduled[schedule_id] = replace(planned, values=texts)
+            interrupts = _without(planned.interrupts, command.removed)
+            found.scheduled[schedule_id] = replace(planned, values=texts, interrupts=interrupts)
     for name, former in sorted(command.renamed.items()):
         _merge_names(found, (name, *former))
     return found
@@ -59,13 +60,19 @@ def _merge_names(state: State, names: Sequence[str]) -> None:
     for planned in list(state.scheduled.values()):
         if not planned.values.keys().isdisjoint(names):
             is_end = bool(values) and planned.end_of == values[0].index
+            known = next(name for name in names if name in planned.values)
+            interrupts = _without(planned.interrupts, names)
+            if known in planned.interrupts:  # what returns need not be the lasting value
+                interrupts[names[0]] = planned.interrupts[known]
+                is_end = is_end and not planned.interrupts[known]
             text = lasting if is_end else _first(map(planned.values.get, names))
-            texts = {**_without(planned, names), names[0]: text}
-            state.scheduled[planned.schedule_id] = replace(planned, values=texts)
+            texts = {**_without(planned.values, names), names[0]: text}
+            merged = replace(planned, values=texts, interrupts=interrupts)
+            state.scheduled[planned.schedule_id] = merged
 
 
-def _without(planned: Scheduled, names: Collection[str]) -> Mapping[str, str | None]:
-    return {name: text for name, text in planned.values.items() if name not in names}
+def _without(by_name: Mapping[str, Content], names: Collection[str]) -> dict[str, Content]:
+    return {name: content for name, content in by_name.items() if name not in names}
 
 
 def _first(texts: Iterable[str | None]) -> str | None:

@@ -6,8 +6,8 @@ outside the state machine calls `read_scheduled` to tell them apart.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field
 
 from .requests import ChangeRequest
 from .state import Note, Scheduled
@@ -24,6 +24,8 @@ class PlannedChange:
     apply_at: float
     expires_at: float | None
     note: Note
+    interrupts: Collection[str] = ()
+    """The settings whose longer temporary value goes on after this one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,6 +37,8 @@ class TemporaryEnd:
     """The values to restore. A setting that was changed in the meantime is skipped."""
     apply_at: float
     note: Note
+    interrupts: Mapping[str, int] = field(default_factory=dict)
+    """As for a planned change, each with the id of that value's end, or 0 if there is none."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,7 +59,7 @@ def read_scheduled(stored: Scheduled) -> Pending:
         return ChangeRequest.of(stored)
     if stored.note.origin == Origin.PART:
         return ChangePart(stored.schedule_id, stored.values, stored.note)
+    what = stored.schedule_id, stored.values, stored.apply_at
     if stored.end_of:
-        return TemporaryEnd(stored.schedule_id, stored.values, stored.apply_at, stored.note)
-    times = stored.apply_at, stored.expires_at
-    return PlannedChange(stored.schedule_id, stored.values, *times, stored.note)
+        return TemporaryEnd(*what, stored.note, stored.interrupts)
+    return PlannedChange(*what, stored.expires_at, stored.note, (*stored.interrupts,))

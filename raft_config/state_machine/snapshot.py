@@ -1,8 +1,9 @@
 """Snapshots of the state. Equal states give equal bytes, so nodes can compare digests.
 
 Earlier releases kept the history only as long as the answers, and no plans. So how much a node has
-of both depends on when it was upgraded. They are stored under the keys `older_history` and `plans`,
-which those releases ignore, and which are left out when nodes are compared.
+of both depends on when it was upgraded. They are stored under the keys `older_history` and `plans`
+(and `replaced`), which those releases ignore, and which are left out when nodes are
+compared.
 """
 
 from __future__ import annotations
@@ -21,8 +22,11 @@ from ..exceptions import InvalidCommandError, UnknownCommandError
 from .state import Answer, Note, Plan, Record, Scheduled, State
 from .values import Value
 
-SETTINGS_FORMAT, MACHINES_FORMAT = 1, 2
-"""MACHINES_FORMAT adds the snapshots and the results of the project's own state machines."""
+SETTINGS_FORMAT, MACHINES_FORMAT, NESTED_FORMAT = FORMATS = 1, 2, 3
+"""MACHINES_FORMAT adds the snapshots and the results of the project's own state machines.
+
+NESTED_FORMAT adds `Scheduled.interrupts`. Each is used only where the state needs it.
+"""
 
 _fields_of = attrgetter(*(field.name for field in fields(Note)))
 """Returns the fields of a note. `dataclasses.astuple` would copy each, and is much slower."""
@@ -48,15 +52,21 @@ def dump_snapshot(state: State, history: Iterable[Record], *, only_settings: boo
             request_id: [answer.index, list(answer.conflicts)]
             for request_id, answer in state.answered.items()
         },
-        "scheduled": [_dump_scheduled(schedule) for _, schedule in sorted(state.scheduled.items())],
+        "scheduled": [dump_scheduled(schedule) for _, schedule in sorted(state.scheduled.items())],
         "history": entries[len(older) :],
     }
     if (older or state.plans) and not only_settings:
         content |= {"older_history": older, "plans": [_dump_plan(plan) for plan in state.plans]}
+        if replaced := [plan for plan in state.plans if plan.replaced]:
+            content["replaced"] = {
+                str(plan.index): [*map(dump_scheduled, plan.replaced)] for plan in replaced
+            }
     results = {id_: answer.result for id_, answer in state.answered.items() if answer.result}
     if (state.machines or results) and not only_settings:
         machines = {name: b64encode(data).decode() for name, data in state.machines.items()}
         content |= {"format": MACHINES_FORMAT, "machines": machines, "results": results}
+    if any(schedule.interrupts for schedule in state.scheduled.values()):
+        content["format"] = NESTED_FORMAT
     return json.dumps(content, sort_keys=True, separators=(",", ":")).encode()
 
 
@@ -71,7 +81,7 @@ def load_snapshot(data: bytes) -> tuple[State, list[Record]]:
     """
     try:
         found = json.loads(data)
-        if found["format"] not in (SETTINGS_FORMAT, MACHINES_FORMAT):
+        if found["format"] not in FORMATS:
             raise UnknownCommandError(f"snapshot format {found['format']}")
         return _load(found)
     except (AttributeError, LookupError, RecursionError, TypeError, ValueError) as error:
@@ -84,13 +94,13 @@ def _load(found: Any) -> tuple[State, list[Record]]:
         request_id: Answer(index, tuple(conflicts), results.get(request_id, ""))
         for request_id, (index, conflicts) in found["answered"].items()
     }
-    scheduled = [_load_scheduled(schedule) for schedule in found["scheduled"]]
+    scheduled = [load_scheduled(schedule) for schedule in found["scheduled"]]
     state = State(
         {name: Value(text, index) for name, (text, index) in found["values"].items()},
         dict(sorted(answers.items(), key=lambda item: item[1].index)),
         {schedule.schedule_id: schedule for schedule in scheduled},
         {name: b64decode(text) for name, text in found.get("machines", {}).items()},
-        [_load_plan(*plan) for plan in found.get("plans", ())],
+        [_load_plan(found.get("replaced", {}), *plan) for plan in found.get("plans", ())],
     )
     entries = [*found.get("older_history", ()), *found["history"]]
     return state, [record for entry in entries for record in _load_records(*entry)]
@@ -101,11 +111,13 @@ def _dump_plan(plan: Plan) -> list[Any]:
     return [_fields_of(plan.note), *what, plan.apply_at, plan.expires_at, plan.is_cancelled]
 
 
-def _load_plan(note: list[Any], *others: Any) -> Plan:
-    return Plan(*(*others, Note(*note)))
+def _load_plan(replaced: dict[str, list[Any]], note: list[Any], *others: Any) -> Plan:
+    rows = tuple(map(load_scheduled, replaced.get(str(others[0]), ())))
+    return Plan(*(*others, Note(*note), rows))
 
 
-def _dump_scheduled(scheduled: Scheduled) -> list[Any]:
+def dump_scheduled(scheduled: Scheduled) -> list[Any]:
+    """A row of the schedule, for JSON."""
     return [
         scheduled.schedule_id,
         scheduled.apply_at,
@@ -113,12 +125,13 @@ def _dump_scheduled(scheduled: Scheduled) -> list[Any]:
         _fields_of(scheduled.note),
         scheduled.expires_at,
         scheduled.end_of,
+        *([dict(scheduled.interrupts)] if scheduled.interrupts else ()),
     ]
 
 
-def _load_scheduled(found: list[Any]) -> Scheduled:
-    schedule_id, apply_at, values, note, expires_at, guard = found
-    return Scheduled(schedule_id, apply_at, values, Note(*note), expires_at, guard)
+def load_scheduled(found: list[Any]) -> Scheduled:
+    schedule_id, apply_at, values, note, expires_at, guard, *interrupts = found
+    return Scheduled(schedule_id, apply_at, values, Note(*note), expires_at, guard, *interrupts)
 
 
 def _load_records(

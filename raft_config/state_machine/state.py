@@ -9,8 +9,10 @@ outlive the log and are the same on every node.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping
+import math
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
+from itertools import pairwise
 from typing import TypeVar
 
 from .switching import inner_texts, is_off, kept_text
@@ -97,6 +99,11 @@ class Scheduled:
     note: Note
     expires_at: float | None = None
     end_of: int = 0
+    interrupts: Mapping[str, int] = field(default_factory=dict)
+    """The settings whose longer temporary value goes on after this one; see `setting_values`.
+
+    For an end, each has the id of that value's end. It is 0 before the start, or if there is none.
+    """
 
     @property
     def guard(self) -> int:
@@ -132,6 +139,8 @@ class Plan:
     expires_at: float | None
     is_cancelled: bool
     note: Note
+    replaced: tuple[Scheduled, ...] = field(default=(), repr=False)
+    """The rows of the schedule that the entry removed or changed, as they were. For an undo."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -173,15 +182,45 @@ class State:
     def text_of(self, name: str) -> str | None:
         return self.values[name].text if name in self.values else None
 
+    def ends_of(self, name: str) -> list[Scheduled]:
+        """The end of the value if that is temporary, then those of the values it interrupts."""
+        ends: list[Scheduled] = []
+        end = self.scheduled.get(self.index_of(name))
+        while end and end.end_of and name in end.values:
+            if ends and end.apply_at <= ends[-1].apply_at:
+                break  # no command of ours links them like this, and it could be a circle
+            ends.append(end)
+            end = self.scheduled.get(end.interrupts.get(name, 0))
+        return ends
+
+    def end_before(self, name: str, schedule_ids: Collection[int]) -> Scheduled | None:
+        """The end that brings back the value of one of these ends, if that is interrupted."""
+        pairs = pairwise(self.ends_of(name))
+        return next((end for end, later in pairs if later.schedule_id in schedule_ids), None)
+
+    def returning(
+        self, name: str, at: float, without: Collection[int] = ()
+    ) -> tuple[str | None, int]:
+        """What remains of the running values at that time, and the id of its end, or 0."""
+        text = kept_text(self.text_of(name))
+        for end in self.ends_of(name):
+            if end.apply_at > at and end.schedule_id not in without:
+                return text, end.schedule_id
+            text = end.values[name]
+        return text, 0
+
     def lasting_text(self, name: str) -> str | None:
         """The value to which this name returns after a temporary change.
 
         If the current value is itself temporary, this is the value before that one. So nothing
         temporary remains, no matter which of the two changes ends first.
         """
-        end = self.scheduled.get(self.index_of(name))
-        returning = end.values if end is not None and end.end_of else {}
-        return returning.get(name, kept_text(self.text_of(name)))
+        return self.returning(name, math.inf)[0]
+
+    def temporary_text(self, end: Scheduled, name: str) -> str | None:
+        """The value that has this end: the stored one, unless it is interrupted."""
+        before = self.end_before(name, [end.schedule_id])
+        return before.values[name] if before else kept_text(self.text_of(name))
 
     def is_temporary_while_off(self, name: str) -> bool:
         """Whether the setting was switched off during a temporary value that is still in force."""
@@ -194,7 +233,9 @@ class State:
         return {
             name: text
             for name, text in planned.values.items()
-            if not planned.end_of or self.index_of(name) == planned.end_of
+            if not planned.end_of
+            or self.index_of(name) == planned.end_of
+            or self.end_before(name, [planned.end_of])
         }
 
     def texts(self) -> Iterator[tuple[str, str]]:

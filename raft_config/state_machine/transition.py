@@ -6,7 +6,7 @@ The functions return `Changes` and modify nothing, so that each storage can writ
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -25,6 +25,7 @@ from .commands import (
 )
 from .requests import ChangeRequest
 from .rewriting import rewritten
+from .setting_values import NO_NESTING, Nesting, Texts, set_values
 from .state import (
     KEPT_SKIPS,
     MACHINES,
@@ -40,11 +41,8 @@ from .state import (
     State,
 )
 from .string_enum import Origin, RequestStatus
-from .switching import changed_text, is_off, kept_text, switched_text
+from .switching import is_off, switched_text
 from .values import ROLLOUTS, SEAL, Value
-
-Texts = Mapping[str, str | None]
-"""New values by name; None resets a name."""
 
 
 def apply(state: State, command: AnyCommand, index: int) -> Changes:
@@ -70,34 +68,72 @@ def _passes_seal(command: AnyCommand) -> bool:
 
 def _change(state: State, command: Command, index: int) -> Changes:
     """Make an update, and remove the scheduled changes that it replaces: both, or neither."""
+    if conflicts := _conflicts_of(state, command):
+        return Changes(Answer(index, conflicts))
+    texts: Texts = {**dict.fromkeys(command.reset), **command.values}
+    start, end = command.apply_at, command.expires_at
+    interrupts = dict.fromkeys(texts if command.nests and end else (), 0)
+    if start is None:
+        nesting = NO_NESTING
+        if command.nests or command.resumes:
+            waits_for = _running_ends(state, command, texts) if command.nests else {}
+            nesting = Nesting(interrupts, command.replaces, command.resumes, waits_for)
+        changes = set_values(
+            state, texts, index, command.note, end, is_direct=end is None, nesting=nesting
+        )
+        changes = _switch(state, changes, command) if command.switch else changes
+        if not changes.values:  # nothing changes before a running value has ended
+            start = min((row.apply_at for row in nesting.waits_for.values()), default=None)
+    else:
+        planned = Scheduled(index, start, texts, command.note, end, interrupts=interrupts)
+        changes = Changes(Answer(index), scheduled={index: planned})
+    scheduled = {
+        **_enclosed(state, command, texts),
+        **changes.scheduled,
+        **dict.fromkeys(command.replaces),
+    }
+    if not scheduled or command.note.origin == Origin.PART:
+        return replace(changes, scheduled=scheduled) if scheduled else changes
+    own = Plan(index, index, texts, start, end, is_cancelled=False, note=command.note)
+    plan = next(iter(changes.plans), own)
+    replaced = tuple(state.scheduled[id_] for id_ in sorted(scheduled) if id_ != index)
+    return replace(changes, scheduled=scheduled, plans=(replace(plan, replaced=replaced),))
+
+
+def _conflicts_of(state: State, command: Command) -> tuple[str, ...]:
     replaced = map(state.scheduled.get, command.replaces)
     if any(planned is None or planned.is_request for planned in replaced):
-        return Changes(Answer(index, (NOT_PENDING,)))
-    changes = _update(state, command, index)
-    if changes.answer.conflicts or not command.replaces:
-        return changes
-    return replace(changes, scheduled={**dict.fromkeys(command.replaces), **changes.scheduled})
-
-
-def _update(state: State, command: Command, index: int) -> Changes:
+        return (NOT_PENDING,)
     conflicts = _conflicts(state, command.expected)
     if ROLLOUTS in command.values:  # A switch-off keeps the index, so `expected` does not see it.
         conflicts += tuple(name for name in sorted(command.values) if is_off(state.text_of(name)))
-    if conflicts:
-        return Changes(Answer(index, conflicts))
-    texts: Texts = {**dict.fromkeys(command.reset), **command.values}
-    if command.apply_at is None:
-        end = command.expires_at
-        changes = _set(state, texts, index, command.note, end, is_direct=end is None)
-        changes = _switch(state, changes, command) if command.switch else changes
-    else:
-        scheduled = Scheduled(index, command.apply_at, texts, command.note, command.expires_at)
-        changes = Changes(Answer(index), scheduled={index: scheduled})
-    if not changes.scheduled or command.note.origin == Origin.PART:
-        return changes
-    times = command.apply_at, command.expires_at
-    plan = Plan(index, index, texts, *times, is_cancelled=False, note=command.note)
-    return replace(changes, plans=(plan,))
+    for name, schedule_id in sorted(command.resumes.items()):
+        end = state.scheduled.get(schedule_id)
+        if not (end and end.end_of and name in end.values):  # the value would stay for good
+            conflicts += (name,)
+    return conflicts
+
+
+def _running_ends(state: State, command: Command, names: Collection[str]) -> dict[str, Scheduled]:
+    """For a command that `nests`: the end that each value has to wait for, if any."""
+    if command.replaces:
+        found = {name: state.end_before(name, command.replaces) for name in names}
+        return {name: end for name, end in found.items() if end}
+    if command.expires_at:
+        return {}
+    return {name: ends[-1] for name in names if (ends := state.ends_of(name))}
+
+
+def _enclosed(state: State, command: Command, names: Collection[str]) -> dict[int, Scheduled]:
+    """The shorter plans that from now on only interrupt these settings. Some may have begun."""
+    found = {}
+    for planned in map(state.scheduled.get, command.encloses):
+        if planned and not (planned.end_of or planned.is_request):
+            shared = dict.fromkeys(planned.values.keys() & names, 0)
+            found[planned.schedule_id] = replace(
+                planned, interrupts=shared | {**planned.interrupts}
+            )
+    return found
 
 
 def _switch(state: State, changes: Changes, command: Command) -> Changes:
@@ -128,8 +164,26 @@ def _fire(state: State, command: FireSchedule, index: int) -> Changes:
     # There was no leader at `apply_at`, and the temporary change would be over by now.
     is_over = planned.expires_at is not None and planned.expires_at <= command.fired_at
     texts = {} if is_over else state.still_wanted(planned)
-    changes = _set(state, texts, index, note, planned.expires_at)
-    return replace(changes, scheduled={planned.schedule_id: None, **changes.scheduled})
+    nesting = _nesting_of(state, planned, texts)
+    changes = set_values(state, texts, index, note, planned.expires_at, nesting=nesting)
+    return replace(changes, scheduled={**changes.scheduled, planned.schedule_id: None})
+
+
+def _nesting_of(state: State, planned: Scheduled, names: Collection[str]) -> Nesting:
+    """What a scheduled change interrupts, what its end resumes, and what they wait for."""
+    if planned.end_of:
+        resumes = {name: id_ for name, id_ in planned.interrupts.items() if id_ in state.scheduled}
+        ends = {name: state.end_before(name, [planned.end_of]) for name in names}
+        return Nesting(resumes=resumes, waits_for={name: end for name, end in ends.items() if end})
+    waits_for, until = {}, planned.expires_at or 0
+    for name in names:
+        # A shorter value that was due at the same time has merely come first.
+        for end in state.ends_of(name):
+            is_within = planned.apply_at <= end.note.changed_at and end.apply_at < until
+            if not (is_within and name in end.interrupts):
+                break
+            waits_for[name] = end
+    return Nesting(planned.interrupts, waits_for=waits_for)
 
 
 def _cancel(state: State, command: CancelSchedule, index: int) -> Changes:
@@ -139,10 +193,10 @@ def _cancel(state: State, command: CancelSchedule, index: int) -> Changes:
     texts = planned.values
     times: tuple[float | None, float | None] = planned.apply_at, planned.expires_at
     if planned.end_of:  # the history shows the values that become permanent
-        texts = {name: kept_text(state.text_of(name)) for name in state.still_wanted(planned)}
+        texts = {name: state.temporary_text(planned, name) for name in state.still_wanted(planned)}
         times = None, planned.apply_at
     plan = Plan(index, planned.schedule_id, texts, *times, is_cancelled=True, note=command.note)
-    plans = () if planned.note.origin == Origin.PART else (plan,)
+    plans = () if planned.note.origin == Origin.PART else (replace(plan, replaced=(planned,)),)
     return Changes(Answer(index), scheduled={planned.schedule_id: None}, plans=plans)
 
 
@@ -157,7 +211,7 @@ def _combine(state: State, command: CombineParts, index: int) -> Changes:
     texts: dict[str, str | None] = dict.fromkeys(command.reset)
     for part in parts:
         texts.update(part.values)
-    return replace(_set(state, texts, index, command.note, is_direct=True), scheduled=gone)
+    return replace(set_values(state, texts, index, command.note, is_direct=True), scheduled=gone)
 
 
 def _rewrite(state: State, command: Rewrite, index: int) -> Changes:
@@ -248,34 +302,6 @@ def _conflicts(state: State, expected: Mapping[str, int]) -> tuple[str, ...]:
         for name, expected_index in sorted(expected.items())
         if state.index_of(name) != expected_index
     )
-
-
-def _set(
-    state: State,
-    texts: Texts,
-    index: int,
-    note: Note,
-    expires_at: float | None = None,
-    *,
-    is_direct: bool = False,
-) -> Changes:
-    texts = {
-        name: changed_text(state.text_of(name), text, is_direct=is_direct)
-        for name, text in texts.items()
-    }
-    changed = {
-        name: None if text is None else Value(text, index)
-        for name, text in texts.items()
-        if text is not None or name in state.values
-    }
-    records = tuple(
-        Record(index, name, state.text_of(name), texts[name], note) for name in sorted(changed)
-    )
-    if expires_at is None:
-        return Changes(Answer(index), changed, records)
-    lasting = {name: state.lasting_text(name) for name, value in changed.items() if value}
-    end = Scheduled(index, expires_at, lasting, note, end_of=index)
-    return Changes(Answer(index), changed, records, {index: end} if lasting else {})
 
 
 _TRANSITIONS: dict[type[AnyCommand], Callable[[State, Any, int], Changes]] = {

@@ -98,7 +98,8 @@ def _check_update(command: Command) -> None:
     if "" in values:
         raise InvalidCommandError("A setting must have a name.")
     _check_values(values.values())
-    for schedule_id in command.replaces:
+    _check_nesting(command)
+    for schedule_id in (*command.replaces, *command.encloses, *command.resumes.values()):
         _check_index(schedule_id)
     if command.switch != {}:
         _check_switch(command)
@@ -116,6 +117,16 @@ def _check_update(command: Command) -> None:
         )
     if command.apply_at is not None and command.expires_at <= command.apply_at:
         raise InvalidCommandError("The change must not expire before it applies.")
+
+
+def _check_nesting(command: Command) -> None:
+    if type(command.nests) is not bool or not isinstance(command.resumes, dict):
+        raise InvalidCommandError("The command's nesting must be true or false, and an object.")
+    _check_names(command.resumes)
+    if command.resumes and command.makes_schedule:
+        raise InvalidCommandError(
+            "A value that gets its earlier end again cannot have other times."
+        )
 
 
 def _check_switch(command: Command) -> None:

@@ -12,6 +12,7 @@ from django.db.models import QuerySet
 from ..core.encoding import dump_json
 from ..models import AnsweredRequest, Change, PlanRecord, ScheduledChange
 from ..state_machine import Answer, Note, Origin, Plan, Record, Scheduled
+from ..state_machine.snapshot import dump_scheduled, load_scheduled
 from .queries import Table, placeholders, select
 from .vendors import Row
 
@@ -20,10 +21,26 @@ _note_row = attrgetter(*NOTE_COLUMNS)
 RECORD_COLUMNS = ("index", "name", "old_text", "new_text", *NOTE_COLUMNS)
 CHANGES = Table(Change, *RECORD_COLUMNS)
 
-SCHEDULE_COLUMNS = ("schedule_id", "apply_at", "values", "expires_at", "guard", *NOTE_COLUMNS)
+SCHEDULE_COLUMNS = (
+    "schedule_id",
+    "apply_at",
+    "values",
+    "expires_at",
+    "guard",
+    "interrupts",
+    *NOTE_COLUMNS,
+)
 SCHEDULE = Table(ScheduledChange, *SCHEDULE_COLUMNS)
 
-PLAN_COLUMNS = ("index", "schedule_id", "values", "apply_at", "expires_at", "is_cancelled")
+PLAN_COLUMNS = (
+    "index",
+    "schedule_id",
+    "values",
+    "apply_at",
+    "expires_at",
+    "is_cancelled",
+    "replaced",
+)
 PLANS = Table(PlanRecord, *PLAN_COLUMNS, *NOTE_COLUMNS)
 
 ANSWERS = Table(AnsweredRequest, "request_id", "index", "conflicts", "result")
@@ -71,14 +88,17 @@ def _record_of(row: Row) -> Record:
 def plan_row(plan: Plan) -> Row:
     """A plan as a row of PLANS."""
     what = plan.index, plan.schedule_id, dump_json(dict(plan.values))
-    return *what, plan.apply_at, plan.expires_at, plan.is_cancelled, *_note_row(plan.note)
+    replaced = dump_json([*map(dump_scheduled, plan.replaced)]) if plan.replaced else None
+    return *what, plan.apply_at, plan.expires_at, plan.is_cancelled, replaced, *_note_row(plan.note)
 
 
 def plans_of(rows: QuerySet[PlanRecord]) -> Iterator[Plan]:
     """The plans in these rows, each decoded when it is needed."""
     for row in rows.values_list(*PLAN_COLUMNS, *NOTE_COLUMNS):
-        index, id_, values, apply_at, expires_at, is_cancelled, *note = row
-        yield Plan(index, id_, json.loads(values), apply_at, expires_at, is_cancelled, Note(*note))
+        index, id_, values, apply_at, expires_at, is_cancelled, replaced, *note = row
+        what = index, id_, json.loads(values), apply_at, expires_at, is_cancelled
+        earlier = tuple(map(load_scheduled, json.loads(replaced))) if replaced else ()
+        yield Plan(*what, Note(*note), earlier)
 
 
 def whole_schedule(alias: str) -> list[Scheduled]:
@@ -90,10 +110,12 @@ def whole_schedule(alias: str) -> list[Scheduled]:
 def scheduled_row(planned: Scheduled) -> Row:
     """A scheduled change as a row with SCHEDULE_COLUMNS."""
     what = planned.schedule_id, planned.apply_at, dump_json(dict(planned.values))
-    return *what, planned.expires_at, planned.end_of, *_note_row(planned.note)
+    interrupts = dump_json(dict(planned.interrupts)) if planned.interrupts else None
+    return *what, planned.expires_at, planned.end_of, interrupts, *_note_row(planned.note)
 
 
 def scheduled_of(row: Row) -> Scheduled:
     """The scheduled change in a row with SCHEDULE_COLUMNS."""
-    schedule_id, apply_at, values, expires_at, guard, *note = row
-    return Scheduled(schedule_id, apply_at, json.loads(values), Note(*note), expires_at, guard)
+    schedule_id, apply_at, values, expires_at, guard, interrupts, *note = row
+    what = schedule_id, apply_at, json.loads(values), Note(*note), expires_at, guard
+    return Scheduled(*what, json.loads(interrupts) if interrupts else {})

@@ -253,8 +253,8 @@ class DatabaseMachine:
         is_temporary = False
         for command in commands:
             if isinstance(command, Command):
-                is_temporary |= command.expires_at is not None
-                named.update(command.replaces)
+                is_temporary |= command.expires_at is not None or command.has_nesting
+                named.update(command.replaces, command.encloses)
             elif isinstance(command, CombineParts):
                 named.update(command.parts)
             elif isinstance(command, FireSchedule | CancelSchedule):

@@ -95,7 +95,7 @@ def _kept_conditions(loaded: Loaded, name: str, starts_at: float | None) -> Cond
     if starts_at is None or name not in declared():
         return loaded.conditions_of(name)
     state = current_states([name], loaded.stored)[name]
-    found = state.lasting if state.end and state.end.at <= starts_at else state
+    found = next((value for value, end in state.running if end.at > starts_at), state.lasting)
     if found.conditional and (rollout := state.lasting.rollout):
         return state_in(name, rollout.before).conditional
     return found.conditional

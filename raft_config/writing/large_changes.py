@@ -58,8 +58,9 @@ def parts_of(command: Command, max_bytes: int) -> list[Command]:
     characters = sum(map(len, (*names, *command.values.values())))
     if _MAX_BYTES_PER_CHARACTER * (characters + 30 * len(names) + 3000) < max_bytes:
         return []  # Most changes are small, and need not be encoded twice to know it.
+    changes_schedule = command.makes_schedule or command.replaces or command.has_nesting
     # What can be split is split rather than packed, because earlier releases can read the parts.
-    is_one_entry = command.switch or command.makes_schedule or command.replaces
+    is_one_entry = command.switch or changes_schedule
     size = len(encode_command(command, max_bytes if is_one_entry else None))
     if size <= max_bytes:
         return []
@@ -71,7 +72,7 @@ def parts_of(command: Command, max_bytes: int) -> list[Command]:
             ),
             names=", ".join(sorted(command.switch)),
         )
-    if command.makes_schedule or command.replaces:
+    if changes_schedule:
         raise InvalidCommandError(
             noop(
                 "The scheduled change is too large: it takes %(size)s bytes in the log, and an "

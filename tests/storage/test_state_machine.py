@@ -307,7 +307,7 @@ def test_snapshot_of_a_newer_release_is_refused_whole():
     machine = DatabaseMachine("default")
     apply(machine, entry(1, request_id="r", values={"X": "1"}))
     with pytest.raises(UnknownCommandError):
-        machine.restore(b'{"format": 3}')
+        machine.restore(b'{"format": 4}')
     assert machine.values() == {"X": Value("1", 1)}
 
 

@@ -1,0 +1,114 @@
+"""How a change stores its values, and the end of a temporary one.
+
+A temporary value is a stored value, plus a row of the schedule that holds what returns. The row
+applies as long as the value has the row's id as its index. So any other change cancels the end,
+and leaves the row behind until its time.
+
+A temporary value that *interrupts* a longer one keeps that value in its row, with its index. When
+it ends, both are put back, and so the longer one's row applies again. The longer one never stops
+being one row, which can be replaced or cancelled meanwhile:
+
+    value 50, index 12
+    row 12: on Saturday back to 20, with index 7        the flash sale
+    row  7: on Monday back to 5                         the weekend sale, interrupted
+
+Each row in such a chain ends later than the one before (`State.ends_of`).
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field, replace
+from typing import Final
+
+from .state import Answer, Changes, Note, Plan, Record, Scheduled, State
+from .switching import changed_text
+from .values import Value
+
+Texts = Mapping[str, str | None]
+"""New values by name; None resets a name."""
+
+
+@dataclass(frozen=True, slots=True)
+class Nesting:
+    """How a change treats running temporary values. By default it ends them."""
+
+    interrupts: Collection[str] = ()
+    """The settings whose longer temporary value goes on after this one."""
+    replaces: Collection[int] = ()
+    """The ends of the values that do not go on, however long they are."""
+    resumes: Mapping[str, int] = field(default_factory=dict)
+    """The settings that get an earlier temporary value again, with the id of its end."""
+    waits_for: Mapping[str, Scheduled] = field(default_factory=dict)
+    """The settings that keep their temporary value, with the end that then brings the new one."""
+
+
+NO_NESTING: Final = Nesting()
+
+
+def set_values(
+    state: State,
+    texts: Texts,
+    index: int,
+    note: Note,
+    expires_at: float | None = None,
+    *,
+    is_direct: bool = False,
+    nesting: Nesting = NO_NESTING,
+) -> Changes:
+    """Store the texts, with their records and their end. `is_direct`: see `changed_text`."""
+    stored = {
+        name: changed_text(state.text_of(name), text, is_direct=is_direct)
+        for name, text in texts.items()
+        if name not in nesting.waits_for
+    }
+    values = {
+        name: None if text is None else Value(text, nesting.resumes.get(name) or index)
+        for name, text in stored.items()
+        if text is not None or name in state.values
+    }
+    records = tuple(
+        Record(index, name, state.text_of(name), stored[name], note) for name in sorted(values)
+    )
+    ends: dict[int, Scheduled] = {}
+    temporary = [name for name, value in values.items() if value]
+    for name, end in nesting.waits_for.items():
+        if expires_at is None or expires_at > end.apply_at:
+            returning = texts[name], index if expires_at else nesting.resumes.get(name, 0)
+            temporary.append(name)
+        else:  # it is over before its turn comes
+            returning = state.returning(name, end.apply_at, nesting.replaces)
+        ends[end.schedule_id] = _returning(ends.get(end.schedule_id, end), name, *returning)
+    if expires_at is not None and temporary:
+        ends[index] = _end_of(state, temporary, nesting, Scheduled(index, expires_at, {}, note))
+    plans = _resumption(state, {name: texts[name] for name in values}, nesting, index, note)
+    return Changes(Answer(index), values, records, ends, plans)
+
+
+def _end_of(state: State, names: Collection[str], nesting: Nesting, end: Scheduled) -> Scheduled:
+    values, interrupts = {}, {}
+    for name in names:
+        until = end.apply_at if name in nesting.interrupts else math.inf
+        values[name], interrupted = state.returning(name, until, nesting.replaces)
+        if name in nesting.interrupts:
+            interrupts[name] = interrupted
+    return replace(end, values=values, end_of=end.schedule_id, interrupts=interrupts)
+
+
+def _returning(end: Scheduled, name: str, text: str | None, index: int) -> Scheduled:
+    """The end with another value to return to. `index` is 0 if that value is permanent."""
+    values, interrupts = {**end.values, name: text}, {**end.interrupts, name: index}
+    return replace(end, values=values, interrupts=interrupts)
+
+
+def _resumption(
+    state: State, texts: Texts, nesting: Nesting, index: int, note: Note
+) -> tuple[Plan, ...]:
+    """The history's record of the end that applies again. An entry has room for one."""
+    if not (ids := [nesting.resumes[name] for name in texts if nesting.resumes.get(name)]):
+        return ()
+    end = state.scheduled[min(ids)]
+    resumed = {name: texts[name] for name in texts if nesting.resumes.get(name) == end.schedule_id}
+    times = None, end.apply_at
+    return (Plan(index, end.schedule_id, resumed, *times, is_cancelled=False, note=note),)

@@ -1,0 +1,216 @@
+"""A temporary value that only interrupts a longer one: what commands do to both, in memory."""
+
+import json
+from dataclasses import replace
+
+import pytest
+
+from raft_config.exceptions import InvalidCommandError
+from raft_config.state_machine import (
+    CancelSchedule,
+    Command,
+    FileRequest,
+    Rewrite,
+    Scheduled,
+    State,
+    Value,
+    decode_command,
+    dump_snapshot,
+    encode_command,
+    load_snapshot,
+    version_needed,
+)
+from raft_config.storage.command_validation import check_command
+
+from .test_schedules import NOTE, Machine
+
+
+class Shop(Machine):
+    def plan(self, start=None, end=None, *, reset=(), **given):
+        """Names in capitals are settings; the others are fields of the command."""
+        values = {name: given.pop(name) for name in [*given] if name.isupper()}
+        self.do(Command(f"r{self.index}", values, reset, {}, NOTE, start, end, **given))
+        return self.index
+
+    def future(self, name="X"):
+        """Let all time pass, and return the value from each time on."""
+        found = {0: self.texts.get(name)}
+        while rows := sorted(self.state.scheduled.values(), key=lambda row: row.apply_at):
+            self.fire(rows[0].schedule_id, rows[0].apply_at)
+            if self.texts.get(name) != [*found.values()][-1]:
+                found[rows[0].apply_at] = self.texts.get(name)
+        return found
+
+
+@pytest.fixture
+def shop():
+    shop = Shop()
+    shop.plan(X="5")
+    return shop
+
+
+@pytest.fixture
+def sales(shop):
+    """The ids of a sale of X and Y, and of a flash sale of X that interrupts it now."""
+    return shop.plan(end=90, X="20", Y="sale"), shop.plan(end=30, X="50", nests=True)
+
+
+def test_the_longer_value_goes_on_and_ends_as_one_change(shop, sales):
+    shop.fire(sales[1], 30)
+
+    assert shop.values == {"X": Value("20", sales[0]), "Y": Value("sale", sales[0])}
+    resumption = shop.state.plans[-1]
+    assert (resumption.schedule_id, resumption.expires_at) == (sales[0], 90)
+    assert (shop.future(), shop.texts) == ({0: "20", 90: "5"}, {"X": "5"})
+
+
+@pytest.mark.parametrize(
+    ("nests", "end", "expected"),
+    [
+        (True, 30, {20: "50", 30: "20", 90: "5"}),
+        (False, 30, {20: "50", 30: "5"}),
+        (True, 90, {20: "50", 90: "5"}),
+        (True, 95, {20: "50", 95: "5"}),
+    ],
+)
+def test_only_a_shorter_value_that_nests_interrupts(shop, nests, end, expected):
+    shop.plan(10, 90, X="20")
+    shop.plan(20, end, X="50", nests=nests)
+
+    assert shop.future() == {0: "5", 10: "20", **expected}
+
+
+def test_a_longer_plan_encloses_only_its_own_settings(shop):
+    shop.plan(end=90, Y="long")
+    short = shop.plan(20, 30, X="50", Y="short")
+    shop.plan(10, 90, X="20", encloses=(short, 2, 99))
+
+    assert shop.state.scheduled[short].interrupts == {"X": 0}
+    assert shop.state.scheduled[2].interrupts == {}
+    assert shop.future() == {0: "5", 10: "20", 20: "50", 30: "20", 90: "5"}
+
+
+@pytest.mark.parametrize(
+    ("nests", "start", "end", "expected"),
+    [
+        (True, 10, 90, {10: "50", 30: "20", 90: "5"}),
+        (False, 10, 90, {10: "20", 90: "5"}),
+        (True, 10, 30, {10: "20", 30: "5"}),
+        (True, 10, None, {10: "20"}),
+        (True, 15, 90, {10: "50", 15: "20", 90: "5"}),
+    ],
+)
+def test_a_longer_plan_with_the_same_start_waits(shop, nests, start, end, expected):
+    shop.plan(10, 30, X="50", nests=nests)
+    shop.plan(start, end, X="20")
+
+    assert shop.future() == {0: "5", **expected}
+
+
+@pytest.mark.parametrize(
+    ("change", "expected"),
+    [
+        ({"end": 10, "nests": True}, {0: "7", 10: "50", 30: "20", 90: "5"}),
+        ({"end": 40, "nests": True}, {0: "7", 40: "20", 90: "5"}),
+        ({"end": 10}, {0: "7", 10: "5"}),
+        ({}, {0: "7"}),
+        ({"nests": True}, {0: "50", 30: "20", 90: "7"}),
+        ({"end": 10, "nests": True, "replaces": (3,)}, {0: "7", 10: "20", 90: "5"}),
+        ({"end": 60, "nests": True, "replaces": (2,)}, {0: "50", 30: "7", 60: "5"}),
+        ({"end": 30, "nests": True, "replaces": (2,)}, {0: "50", 30: "5"}),
+        ({"nests": True, "replaces": (2,)}, {0: "50", 30: "7"}),
+        ({"resumes": {"X": 2}}, {0: "7", 90: "5"}),
+    ],
+)
+def test_a_change_during_an_interruption(shop, sales, change, expected):
+    shop.plan(X="7", **change)
+
+    assert shop.future() == expected
+
+
+def test_ending_the_middle_one_of_three_leaves_the_others(shop, sales):
+    shop.plan(end=10, X="99", nests=True)
+
+    shop.plan(X="20", nests=True, replaces=(sales[1],), resumes={"X": sales[0]})
+
+    plan = shop.state.plans[-1]
+    assert (plan.apply_at, [row.schedule_id for row in plan.replaced]) == (10, [3, 4])
+    assert shop.future() == {0: "99", 10: "20", 90: "5"}
+
+
+@pytest.mark.parametrize(
+    ("which", "kept", "expected"),
+    [(0, {"X": "20", "Y": "sale"}, {0: "50", 30: "20"}), (1, {"X": "50"}, {0: "50"})],
+)
+def test_either_value_can_be_kept_for_good(shop, sales, which, kept, expected):
+    shop.do(CancelSchedule("keep", sales[which]))
+
+    assert shop.state.plans[-1].values == kept
+    assert shop.future() == expected
+
+
+def test_an_end_that_comes_out_of_turn_leaves_the_interruption(shop, sales):
+    shop.fire(sales[0], 90)
+
+    assert shop.future() == {0: "50", 30: "5"}
+
+
+@pytest.mark.parametrize("resumes", [{"X": 99}, {"Z": 2}, {"X": 4}])
+def test_a_value_whose_end_is_gone_is_not_resumed(shop, sales, resumes):
+    shop.plan(50, X="6")
+
+    answer = shop.do(Command("late", {"X": "20", "Z": "1"}, resumes=resumes))
+
+    assert (answer.conflicts, shop.texts["X"]) == ((*resumes,), "50")
+
+
+def test_a_rename_and_a_removal_carry_the_interruption_along(shop, sales):
+    planned = shop.plan(40, 50, X="60", Y="flash", nests=True)
+
+    shop.do(Rewrite("move", renamed={"NEW": ["X"]}, removed={"Y": sales[0]}))
+
+    assert shop.state.scheduled[planned].interrupts == {"NEW": 0}
+    assert shop.future("NEW") == {0: "50", 30: "20", 40: "60", 50: "20", 90: "5"}
+
+
+def test_ends_that_name_each_other_are_no_circle():
+    end = Scheduled(1, 10, {"X": "1"}, NOTE, end_of=1, interrupts={"X": 1})
+
+    assert State({"X": Value("2", 1)}, scheduled={1: end}).ends_of("X") == [end]
+
+
+def test_a_snapshot_has_the_new_format_only_while_it_needs_it(shop, sales):
+    shop.plan(end=60, X="7", Y="edited", nests=True, replaces=(sales[0],))
+    data = dump_snapshot(shop.state, shop.history)
+    assert (json.loads(data)["format"], load_snapshot(data)[0]) == (3, shop.state)
+
+    shop.future()
+
+    assert json.loads(dump_snapshot(shop.state, shop.history))["format"] == 1
+
+
+@pytest.mark.parametrize("given", [{"nests": True}, {"encloses": (1,)}, {"resumes": {"X": 1}}])
+def test_nesting_waits_for_all_members_even_in_a_request(given):
+    command = Command("r", {"X": "1"}, switch={"Y": True}, replaces=(2,), **given)
+    request = FileRequest("q", {}, encode_command(command).decode(), {}, 9, NOTE)
+
+    assert decode_command(encode_command(command)) == command
+    assert (version_needed(command), version_needed(request)) == (5, 5)
+
+
+@pytest.mark.parametrize(
+    "nesting", [[1, [], {}], [True, [], []], [True, ["1"], {}], [True, [], {"X": "1"}]]
+)
+def test_nesting_of_the_wrong_type_is_refused(nesting):
+    content = json.loads(encode_command(Command("r", {"X": "1"}, nests=True)))
+
+    with pytest.raises(InvalidCommandError):
+        check_command(json.dumps(content | {"nesting": nesting}).encode())
+
+
+def test_a_resumed_value_has_no_times_of_its_own():
+    command = Command("r", {"X": "1"}, resumes={"X": 1})
+    check_command(encode_command(command))
+
+    with pytest.raises(InvalidCommandError, match="cannot have other times"):
+        check_command(encode_command(replace(command, expires_at=9)))
