@@ -16,14 +16,14 @@ from ..core.state import Leader
 from ..history.change_summary import Style, summarize
 from ..history.timeline_text import MAX_QUOTED, Wording
 from ..live.setting_state import state_in
-from ..schema import declared, display
+from ..schema import declared, display, label_of
 from ..schema.differences import SAME
+from ..schema.wording import isolated
 from ..state_machine import Value
 from ..writing.consequences import Consequence, ConsequenceKind
 from ..writing.plan import ChangePlan
 from ..writing.trial import Present
 from .changes import Step, coming_step
-from .differences import isolated, truncated
 from .forms.why_and_when import Period
 from .times import in_words, moment
 
@@ -33,16 +33,13 @@ ASKS_FOR_EFFECT: Final = "_effect"
 MAX_LINES: Final = 10
 
 
-def _short(text: str) -> str:
-    return isolated(truncated(text, MAX_QUOTED).replace("\n", " ↵ "))
-
-
 class _LineStyle(Style):
     def value(self, text: str, kind: str = SAME) -> str:
-        return _short(text)
+        return isolated(super().value(text, kind))
 
 
-WORDING: Final = Wording(time=lambda at: in_words(moment(at)), value=_short)
+WORDING: Final = Wording(time=lambda at: in_words(moment(at)), name=label_of, isolates=True)
+_LINE: Final = _LineStyle(width=MAX_QUOTED, marks_defaults=False)
 
 
 class ChangePreview:
@@ -102,20 +99,19 @@ class ChangePreview:
 
 
 def _line(name: str, old_text: str | None, new_text: str | None) -> str:
-    old, new = state_in(name, old_text), state_in(name, new_text)
-    before, after = old.in_words, new.in_words
+    old, new, label = state_in(name, old_text), state_in(name, new_text), label_of(name)
     if new.is_off and not old.is_off:
         if declared()[name].is_flag:
-            return _("%s is switched off for everybody") % name
-        facts = {"name": name, "value": _short(display(declared()[name], new.in_force))}
+            return _("%s is switched off for everybody") % label
+        facts = {"name": label, "value": _LINE.value(display(declared()[name], new.in_force))}
         return _("%(name)s is %(value)s for everybody, and its conditions are switched off") % facts
     if old.is_off and not new.is_off:
-        return _("%(name)s is resumed: %(value)s") % {"name": name, "value": _short(after)}
-    if before == after:
-        return f"{name} {_short(after)}"
-    style = _LineStyle(width=MAX_QUOTED, marks_defaults=False)
+        facts = {"name": label, "value": _LINE.value(new.in_words)}
+        return _("%(name)s is resumed: %(value)s") % facts
+    if old.in_words == new.in_words:
+        return f"{label} {_LINE.value(new.in_words)}"
     separator = ": " if old.conditional or new.conditional else " "
-    return f"{name}{separator}{summarize(name, old.value_text, new.value_text, style)}"
+    return f"{label}{separator}{summarize(name, old.value_text, new.value_text, _LINE)}"
 
 
 def quoted(name: str, text: str | None) -> str:

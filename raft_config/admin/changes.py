@@ -25,8 +25,10 @@ from ..schema import (
     declared,
     display,
     display_text,
+    labels_of,
     present_names,
     setting_of,
+    shorten,
     stored_name_of,
 )
 from ..schema.differences import NEW, OLD, SAME, Part, difference, shortened
@@ -35,7 +37,7 @@ from ..schema.formatting import written_text
 from ..state_machine import ChangeRequest, Note, Origin, Value
 from ..state_machine.state import Plan
 from ..writing.gate import WITHOUT_APPROVAL
-from .differences import HtmlStyle, truncated
+from .differences import HtmlStyle
 from .times import in_words, moment, with_date, with_zone
 
 ORIGINS: Final[Mapping[str, Any]] = {
@@ -109,7 +111,12 @@ class Step:
 
     @property
     def short_old(self) -> str:
-        return truncated(self.old, MAX_QUOTED)
+        return shorten(self.old, MAX_QUOTED)
+
+    @property
+    def stays(self) -> str:
+        """The value, for a step that does not change it."""
+        return shorten(self.new, self.style.width)
 
     @property
     def short_new(self) -> list[Part]:
@@ -284,9 +291,8 @@ def author_of(note: Note) -> Author:
 
 
 def named(names: Iterable[str]) -> str:
-    """The first MAX_NAMED names, joined for a title."""
-    first = sorted(names)
-    return ", ".join([*first[:MAX_NAMED], *(["…"] if len(first) > MAX_NAMED else [])])
+    """The first few settings, for a title."""
+    return labels_of(sorted(names), MAX_NAMED)
 
 
 def value_display(setting: Setting[Any], value: object) -> str:

@@ -8,6 +8,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
 from .. import history
+from ..schema import label_of
 from ..writing.gate import needing_approval
 from ..writing.plan import ChangePlan
 from ..writing.schedule_changes import Replacement, plan_continuations
@@ -37,7 +38,7 @@ def offers_for(preview: ChangePreview) -> list[Offer]:
         if continuations := plan_continuations(plan, clash):
             name, value = clash.plan.state.name, WORDING.quoted(clash.plan.state)
             label = _("Save, and let %s go on afterwards") % value
-            label += f" ({name})" if plan.names[1:] else ""
+            label += f" ({label_of(name)})" if plan.names[1:] else ""
             key = f"continue {name} {clash.plan.until} {clash.is_own}"
             offers.append(Offer(key, label, plan, tuple(continuations)))
     rivals = {schedule_id for clash in clashes for schedule_id in clash.rivals}

@@ -18,6 +18,7 @@ from django.utils.translation import gettext as _
 from .. import permissions
 from ..conf.translation import localized_message
 from ..exceptions import ConflictError, RaftConfigError
+from ..schema import label_of
 from ..state_machine import Origin
 from ..writing.plan import ChangePlan
 from .base import PageAdmin
@@ -108,7 +109,7 @@ class PlanReview(SavingView):
             review=self.review_of(self.plan.names),
             steps=self.preview.steps(),
             consequences=self.preview.consequences,
-            left_out=list(self.left_out.items()),
-            overridden=self.plan.changed_since,
+            left_out=[(label_of(name), reason) for name, reason in self.left_out.items()],
+            overridden=list(map(label_of, self.plan.changed_since)),
             sees_all=permissions.views_all(self.request.user),
         )

@@ -21,6 +21,7 @@ from ..exceptions import (
     RaftConfigError,
 )
 from ..permissions import viewable
+from ..schema import labels_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,11 +95,21 @@ OUTCOME_UNKNOWN: Final = PageProblem(
 )
 
 
+def message_of(error: RaftConfigError) -> str:
+    """The error in the reader's language, with each setting as the pages call it."""
+    labels = {
+        key: labels_of(str(fact).split(", "))
+        for key, fact in error.facts.items()
+        if key in ("name", "names")
+    }
+    return localized_message(error, **labels)
+
+
 def problem_of(error: RaftConfigError) -> PageProblem:
     """The message for an error of `propose`. The page keeps what was typed."""
     if isinstance(error, OutcomeUnknownError):
         return OUTCOME_UNKNOWN
-    problem = not_stored(localized_message(error), _("What you typed is still below."))
+    problem = not_stored(message_of(error), _("What you typed is still below."))
     if isinstance(error, ConflictError):
         return replace(problem, status=HTTPStatus.CONFLICT)
     if isinstance(error, CommandError):

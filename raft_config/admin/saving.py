@@ -22,7 +22,7 @@ from ..exceptions import AwaitingApprovalError, RaftConfigError
 from ..history.states import timeline
 from ..history.timeline_text import timeline_in_words
 from ..models import Change, ScheduledChange, StoredValue
-from ..schema import setting_of
+from ..schema import label_of, setting_of
 from ..state_machine import Origin
 from ..writing import gate
 from ..writing.command_builder import username_of
@@ -46,7 +46,7 @@ class Review(NamedTuple):
     """What a page has to say about a change that needs a reason."""
 
     needing_approval: Sequence[str]
-    """The settings that need an approval as well."""
+    """The labels of the settings that need an approval as well."""
     may_skip: bool
 
 
@@ -97,7 +97,8 @@ class SavingView:
         ):
             return None
         waiting = gate.needing_approval(names)
-        return Review(waiting, bool(waiting) and permissions.may_skip_approval(self.request.user))
+        may_skip = bool(waiting) and permissions.may_skip_approval(self.request.user)
+        return Review(list(map(label_of, waiting)), may_skip)
 
     def has_reason(self, names: Sequence[str]) -> bool:
         """Whether the form has a comment or needs none. If one is missing, add an error."""
@@ -111,7 +112,7 @@ class SavingView:
         if not isinstance(error, ValidationError):
             return self.show(problem_of(error))
         errors = visible_errors(error, self.request.user)
-        detail = " ".join(f"{name}: {text}" if name else text for name, text in errors)
+        detail = " ".join(f"{label_of(name)}: {text}" if name else text for name, text in errors)
         advice = _("These values are not valid today. Change the settings by hand.")
         return self.show(not_stored(detail, advice))
 

@@ -9,6 +9,8 @@ from django.utils.formats import date_format
 from django.utils.timezone import get_current_timezone, get_current_timezone_name
 from django.utils.translation import gettext as _
 
+from ..schema.wording import clock
+
 DAYS_PER_WEEK: Final = 7
 
 
@@ -42,5 +44,4 @@ def with_date(at: datetime) -> str:
 
 
 def _clock(at: datetime) -> str:
-    # Django says "midnight", which people take for the end of that day.
-    return date_format(at, "TIME_FORMAT") if at.hour or at.minute else "00:00"
+    return clock(at.time().replace(second=0, microsecond=0))

@@ -28,6 +28,7 @@ from ..exceptions import (
     RaftConfigError,
     UnavailableError,
 )
+from ..schema import labels_of
 from ..writing import delivery, gate
 
 SESSION_KEY: Final = "raft_config_unanswered"
@@ -56,7 +57,7 @@ def saving(request: HttpRequest, names: Iterable[str], request_id: str) -> Itera
     except RaftConfigError as error:
         if not was_sent and not isinstance(error, OutcomeUnknownError):
             raise
-        request.session[SESSION_KEY] = [request_id, ", ".join(names), time.time()]
+        request.session[SESSION_KEY] = [request_id, labels_of(names), time.time()]
         request.session.save()  # Django does not, after a response of 503
         raise OutcomeUnknownError(request_id) from error
     request.session.pop(SESSION_KEY, None)

@@ -27,7 +27,7 @@ from ..history.timeline_text import PLAIN, Wording, asked_period_in_words
 from ..live.cache import latest
 from ..live.tracebacks import hides_secrets
 from ..models import MAX_COMMENT_CHARACTERS, Change
-from ..schema import declared
+from ..schema import declared, label_of
 from ..state_machine import (
     REQUEST,
     CancelSchedule,
@@ -149,7 +149,9 @@ def effect_in_words(
     if isinstance(command, CancelSchedule):
         return _("Cancels scheduled change %d: it will not set these values.") % command.schedule_id
     switches = {True: _("Switches %s off."), False: _("Resumes %s.")}
-    parts = [switches[off] % name for name, off in request.switch.items() if name in names]
+    parts = [
+        switches[off] % label_of(name) for name, off in request.switch.items() if name in names
+    ]
     parts += [_("Replaces scheduled change %d.") % number for number in command.replaces]
     if command.makes_schedule:
         wording = Wording(time=write_time)

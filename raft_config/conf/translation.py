@@ -10,8 +10,11 @@ from django.utils.translation import gettext
 from ..exceptions import RaftConfigError
 
 
-def localized_message(error: BaseException) -> str:
-    """The error's message, translated if the error is one of this package."""
+def localized_message(error: BaseException, **reworded: str) -> str:
+    """The error's message, translated if the error is one of this package.
+
+    `reworded` replaces some of its facts.
+    """
     if isinstance(error, ValidationError):
         return " ".join(error.messages)
     if not isinstance(error, RaftConfigError) or not error.sentence:
@@ -22,5 +25,5 @@ def localized_message(error: BaseException) -> str:
     # A reason from a fixed list is translated too. Text that a person wrote is not.
     return sentence % {
         name: gettext(fact.value) if isinstance(fact, Enum) else fact
-        for name, fact in error.facts.items()
+        for name, fact in {**error.facts, **reworded}.items()
     }

@@ -22,7 +22,6 @@ from dataclasses import replace
 from typing import Any
 
 from django.core.exceptions import ValidationError
-from django.utils.text import Truncator
 from django.utils.translation import gettext as _
 
 from .. import permissions
@@ -33,7 +32,7 @@ from ..live.cache import latest
 from ..live.setting_state import setting_state_of
 from ..live.tracebacks import hides_secrets
 from ..live.visitors import check_attributes
-from ..schema import SchemaError, Setting, declared, resolve
+from ..schema import SchemaError, Setting, declared, resolve, shorten
 from ..schema.encryption import STORED as ENCRYPTED
 from ..schema.resolution import declared_salt
 from ..schema.strict_json import salt_in, sorted_keys, without_rollout
@@ -125,7 +124,7 @@ def plan_import(
     given, unknown = file.values_for(settings)
     if prune and unknown and not given:
         problem = _("no name in the file is a setting (%s), so every setting would be reset")
-        raise InvalidImportError(problem % Truncator(", ".join(unknown)).chars(100))
+        raise InvalidImportError(problem % shorten(", ".join(unknown), 100))
     stored = stored_settings(get_config().database)[1]
     states = {name: setting_state_of(name, stored) for name in settings}
     switch = {

@@ -10,7 +10,6 @@ through `written_text` and the style's `write`, which mask what must not be show
 
 from __future__ import annotations
 
-import json
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
@@ -24,7 +23,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
 from ..live.setting_state import SettingState, state_in
-from ..schema import MASK, Conditional, SchemaError, Setting, display, for_everybody
+from ..schema import MASK, Conditional, SchemaError, Setting, display, for_everybody, shorten
 from ..schema.conditions import Condition
 from ..schema.conditions.localized import audience, phrase
 from ..schema.differences import NEW, OLD, SAME, Part, difference, shortened
@@ -55,8 +54,7 @@ class Style:
 
     def value(self, text: str, kind: str = SAME) -> str:  # noqa: ARG002 - HTML marks each kind
         """A value or a condition within the sentence."""
-        line = text[: self.width].replace("\n", "↵")
-        return line if len(text) <= self.width else f"{line}…"
+        return shorten(text, self.width)
 
     def pair(self, old: str, new: str) -> tuple[str, str]:
         """Both values, cut so that their first difference stays visible."""
@@ -119,6 +117,8 @@ class _Shown(NamedTuple):
     text: str
     key: str
     is_default: bool = False
+    items: Sequence[Any] | None = None
+    """Those of a list that is not masked."""
 
 
 class _Side(NamedTuple):
@@ -174,7 +174,8 @@ class _Change:
             key = repr(value)  # because True == 1
             with suppress(SchemaError):  # a default need not be storable
                 key = repr(setting.to_json(value))
-            return _Shown(self.style.write(setting, value), key)
+            items = value if isinstance(value, list | tuple) and not setting.is_secret else None
+            return _Shown(self.style.write(setting, value), key, items=items)
 
         if not isinstance(whole, Conditional):
             return _Side(shown(whole), {})
@@ -259,7 +260,7 @@ class _Change:
         """One value in place of another: both in full if they are short, or else what differs."""
         parts = _long_difference(old.text, new.text)
         is_long = max(len(old.text), len(new.text)) > MAX_SHORT
-        if is_long and (by_item := list(self._items(old.text, new.text))):
+        if is_long and (by_item := list(self._items(old, new))):
             yield from by_item
         elif parts:
             yield _Clause("%(change)s", {"change": self.style.by_word(parts)})
@@ -271,15 +272,18 @@ class _Change:
         if new.is_default:
             yield from self._back_to_default()
 
-    def _items(self, old: str, new: str) -> Iterator[_Clause]:
+    def _items(self, old: _Shown, new: _Shown) -> Iterator[_Clause]:
         """What two lists do not share; nothing for other values, or if only the order differs."""
-        before, after = _counted(old), _counted(new)
-        if before is None or after is None:
+        setting = self.after.setting
+        if setting is None or old.items is None or new.items is None:
             return
-        if added := ", ".join((after - before).elements()):
-            yield _Clause(_("added %(what)s"), {"what": self.style.value(added, NEW)})
-        if removed := ", ".join((before - after).elements()):
-            yield _Clause(_("removed %(what)s"), {"what": self.style.value(removed, OLD)})
+        for text, kind, items in (
+            (_("added %(what)s"), NEW, _without(new.items, old.items)),
+            (_("removed %(what)s"), OLD, _without(old.items, new.items)),
+        ):
+            if items:
+                written = self.style.write(setting, items)
+                yield _Clause(text, {"what": self.style.value(written, kind)})
 
     def _compared(self, old: str, new: str) -> str:
         parts = _long_difference(old, new)
@@ -310,8 +314,11 @@ def _long_difference(old: str, new: str) -> list[Part]:
     return parts if any(part.kind == SAME for part in parts) else []
 
 
-def _counted(text: str) -> Counter[str] | None:
-    with suppress(ValueError):
-        if text.startswith("["):
-            return Counter(json.dumps(item, ensure_ascii=False) for item in json.loads(text))
-    return None
+def _without(items: Sequence[Any], others: Sequence[Any]) -> list[Any]:
+    """The items that remain when each of the others has taken away one that is the same."""
+    counts, found = Counter(map(repr, others)), []
+    for item in items:
+        counts[repr(item)] -= 1
+        if counts[repr(item)] < 0:
+            found.append(item)
+    return found

@@ -8,13 +8,13 @@ from datetime import datetime, timezone
 from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
-from django.utils.text import Truncator
 from django.utils.timezone import get_current_timezone
 from django.utils.translation import gettext as _
 
 from ..live.setting_state import SettingState, state_in
-from ..schema import Conditional, display
-from ..schema.formatting import json_value
+from ..schema import Conditional, Setting, brief, shorten
+from ..schema.formatting import json_value, quoted, written_text
+from ..schema.wording import isolated, without_isolation
 from .forecast import Span, Timeline
 
 MAX_QUOTED: Final = 120
@@ -26,27 +26,36 @@ def _local_time(at: float) -> str:
     return datetime.fromtimestamp(at, get_current_timezone()).isoformat(timespec="seconds")
 
 
-def _one_line(text: str) -> str:
-    return Truncator(" ".join(text.split())).chars(MAX_QUOTED)
-
-
 class Wording(NamedTuple):
-    """How an interface formats a time, and a value within a sentence."""
+    """How an interface writes a time, a setting's name and a value within a sentence."""
 
     time: Callable[[float], str] = _local_time
-    value: Callable[[str], str] = _one_line
+    name: Callable[[str], str] = str
+    """`label_of` for editors. Programs and the command line keep the name that they were given."""
+    length: int = MAX_QUOTED
+    """The most characters of one value."""
     lists_conditions: bool = True
+    """False for a short line, which says only who gets another value."""
+    isolates: bool = False
+    """Whether right-to-left text is marked for a browser. A terminal would show the marks."""
+
+    def value(self, setting: Setting[Any], value: object) -> str:
+        text = brief(setting, value, self.length)
+        return text if self.isolates else without_isolation(text)
 
     def quoted(self, state: SettingState) -> str:
         """The value with its conditions, as it is when the setting is on. Secrets are masked."""
-        if state.setting and state.conditional and not self.lists_conditions:
-            return _("%s with conditions") % self._quote(display(state.setting, state.value))
-        return self._quote(state.in_words)
+        if state.setting and state.is_default:
+            return self.value(state.setting, state.given)
+        if state.value_text and not (state.conditional and self.lists_conditions):
+            return written_text(state.name, state.value_text, self.value, self.length)
+        text = shorten(state.in_words, self.length)
+        return quoted(isolated(text) if self.isolates else text)
 
     def served(self, state: SettingState) -> str:
         """What visitors get in this state."""
         if state.setting and (state.is_off or state.setting.is_from_environment):
-            value = self._quote(display(state.setting, state.in_force))
+            value = self.value(state.setting, state.in_force)
             return _("%s (switched off)") % value if state.is_off else value
         if state.rollout:
             return _("the roll-out of %s") % self.quoted(state_in(state.name, state.rollout.value))
@@ -55,10 +64,6 @@ class Wording(NamedTuple):
     def period(self, start: float | None, end: float | None) -> dict[str, str]:
         """Both times, for a sentence with `start` and `end`."""
         return {"start": self.time(start) if start else "", "end": self.time(end) if end else ""}
-
-    def _quote(self, text: str) -> str:
-        shown = self.value(text)
-        return _("“%s”") % shown if " " in shown else shown
 
 
 PLAIN: Final = Wording()
@@ -75,7 +80,7 @@ def timeline_in_words(timeline: Timeline, wording: Wording = PLAIN) -> str:
     ]
     parts += ["…"] if timeline.spans[MAX_SPANS:] else []
     text = _("%(name)s is %(spans)s.") if parts[1:] else _("%(name)s stays %(spans)s.")
-    return text % {"name": timeline.name, "spans": _(", then ").join(parts)}
+    return text % {"name": wording.name(timeline.name), "spans": _(", then ").join(parts)}
 
 
 def changes_in_words(timeline: Timeline, wording: Wording, limit: int = 3) -> str:
@@ -106,11 +111,11 @@ class Segment(NamedTuple):
 
 def bar_of(timeline: Timeline, wording: Wording) -> list[Segment]:
     """The segments of a bar; none if visitors get the same all the time."""
-    spans, brief = timeline.spans[:MAX_SPANS], wording._replace(lists_conditions=False)
+    spans, short = timeline.spans[:MAX_SPANS], wording._replace(lists_conditions=False)
     lengths = [span.end - (span.start or time.time()) if span.end else 0 for span in spans]
     return [
         Segment(
-            brief.served(span.state),
+            short.served(span.state),
             _("from %s") % wording.time(span.start) if span.start else _("now"),
             1 + round(2 * max(length, 0) / max(*lengths, 1)),
             bool(span.schedule_id),
@@ -127,7 +132,7 @@ def gaps_in_words(plan: Span, gaps: Sequence[Span], wording: Wording) -> str:
     lost_from = gaps[-1].start
     for gap in reversed(gaps):  # the beginning of the last run of gaps
         lost_from = gap.start if gap.end == lost_from else lost_from
-    facts = {"name": plan.state.name, "value": wording.quoted(plan.state)}
+    facts = {"name": wording.name(plan.state.name), "value": wording.quoted(plan.state)}
     if plan.until and gaps[-1].end != plan.until:
         text = _("The value %(value)s of %(name)s is interrupted from %(start)s until %(end)s.")
         facts |= wording.period(gaps[0].start or plan.start, gaps[-1].end)

@@ -24,7 +24,7 @@ from ..history import records as history
 from ..history.timeline_text import Wording
 from ..live.setting_state import state_in
 from ..models import Change, PlanRecord
-from ..schema import MASK, present_names, setting_of
+from ..schema import MASK, label_of, labels_of, present_names, setting_of, shorten
 from ..schema.formatting import written_text
 from ..state_machine import (
     AUDIT_NAME,
@@ -41,7 +41,7 @@ from ..state_machine import (
 )
 from ..storage.rows import records_of
 from ..writing.consequences import Consequence, ConsequenceKind
-from .wording import changed_value, coming_value, one_line
+from .wording import changed_value, coming_value
 
 PAGE: Final = 20
 """How many entries are in memory at once."""
@@ -96,8 +96,8 @@ class Message:
 
     @property
     def subject(self) -> str:
-        title = _(TITLES[self.type]).replace("%s", ", ".join(self.changes))
-        return one_line(f"[{get_config().cluster_id}] {title}", MAX_WIDTH)
+        title = _(TITLES[self.type]).replace("%s", labels_of(self.changes))
+        return shorten(f"[{get_config().cluster_id}] {title}", MAX_WIDTH)
 
     @property
     def text(self) -> str:
@@ -112,7 +112,7 @@ class Message:
 
     def _text(self, count: int, width: int) -> str:
         """The text with at most `count` settings, and values cut to `width` characters."""
-        lines = [one_line(self.subject, 4 * width)]
+        lines = [shorten(self.subject, 4 * width)]
         for name, texts in [*self.changes.items()][:count]:
             if len(texts) > 1:
                 value = changed_value(name, texts[0], texts[1], width)
@@ -120,10 +120,10 @@ class Message:
                 value = coming_value(name, self.present.get(name), texts[0], width)
             else:
                 continue
-            lines.append(f"{one_line(name, width)}: {value}")
+            lines.append(f"{shorten(label_of(name), width)}: {value}")
         # Skip the consequences of the whole change: the title and the facts below cover them.
         lines += [
-            one_line(consequence.text, 4 * width)
+            shorten(consequence.text, 4 * width)
             for consequence in self.consequences
             if consequence.name
         ][:count]
@@ -134,13 +134,13 @@ class Message:
             _("Ends: %s"): self.expires_at and _local(self.expires_at),
             _("Request: %s"): request and "{number}, {author}: {reason}".format_map(request),
             _("To cancel: the scheduled change %s"): request.get("cancels"),
-            _("To resume: %s"): ", ".join(request.get("resumes", ())),
+            _("To resume: %s"): labels_of(request.get("resumes", ())),
             _("Who: %s"): note.user,
             _("Why: %s"): note.comment != request.get("reason") and note.comment,
             _("From: %s"): ", ".join(filter(None, (note.origin, note.node))),
             _("When: %s"): _local(note.changed_at),
         }
-        lines += [label % one_line(str(it), 4 * width) for label, it in facts.items() if it]
+        lines += [label % shorten(str(it), 4 * width) for label, it in facts.items() if it]
         return "\n".join(filter(None, [*lines, request.get("url")]))
 
     def as_json(self, max_bytes: int) -> str:
@@ -230,7 +230,7 @@ def messages(target: Target, after: int, last: int) -> Iterator[Message]:
 def _with_consequences(message: Message) -> Message:
     if message.request is None or message.request.status != RequestStatus.OPEN:
         return message
-    found = requests.consequences_of(message.request.number, wording=Wording(time=_local))
+    found = requests.consequences_of(message.request.number, wording=Wording(_local, label_of))
     names = {"", *message.changes}
     # A doubtful condition can reveal which users exist, so only the request's page shows it.
     shown = [

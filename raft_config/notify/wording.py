@@ -5,18 +5,12 @@ from __future__ import annotations
 from django.utils.translation import gettext as _
 
 from ..history.change_summary import Style, summarize
-from ..schema import display, display_text, setting_of
-
-
-def one_line(text: str, width: int) -> str:
-    """Cut to `width`, and blank out control characters, which could add lines or reverse text."""
-    line = "".join(character if character.isprintable() else " " for character in text[:width])
-    return line if len(line) == len(text) else f"{line}…"
+from ..schema import display, display_text, setting_of, shorten
 
 
 def changed_value(name: str, old: str | None, new: str | None, width: int) -> str:
     """What happened between two stored strings. None is the default."""
-    return one_line(summarize(name, old, new, Style(width=width)), 4 * width)
+    return shorten(summarize(name, old, new, Style(width=width)), 4 * width)
 
 
 def coming_value(name: str, present: str | None, new: str | None, width: int) -> str:
@@ -24,7 +18,7 @@ def coming_value(name: str, present: str | None, new: str | None, width: int) ->
     shown = _displayed(name, new)
     if len(shown) > width and shown != _displayed(name, present):
         return changed_value(name, present, new, width)
-    line = one_line(shown, width)
+    line = shorten(shown, width)
     return _("%(value)s (default)") % {"value": line} if new is None and setting_of(name) else line
 
 

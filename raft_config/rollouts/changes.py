@@ -8,7 +8,6 @@ from datetime import timedelta
 from typing import Any, Final
 
 from django.core.exceptions import ValidationError
-from django.utils.text import Truncator
 from django.utils.translation import gettext as _
 
 from ..conf import get_config
@@ -20,7 +19,7 @@ from ..live.setting_state import SettingState
 from ..live.tracebacks import hides_secrets
 from ..live.visitors import check_attributes
 from ..models import MAX_COMMENT_CHARACTERS
-from ..schema import Conditional, declared
+from ..schema import Conditional, declared, shorten
 from ..schema.codec import validation_error
 from ..schema.conditions.conditional import parse_condition
 from ..schema.strict_json import with_salt
@@ -140,7 +139,7 @@ def plan_rollout(
         _require_room(name, rollout.added_to(encoded({name: present})[name]))
     # The value only shows the first step, and the history should have all of them.
     listed = ", ".join(f"{step.condition} ({step.duration})" for step in planned)
-    summary = _("Roll-out: %s, then everybody.") % Truncator(listed).chars(400)
+    summary = _("Roll-out: %s, then everybody.") % shorten(listed, 400)
     return ChangePlan(
         {name: values[0]},
         expected={name: state.index if expected_index is None else expected_index},

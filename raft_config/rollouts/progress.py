@@ -17,7 +17,7 @@ from ..live.cache import latest
 from ..live.rollout import Rollout
 from ..live.setting_state import before_and_after, is_take_back, setting_state_of
 from ..models import Change
-from ..schema import Setting, declared, display_text, resolve
+from ..schema import Setting, declared, display_text, resolve, shorten
 from ..schema.formatting import written_text
 from ..schema.strict_json import parse_cases
 from ..state_machine import Origin, Record, StrEnum
@@ -27,6 +27,8 @@ from . import guard
 from .guard import GuardOutcome, Verdict
 from .needs import Estimate, estimate
 from .shares import can_defer, watched_share
+
+MAX_SHOWN_VALUE: Final = 80
 
 
 class RolloutState(StrEnum):
@@ -135,6 +137,10 @@ class RolloutStatus:
     def value(self) -> str:
         """The new value in words."""
         return display_text(self.name, self.rollout.value)
+
+    @property
+    def short_value(self) -> str:
+        return shorten(self.value, MAX_SHOWN_VALUE)
 
     @property
     def due_at(self) -> float | None:

@@ -44,6 +44,7 @@ if TYPE_CHECKING:
     from .encryption import DecryptionError as DecryptionError
     from .encryption import needs_reencryption as needs_reencryption
     from .encryption import obstacle as obstacle
+    from .formatting import brief as brief
     from .formatting import display as display
     from .formatting import display_text as display_text
     from .kinds import Kind as Kind
@@ -60,13 +61,16 @@ if TYPE_CHECKING:
     from .resolution import stored_name_of as stored_name_of
     from .setting import Setting as Setting
     from .type_stubs import stubs as stubs
+    from .wording import label_of as label_of
+    from .wording import labels_of as labels_of
+    from .wording import shorten as shorten
 
 _NAMES = {
     ".conditions": ("Conditional", "for_everybody"),
     ".conditions.checks": ("distinct_conditions",),
     ".declarations": ("RESERVED_NAMES", "declared", "groups", "present_names", "problems"),
     ".declarative": ("Settings", "bind"),
-    ".formatting": ("display", "display_text"),
+    ".formatting": ("brief", "display", "display_text"),
     ".encryption": ("DecryptionError", "needs_reencryption", "obstacle"),
     ".kinds": ("Kind",),
     ".masking": ("MASK",),
@@ -83,6 +87,7 @@ _NAMES = {
     ),
     ".setting": ("Setting",),
     ".type_stubs": ("stubs",),
+    ".wording": ("label_of", "labels_of", "shorten"),
 }
 
 if not TYPE_CHECKING:

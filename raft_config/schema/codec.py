@@ -129,6 +129,13 @@ class Codec(Generic[T]):
             return found if is_chosen else None
         return found if self.type in (None, "choice", "choices") else None
 
+    @cached_property
+    def item_kind(self) -> str | None:
+        """For a list, the key in KINDS of its items; None if its default does not tell."""
+        items = self.default if isinstance(self.default, list | tuple) else ()
+        names = {schema.registry.kind_of_value(item) for item in items}
+        return names.pop() if len(names) == 1 else None
+
     @property
     def type_name(self) -> str:
         """For programmers: the name of its kind, or of its Enum."""

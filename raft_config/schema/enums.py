@@ -12,6 +12,7 @@ from enum import Enum, EnumMeta
 from typing import Any
 
 from django.utils.choices import normalize_choices
+from django.utils.functional import Promise
 
 from ..exceptions import SchemaError, noop
 from .kinds import Kind
@@ -51,12 +52,19 @@ def with_members(kind: Kind, enum: type[Enum]) -> Kind:
     return replace(kind, reads=reads)
 
 
+def label_of_member(member: Enum) -> str:
+    """Its `label`, or else its value if that is a text, or else its name: nothing is made up."""
+    label = getattr(member, "label", None)
+    if isinstance(label, Enum | None):  # another member may have that name
+        label = member.value if isinstance(member.value, str | Promise) else None
+    return str(label or member.name or member.value)
+
+
 def plain_choices(choices: Any) -> list[tuple[Any, Any]]:
     """Choices in any form, as pairs in which the value of a member stands for the member."""
     if isinstance(choices, EnumMeta) and not hasattr(choices, "choices"):
         members: list[Enum] = list(choices)
-        # The label that Django's TextChoices would give.
-        return [(member.value, member.name.replace("_", " ").title()) for member in members]
+        return [(member.value, label_of_member(member)) for member in members]
     pairs: Any = normalize_choices(choices)
     return [
         (key, plain_choices(label)) if isinstance(label, list) else (plain_value(key), label)

@@ -1,4 +1,8 @@
-"""Values as people see them. What is shown can be typed again; a secret is never shown."""
+"""Values as people see them: as the admin's input shows them, in the reader's language and zone.
+
+`display` is the one function that writes a value for people, and `brief` fits that into a sentence.
+A secret is never shown. Programs and the command line get `Setting.write` or `json_value` instead.
+"""
 
 from __future__ import annotations
 
@@ -6,26 +10,35 @@ import datetime as dt
 import json
 from collections.abc import Callable
 from contextlib import suppress
+from enum import Enum
 from typing import Any, Final, TypeVar
 
 from django.utils import timezone
+from django.utils.formats import date_format
 from django.utils.translation import gettext as _
+from django.utils.translation import ngettext
 
 from ..exceptions import SchemaError
 from ..state_machine import inner_texts, is_off
 from .conditions import Conditional
+from .conditions.summary import cases_summary, flag_summary
 from .encryption import token_of
+from .enums import label_of_member
 from .fields import NOTHING, are_lazy, choice_pairs
 from .files import StoredFile
 from .form_fields import is_factory, sample_field
 from .kinds import Encoder
+from .lists import quoted_item, write_item
 from .masking import MASK
 from .resolution import own, setting_of
 from .setting import Setting
 from .strict_json import parse_json, plain_value
-from .text import write
+from .text import amount_and_unit, write
+from .wording import clock, isolated, shorten
 
 MAX_UNREADABLE: Final = 200
+MAX_BRIEF: Final = 32
+"""Room for a date with its time and zone."""
 
 T = TypeVar("T")
 
@@ -38,14 +51,54 @@ def display(setting: Setting, value: object) -> str:
         return NOTHING
     if setting.is_secret:
         return MASK
-    choices, value = setting.offered_choices, plain_value(value)
+    labels = _labels(setting)
+    if not isinstance(value, list | tuple):
+        return labels.get(str(plain_value(value))) or _plain(value)
+    if any(isinstance(item, list | tuple | dict | None) for item in value):
+        return _json(plain_value(value))
+    return ", ".join(_item(setting, item, labels) for item in value) or _("empty")
+
+
+def brief(setting: Setting, value: object, length: int = MAX_BRIEF) -> str:
+    """A value within a sentence: on one line, and at most about `length` characters for each value.
+
+    A text of several words is in quotes, so that it does not run into the sentence.
+    """
+    if isinstance(value, Conditional):
+        if not value.cases:
+            return brief(setting, value.value, length)
+        if setting.is_flag and not setting.is_secret:
+            return flag_summary(value)
+        return cases_summary(value, lambda plain: brief(setting, plain, length))
+    text = isolated(shorten(display(setting, value), length))
+    is_text = isinstance(plain_value(value), str) or bool(_labels(setting))
+    return quoted(text) if is_text and not isinstance(value, list | tuple) else text
+
+
+def quoted(text: str) -> str:
+    """The text in quotes, unless it is one word."""
+    return _("“%s”") % text if " " in text else text
+
+
+def _labels(setting: Setting) -> dict[str, str]:
+    """The label of each choice. Lazy choices are evaluated only where a value is entered."""
+    choices = setting.offered_choices
     if is_factory(setting.type):  # a form field has its own, if any
         choices = getattr(sample_field(setting.type), "choices", None)
-    if are_lazy(choices) or not choices:  # lazy ones are evaluated only where a value is entered
-        return _plain(value)
-    labels = {str(key): str(label) for key, label in choice_pairs(choices)}
-    keys = value if isinstance(value, list) else [value]
-    return ", ".join(labels.get(str(key), str(key)) for key in keys) or _plain("")
+    if are_lazy(choices) or not choices:
+        return {}
+    return {str(key): str(label) for key, label in choice_pairs(choices)}
+
+
+def _item(setting: Setting, item: object, labels: dict[str, str]) -> str:
+    """An item of a list, which must never look like several."""
+    plain = plain_value(item)
+    if str(plain) in labels or isinstance(item, Enum):
+        return quoted_item(labels.get(str(plain)) or _plain(item))
+    if isinstance(plain, str):
+        return quoted_item(plain, is_text=setting.item_kind == "str" or bool(labels))
+    # As in the input. In words, a date may have a comma of its own.
+    return _plain(plain) if isinstance(plain, dt.timedelta) else write_item(plain)
 
 
 def json_value(setting: Setting, value: Any) -> Any:
@@ -78,18 +131,22 @@ def described_text(name: str, text: str, write: Callable[[Setting, object], str]
     return _("%(value)s (switched off for everybody; kept: %(kept)s)") % facts
 
 
-def written_text(name: str, text: str, write: Callable[[Setting, object], T]) -> T | str:
-    """An encoded value as `write` formats it; failing that, the mask or the raw value."""
+def written_text(
+    name: str, text: str, write: Callable[[Setting, object], T], length: int | None = None
+) -> T | str:
+    """An encoded value as `write` formats it; failing that, the mask or the raw value.
+
+    A raw value is cut to `length`.
+    """
     setting = setting_of(name)
     inner = inner_texts(text)[1] or "null"
     if token_of(inner) is not None or (setting is not None and setting.is_secret):
         return MASK
-    if setting is None:
-        return _raw(inner)
-    try:
-        return write(setting, setting.decode(text) if is_off(text) else setting.decode_given(text))
-    except SchemaError:
-        return _raw(inner)
+    if setting is not None:
+        with suppress(SchemaError):
+            value = setting.decode(text) if is_off(text) else setting.decode_given(text)
+            return write(setting, value)
+    return shorten(_raw(inner), length) if length else _raw(inner)
 
 
 def _raw(text: str) -> str:
@@ -97,22 +154,50 @@ def _raw(text: str) -> str:
     try:
         found = parse_json(text)
     except SchemaError:
-        return text[:MAX_UNREADABLE]
+        return shorten(text, MAX_UNREADABLE)
     return _json(found["value"] if isinstance(found, dict) and "value" in found else found)
 
 
 def _plain(value: object) -> str:
-    if isinstance(value, bool):
-        return _("on") if value else _("off")
-    if isinstance(value, dt.datetime):
-        with suppress(OverflowError, ValueError):  # datetime.max for "never"; a naive one
-            value = timezone.localtime(value)
-        return value.isoformat(" ")
-    if isinstance(value, StoredFile):
-        return value.described()
-    if isinstance(value, list | dict):
-        return _json(own(value))
-    return write(value) or "“”"
+    match value:
+        case Enum():
+            text = label_of_member(value)
+        case bool():
+            text = _("on") if value else _("off")
+        case dt.date() | dt.time():
+            text = _moment(value)
+        case dt.timedelta():
+            text = _duration(value)
+        case StoredFile():
+            text = value.described()
+        case dict():
+            text = _json(plain_value(own(value)))
+        case _:
+            text = write(plain_value(value))
+    return text or "“”"
+
+
+def _moment(value: dt.date | dt.time) -> str:
+    if isinstance(value, dt.time):
+        return clock(value)
+    if not isinstance(value, dt.datetime):
+        return date_format(value)
+    with suppress(OverflowError, ValueError):  # datetime.max for "never"; a naive one
+        value = timezone.localtime(value)
+    return f"{date_format(value.date())} {clock(value.time())} {value.tzname() or ''}".strip()
+
+
+def _duration(value: dt.timedelta) -> str:
+    amount, unit = amount_and_unit(value)
+    count = abs(int(amount)) if amount == int(amount) else 2  # a fraction takes the plural
+    if unit == "s":
+        return ngettext("%(num)s second", "%(num)s seconds", count) % {"num": write(amount)}
+    texts = {
+        "m": ngettext("%(num)d minute", "%(num)d minutes", count),
+        "h": ngettext("%(num)d hour", "%(num)d hours", count),
+        "d": ngettext("%(num)d day", "%(num)d days", count),
+    }
+    return texts[unit] % {"num": amount}
 
 
 def _json(value: object) -> str:

@@ -140,6 +140,18 @@ def parse_duration(text: str) -> dt.timedelta:
     return found
 
 
+def amount_and_unit(duration: dt.timedelta) -> tuple[Decimal, str]:
+    """The duration in the largest unit in which it is a whole number; otherwise in seconds."""
+    seconds = Decimal(duration // dt.timedelta(microseconds=1)) / _SECOND
+    unit = next((unit for unit in "dhm" if seconds and not seconds % seconds_in(unit)), "s")
+    return seconds / seconds_in(unit), unit
+
+
+def seconds_in(unit: str) -> int:
+    """Of the units d, h, m and s."""
+    return int(_UNITS[unit])
+
+
 def as_earlier_duration(text: str) -> str:
     """Rewrite an ambiguous duration such as "1:30" to what earlier releases read it as.
 

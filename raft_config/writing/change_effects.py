@@ -149,7 +149,7 @@ class _Change:
         return not (self.after.is_off or self.trial.timeline.gaps(self.trial.own))
 
     def _consequence(self, kind: ConsequenceKind, text: str, **facts: object) -> Consequence:
-        return Consequence(kind, self.name, text % {"name": self.name, **facts})
+        return Consequence(kind, self.name, text % {"name": self.wording.name(self.name), **facts})
 
     def _at(self, kind: ConsequenceKind, text: str, span: Span) -> Consequence:
         value, at = self.wording.quoted(span.state), self.wording.time(span.start or 0)
@@ -179,7 +179,9 @@ class _Change:
             yield self._ends_rollout()
 
     def _ends_rollout(self) -> Consequence:
-        text = _("This change ends the roll-out of %s, and its guard.") % self.name
+        text = _("This change ends the roll-out of %s, and its guard.") % self.wording.name(
+            self.name
+        )
         return Consequence(ConsequenceKind.ROLLOUT_ENDED, self.name, text)
 
     def _steps(self, rollout: Rollout) -> Iterator[Consequence]:
@@ -207,7 +209,7 @@ class _Change:
         """Why not every visitor gets the value that is set."""
         if not self.sets_value or (self.after.rollout and not self.after.is_off):
             return
-        for text in redundancy_warnings(self.name, self.after.conditional):
+        for text in redundancy_warnings(self.name, self.after.conditional, self.wording):
             yield Consequence(ConsequenceKind.REDUNDANT_RULE, self.name, text)
         keeps_conditions = keeps_conditions and rules_matter(self.after.conditional)
         if self.after.is_off and self.name not in self.command.switch:

@@ -41,7 +41,7 @@ class Restoration(ChangePlan):
                 text = _(
                     "A restore does not cancel what was scheduled for %(name)s since (%(ids)s)."
                 )
-                facts = {"name": name, "ids": ", ".join(map(str, later))}
+                facts = {"name": wording.name(name), "ids": ", ".join(map(str, later))}
                 consequences.append(
                     Consequence(ConsequenceKind.STILL_SCHEDULED, name, text % facts)
                 )

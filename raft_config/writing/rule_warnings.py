@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from django.utils.text import Truncator
 from django.utils.translation import gettext as _
 
-from ..schema import Conditional, display, setting_of
+from ..history.timeline_text import Wording
+from ..schema import Conditional, setting_of, shorten
 from ..schema.conditions.localized import audience
 from ..schema.conditions.redundancy import redundant_rules
 
@@ -18,17 +18,17 @@ MAX_WARNINGS: Final = 5
 MAX_QUOTED: Final = 60
 
 
-def redundancy_warnings(name: str, value: Any) -> list[str]:
+def redundancy_warnings(name: str, value: Any, wording: Wording) -> list[str]:
     """A sentence for each rule of this value that could be removed without any effect."""
     setting = setting_of(name)
     if setting is None or not isinstance(value, Conditional):
         return []
-    facts = {"name": name, "value": _short(display(setting, value.value))}
+    facts = {"name": wording.name(name), "value": wording.value(setting, value.value)}
     warnings = []
     for rule, later in list(redundant_rules(value).items())[:MAX_WARNINGS]:
-        facts["who"] = _short(audience(rule))
+        facts["who"] = shorten(audience(rule), MAX_QUOTED)
         if later:
-            facts["later"] = _short(audience(later))
+            facts["later"] = shorten(audience(later), MAX_QUOTED)
             text = _(
                 "%(name)s: the rule for %(who)s makes no difference, because the rule for "
                 "%(later)s gives the same value."
@@ -45,7 +45,3 @@ def redundancy_warnings(name: str, value: Any) -> list[str]:
 def rules_matter(value: Any) -> bool:
     """Whether some visitors get another value than everybody else."""
     return isinstance(value, Conditional) and len(redundant_rules(value)) < len(value.cases)
-
-
-def _short(text: str) -> str:
-    return Truncator(" ".join(text.split())).chars(MAX_QUOTED)

@@ -8,7 +8,7 @@ from django.utils.translation import gettext as _
 
 from .. import history
 from ..live.cache import latest
-from ..schema import declared
+from ..schema import declared, label_of
 from ..state_machine import CancelSchedule, ChangeRequest
 
 
@@ -27,11 +27,13 @@ def outdated_among(requests: Sequence[ChangeRequest]) -> dict[int, str]:
                 return _("%s is not declared on this node.") % name
             change, set_at = last.get(name), loaded.index_of(name)
             if change and change.index > request.number:
-                facts = {"name": name, "user": change.note.user or change.note.origin}
+                facts = {"name": label_of(name), "user": change.note.user or change.note.origin}
                 return _("%(name)s was changed by %(user)s since.") % facts
             # A reset leaves no index behind, so only the history can rule one out.
             if set_at > request.number or (oldest > request.number and not set_at):
-                return _("The history no longer shows whether %s was changed since.") % name
+                return _("The history no longer shows whether %s was changed since.") % label_of(
+                    name
+                )
         if not scheduled.issuperset(_removed_by(request)):
             return _("The scheduled change was made or cancelled since.")
         return ""

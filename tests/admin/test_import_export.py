@@ -34,7 +34,7 @@ def test_export_is_imported_after_a_look_at_the_changes(editor, elsewhere):
     assert (config.LIMIT, config.NOTE, config.SITE_NAME) == (20, "Grüße\n東京", "Bakery")
     change = history.changes()[0]
     assert (change.note.origin, change.note.comment) == ("import", "Import of settings.json")
-    assert "Saved: LIMIT 30 → 20; NOTE “” → Grüße ↵ 東京. Undo" in text_of(saved)
+    assert "Saved: LIMIT 30 → 20; NOTE “” → Grüße↵東京. Undo" in text_of(saved)
 
 
 def test_what_is_not_in_the_file_is_reset_on_request(editor, elsewhere):

@@ -137,7 +137,7 @@ def test_datetime_is_in_the_zone_that_its_input_names(editor, enter_time):
     page = enter_time("2030-07-01", "09:00")
     assert dt.datetime(2030, 7, 1, 16, tzinfo=UTC) == config.KEY
     assert "Time zone: America/Los_Angeles" in text_of(page)
-    assert "2030-07-01 09:00:00-07:00" in text_of(page)
+    assert "July 1, 2030 9 a.m. PDT" in text_of(page)
     assert any(text.endswith("09:00:00") for text in editor.form(OWN_PAGE).values())
     config.KEY = "2030-07-01T09:00"
     assert config.KEY.astimezone(timezone.get_default_timezone()).hour == 9

@@ -142,11 +142,11 @@ def mode_field():
 @pytest.mark.parametrize(
     ("setting", "other", "label"),
     [
-        (Setting(Mode.SAFE), Mode.VERY_FAST, "Very Fast"),
-        (Setting(Level.LOW), Level.HIGH, "High"),
+        (Setting(Mode.SAFE), Mode.VERY_FAST, "to fast"),
+        (Setting(Level.LOW), Level.HIGH, "to HIGH"),
         (Setting(Size.SMALL), Size.LARGE, "Large parcel"),
         (Setting(Stars.TWO), Stars.NONE, "No star"),
-        (Setting(None, type=Mode), Mode.SAFE, "Safe"),
+        (Setting(None, type=Mode), Mode.SAFE, "to safe"),
         (Setting(Size.SMALL, type=Size | None), Size.LARGE, "Large parcel"),
         (Setting(Size.SMALL, choices=Size.choices), Size.LARGE, "Large parcel"),
         (Setting(None, choices={Mode.SAFE: "Slow"}, type=Mode), Mode.SAFE, "Slow"),

@@ -315,7 +315,7 @@ def test_mail_arrives_with_the_same_id_after_a_refusal_and_no_forged_header(conf
     assert mail["Message-ID"] == refused["Message-ID"]
     assert mail.get_content().splitlines()[1:3] == [
         "NOTE: “” (default) → Grüße",
-        "Who: ada  Bcc: eve@example.com",
+        "Who: ada ↵Bcc: eve@example.com",
     ]
 
 

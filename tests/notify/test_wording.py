@@ -27,11 +27,11 @@ LIMITS = {f"plan_{number}": {"seats": number} for number in range(30)}
 @pytest.mark.parametrize(
     ("old", "new", "said"),
     [
-        (DOMAINS, [*DOMAINS[1:], "a.org"], 'Added "a.org"; removed "spam-0.example.com"'),
+        (DOMAINS, [*DOMAINS[1:], "a.org"], "Added a.org; removed spam-0.example.com"),
         (
             DOMAINS,
             [*DOMAINS[:-2], *DOMAINS[:-3:-1]],
-            '… "spam-17.example.com", "spam-[18 → 19].example.com", "spam-[19 → 18].example.com"]',
+            "… spam-17.example.com, spam-[18 → 19].example.com, spam-[19 → 18].example.com",
         ),
         (
             f"{TERMS}It takes 3 days.",
@@ -60,7 +60,7 @@ def test_long_value_that_is_scheduled_is_compared_with_the_one_of_that_time(hook
     config.set("BLOCKED", [*DOMAINS, "a.org"], apply_at=datetime(2100, 1, 1, tzinfo=timezone.utc))
     config.set("BLOCKED", [])
     send()
-    assert hook.taken[1]["data"]["text"].splitlines()[1] == 'BLOCKED: Added "a.org"'
+    assert hook.taken[1]["data"]["text"].splitlines()[1] == "BLOCKED: Added a.org"
 
 
 @pytest.mark.parametrize("letter", ["x", "&", "\N{ROCKET}"])

@@ -1,16 +1,44 @@
 """People see values as they can type them, and nothing of a secret."""
 
 import datetime as dt
+import enum
 from decimal import Decimal
 
 import pytest
 from django import forms
 from django.test import override_settings
+from django.utils import timezone, translation
 
-from raft_config.schema import MASK, Setting, display, display_text, groups
+from raft_config.schema import (
+    MASK,
+    Conditional,
+    Setting,
+    brief,
+    display,
+    display_text,
+    groups,
+    labels_of,
+)
 
 NOTHING = "\N{EN DASH}"
 NOON = dt.datetime(2024, 7, 1, 12, 0, 0, 5, dt.timezone.utc)
+
+
+class Carrier(enum.Enum):
+    DHL = "DHL Express"
+    POST = "Post, letter"
+
+
+class Level(enum.Enum):
+    VERY_LOW = 1
+
+
+class Speed(enum.Enum):
+    FAST = 1
+
+    @property
+    def label(self):
+        return f"Speed {self.value}"
 
 
 @pytest.mark.parametrize(
@@ -23,22 +51,93 @@ NOON = dt.datetime(2024, 7, 1, 12, 0, 0, 5, dt.timezone.utc)
         (Setting("x"), "a b", "a b"),
         (Setting("x"), "", "“”"),
         (Setting(None, type=int), None, NOTHING),
-        (Setting(dt.date(2024, 1, 1)), dt.date(2024, 2, 29), "2024-02-29"),
-        (Setting(dt.timedelta(1)), dt.timedelta(1, 30), "1 00:00:30"),
-        (Setting(["ä"]), ["ä", 1], '["ä", 1]'),
+        (Setting(dt.date(2024, 1, 1)), dt.date(2024, 2, 29), "Feb. 29, 2024"),
+        (Setting(dt.timedelta(1)), dt.timedelta(14), "14 days"),
+        (Setting(dt.timedelta(1)), dt.timedelta(hours=1), "1 hour"),
+        (Setting(dt.timedelta(1)), dt.timedelta(minutes=-90), "-90 minutes"),
+        (Setting(dt.timedelta(1)), dt.timedelta(seconds=1.5), "1.5 seconds"),
+        (Setting(dt.timedelta(1)), dt.timedelta(seconds=1), "1 second"),
+        (Setting(dt.timedelta(1)), dt.timedelta(0), "0 seconds"),
+        (Setting(dt.time(1)), dt.time(9, 30), "9:30 a.m."),
+        (Setting(dt.time(1)), dt.time(0, 30), "12:30 a.m."),
+        (Setting(dt.time(1)), dt.time(9, 30, 1), "09:30:01"),
+        (Setting(dt.time(1)), dt.time(0), "00:00"),
+        (Setting(["a"]), ["8000", "New York"], "8000, New York"),
+        (Setting(["a"]), ["3000, 3011", "", " a", "a;b"], '"3000, 3011", "", " a", "a;b"'),
+        (Setting(["a"]), [], "empty"),
+        (Setting([]), ["ä", 1, "1", True, "true"], 'ä, 1, "1", true, "true"'),
+        (Setting([]), [[1], None], "[[1], null]"),
+        (Setting([dt.date.min]), [dt.date(2030, 1, 2)], "2030-01-02"),
+        (Setting([dt.timedelta(1)]), [dt.timedelta(2)], "2 days"),
+        (Setting({}), {"a": Carrier.DHL}, '{"a": "DHL Express"}'),
+        (Setting(Carrier.DHL), Carrier.DHL, "DHL Express"),
+        (Setting([Carrier.DHL]), list(Carrier), 'DHL Express, "Post, letter"'),
+        (Setting(Level.VERY_LOW), Level.VERY_LOW, "VERY_LOW"),
+        (Setting(Speed.FAST), Speed.FAST, "Speed 1"),
+        (Setting([1], choices=[(1, "One, two"), (2, "2")]), [1, 2], '"One, two", 2'),
         (Setting("s", choices=[("Sizes", [("s", "Small")])]), "s", "Small"),
         (Setting("s", choices=[("s", "Small")]), "gone", "gone"),
         (Setting("s", type=lambda: forms.ChoiceField(choices=[("s", "Small")])), "s", "Small"),
         (Setting("s", type=forms.SlugField), "s", "s"),
     ],
 )
-def test_a_value_is_shown_as_it_can_be_typed(setting, value, shown):
+def test_a_value_is_shown_as_its_input_shows_it(setting, value, shown):
     assert display(setting, value) == shown
 
 
 def test_an_instant_is_shown_in_the_time_of_the_place_with_its_zone():
     with override_settings(TIME_ZONE="Europe/Berlin"):
-        assert display(Setting(NOON), NOON) == "2024-07-01 14:00:00.000005+02:00"
+        assert display(Setting(NOON), NOON) == "July 1, 2024 14:00:00.000005 CEST"
+
+
+def test_a_value_is_in_the_language_and_the_zone_of_its_reader():
+    at = NOON.replace(microsecond=0)
+    with translation.override("de"), timezone.override("Asia/Tokyo"):
+        assert display(Setting(at), at) == "1. Juli 2024 21:00 JST"
+        assert display(Setting([at]), [at]) == "2024-07-01 21:00+09:00"
+        assert display(Setting([at]), [NOON]) == "2024-07-01 21:00:00.000005+09:00"
+        assert display(Setting(dt.timedelta(1)), dt.timedelta(14)) == "14 Tage"
+
+
+@pytest.mark.parametrize(
+    ("default", "value", "shown"),
+    [
+        ("", "two words", "“two words”"),
+        ("", "x" * 32, "x" * 32),
+        ("", "x" * 33, "x" * 32 + "…"),
+        ("", "a\nb\u202ec", "“a↵b c”"),
+        ("", "אבג", "\u2068אבג\u2069"),
+        (["a"], ["8000", "8001"], "8000, 8001"),
+        (["a"], ["8000, 8001"], '"8000, 8001"'),
+        (
+            NOON,
+            NOON.replace(month=9, day=20, minute=30, microsecond=0),
+            "Sept. 20, 2024 7:30 a.m. CDT",
+        ),
+        (dt.timedelta(1), dt.timedelta(14), "14 days"),
+        (Carrier.DHL, Carrier.DHL, "“DHL Express”"),
+        (False, Conditional(False, {"group is Beta testers": True}), "On for Beta testers"),
+        (3, Conditional(3, {"staff": 5}), "5 for staff, else 3"),
+        (3, Conditional(3), "3"),
+        ("", Conditional("a", {"staff": "b" * 27}), "a, and another value for staff"),
+    ],
+)
+def test_in_a_sentence_only_text_is_quoted_and_conditions_say_who_gets_what(default, value, shown):
+    assert brief(Setting(default), value) == shown
+
+
+def test_a_setting_is_called_by_its_label_and_by_its_name_too_if_that_is_not_enough():
+    declared = {
+        "CART_HOLD": Setting(1, label="Cart reservation", renamed_from="HOLD"),
+        "A": Setting(1, label="Enabled"),
+        "B": Setting(1, label="Enabled"),
+        "PLAIN": Setting(1),
+    }
+    with override_settings(RAFT_CONFIG={"SETTINGS": declared}):
+        assert labels_of(["HOLD", "A", "PLAIN", "GONE"]) == (
+            "Cart reservation, Enabled (A), PLAIN, GONE"
+        )
+        assert labels_of(declared, 1) == "Cart reservation, …"
 
 
 @pytest.mark.parametrize("value", ["hunter2", "", 5, [1]])
@@ -58,7 +157,7 @@ def test_secret_is_masked_with_the_same_length(value):
         ('{"type":"text","value":"ä"}', '"ä"'),
         ('{"type":"secret","value":"gAAAAA"}', MASK),
         ("no JSON", "no JSON"),
-        ("9" * 5000, "9" * 200),
+        ("9" * 5000, "9" * 200 + "…"),
         ("[1]", "[1]"),
     ],
 )

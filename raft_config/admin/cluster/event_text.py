@@ -14,9 +14,8 @@ from django.utils.translation import gettext_lazy
 from ...exceptions import RaftConfigError
 from ...models import Event, LogEntry
 from ...permissions import visible_names
-from ...schema import display_text
+from ...schema import display_text, shorten
 from ...state_machine import Command, decode_command
-from ..differences import truncated
 from ..times import moment
 from .raft_tables import summary
 
@@ -104,7 +103,7 @@ def _line(entry: LogEntry, commit_index: int, visible: Collection[str] | None) -
         is_visible = visible is None or all(name in visible for name in command.values)
         if is_visible and 0 < len(values) <= SHOWN_VALUES and not command.reset:
             text = ", ".join(
-                f"{name} = {truncated(display_text(name, value), SHOWN_CHARACTERS)}"
+                f"{name} = {shorten(display_text(name, value), SHOWN_CHARACTERS)}"
                 for name, value in values
             )
     return Line(entry.index, entry.term, text, by, entry.index <= commit_index)

@@ -11,6 +11,7 @@ from django.utils.translation import ngettext
 from ...conf.translation import localized_message
 from ...exceptions import RaftConfigError
 from ...models import LogEntry
+from ...schema import shorten
 from ...state_machine import (
     Bookmark,
     CancelSchedule,
@@ -23,7 +24,6 @@ from ...state_machine import (
     SkipCommand,
     decode_command,
 )
-from ..differences import truncated
 
 SHOWN_CHARACTERS = 300
 
@@ -37,7 +37,7 @@ def summary(entry: LogEntry, visible: Collection[str] | None) -> str:
         text = _command_summary(bytes(entry.command), visible)
     else:
         text = _("opens a term")
-    return truncated(text, SHOWN_CHARACTERS)
+    return shorten(text, SHOWN_CHARACTERS)
 
 
 def _command_summary(data: bytes, visible: Collection[str] | None) -> str:

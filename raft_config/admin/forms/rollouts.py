@@ -17,7 +17,7 @@ from ...live.setting_state import SettingState
 from ...rollouts import changes
 from ...rollouts.shares import suggested_conditions
 from ...schema import Conditional, Setting
-from ...schema.text import parse_decimal
+from ...schema.text import parse_decimal, seconds_in
 from .condition_field import BLANK, IF, ConditionField, row_numbers
 from .inputs import field_of, number_input
 from .why_and_when import CommentForm
@@ -115,7 +115,7 @@ def _row(number: str, condition: str, amount: str, unit: str) -> dict[str, forms
         UNIT + number: forms.ChoiceField(
             required=False,
             initial=unit,
-            choices=[(key, label) for key, (_seconds, label) in UNITS.items()],
+            choices=list(UNITS.items()),
             widget=forms.Select({"aria-label": _("Unit")}),
         ),
     }
@@ -132,7 +132,7 @@ def _with_units(data: QueryDict) -> QueryDict:
 
 def _length(amount: str, unit: str) -> timedelta:
     try:
-        seconds = round(parse_decimal(amount) * UNITS[unit][0])
+        seconds = round(parse_decimal(amount) * seconds_in(unit))
     except (ArithmeticError, KeyError, ValueError) as error:
         raise forms.ValidationError(_("Enter a number, and choose its unit.")) from error
     if not 1 <= seconds <= changes.MAX_SECONDS:

@@ -9,7 +9,6 @@ from __future__ import annotations
 import json
 import re
 from datetime import timedelta
-from decimal import Decimal
 from typing import Any, Final
 
 from django import forms
@@ -22,19 +21,25 @@ from ...conf.translation import localized_message
 from ...schema import SchemaError, Setting
 from ...schema.kinds import Encoder
 from ...schema.strict_json import parse_json, plain_value
-from ...schema.text import parse_decimal, parse_float, parse_integer, write
+from ...schema.text import (
+    amount_and_unit,
+    parse_decimal,
+    parse_float,
+    parse_integer,
+    seconds_in,
+    write,
+)
 
 MAX_ROWS: Final = 20
 DURATION_UNITS: Final = {
-    "s": (1, gettext_lazy("seconds")),
-    "m": (60, gettext_lazy("minutes")),
-    "h": (3600, gettext_lazy("hours")),
-    "d": (86400, gettext_lazy("days")),
+    "s": gettext_lazy("seconds"),
+    "m": gettext_lazy("minutes"),
+    "h": gettext_lazy("hours"),
+    "d": gettext_lazy("days"),
 }
-"""The seconds and the label of each unit of a duration."""
+"""The label of each unit of a duration."""
 
 _SHOWN: Final = "-shown"
-_MICROSECOND: Final = timedelta(microseconds=1)
 # Also JSON with a mistake, which must not become one item. `[draft]` and `[::1]` are items.
 _BEGINS_LIKE_JSON: Final = re.compile(
     r"""\s*(\[\s*([-\d"'“„\[\]{]|true\b|false\b|null\b|\Z)|\{\s*["'}]|null\s*\Z)"""
@@ -183,7 +188,7 @@ class DurationInput(forms.MultiWidget):
     use_fieldset = False
 
     def __init__(self, attrs: dict[str, Any], usual_unit: str) -> None:
-        units = [(key, label) for key, (_seconds, label) in DURATION_UNITS.items()]
+        units = list(DURATION_UNITS.items())
         number = forms.TextInput({"class": "raft-number", **attrs})
         super().__init__([number, forms.Select({"class": "raft-unit"}, units)])
         self.widgets_names = ["", "-unit"]  # no setting has a hyphen in its name
@@ -192,8 +197,8 @@ class DurationInput(forms.MultiWidget):
     def decompress(self, value: timedelta | None) -> list[str]:
         if not value:
             return ["" if value is None else "0", self.usual_unit]
-        unit = _unit_of(value)
-        return [write(Decimal(value // _MICROSECOND) / _microseconds_in(unit)), unit]
+        amount, unit = amount_and_unit(value)
+        return [write(amount), unit]
 
     def get_context(self, name: str, value: Any, attrs: dict[str, Any] | None) -> dict[str, Any]:
         context = super().get_context(name, value, attrs)
@@ -221,7 +226,7 @@ class DurationField(WrappedField):
     """A number and a unit. `1h30m` and `01:30:00` have units of their own, which win."""
 
     def __init__(self, inner: forms.Field, setting: Setting[Any]) -> None:
-        usual_unit = _unit_of(setting.default) if setting.default else "m"
+        usual_unit = amount_and_unit(setting.default)[1] if setting.default else "m"
         super().__init__(inner, DurationInput(inner.widget.attrs, usual_unit))
 
     def translate(self, data: Any) -> Any:
@@ -233,7 +238,7 @@ class DurationField(WrappedField):
         except ValueError:
             return text
         try:
-            return round(amount * _microseconds_in(unit)) * _MICROSECOND
+            return timedelta(microseconds=round(amount * seconds_in(unit) * 1_000_000))
         except (ArithmeticError, KeyError, ValueError) as error:
             raise ValidationError(_("Enter a number, and choose its unit."), "invalid") from error
 
@@ -245,14 +250,3 @@ class DurationField(WrappedField):
                 raise
             raise ValidationError(_("Enter a number, and choose its unit."), "invalid") from error
         return super().clean(value)
-
-
-def _unit_of(duration: timedelta) -> str:
-    """The largest unit in which the duration is a whole number; otherwise seconds."""
-    length = duration // _MICROSECOND
-    whole = (unit for unit in reversed(DURATION_UNITS) if not length % _microseconds_in(unit))
-    return next(whole, "s")
-
-
-def _microseconds_in(unit: str) -> int:
-    return DURATION_UNITS[unit][0] * 1_000_000

@@ -11,7 +11,7 @@ from django.http import QueryDict
 from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
 
-from ...schema import Setting
+from ...schema import Setting, label_of
 from ...schema.strict_json import MAX_INTEGER
 from ..changes import ORIGINS, ChangeRow
 from ..forms.why_and_when import moment_field
@@ -93,7 +93,7 @@ class HistoryForm(forms.Form):
         found = self.cleaned_data
         name, group = found.get("name"), found.get("group")
         if name and group and self.settings[name].group != group:
-            self.add_error("group", _("%s is in another group.") % name)
+            self.add_error("group", _("%s is in another group.") % label_of(name))
         since, until = found.get("since"), found.get("until")
         if since and until and since > until:
             self.add_error("until", _("This is before the first day."))

@@ -13,12 +13,12 @@ from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect
 from django.utils.translation import gettext as _
 
 from ... import permissions
-from ...conf.translation import localized_message
 from ...exceptions import InvalidCommandError, NotPendingError, RaftConfigError
 from ...history.forecast import timeline_of
 from ...history.states import current_states
 from ...history.timeline_text import gaps_in_words
 from ...node.node import get_node
+from ...schema import labels_of
 from ...state_machine import Scheduled
 from ...writing import delivery
 from ...writing.consequences import ConsequenceKind
@@ -31,7 +31,7 @@ from ..csrf import accepts_continuation
 from ..forms.why_and_when import CommentForm
 from ..offers import CHOSEN_OFFER
 from ..plan_review import PlanReview
-from ..problems import PageError, PageProblem, bad_request, not_found
+from ..problems import PageError, PageProblem, bad_request, message_of, not_found
 from ..saving import SavingView
 from ..settings.plan_editor import PlanEditor
 from ..times import with_zone
@@ -99,7 +99,7 @@ class ScheduledPages(PageAdmin):
         try:
             plan = plan_end(schedule_id)
         except (InvalidCommandError, NotPendingError) as error:
-            raise PageError(bad_request(localized_message(error))) from error
+            raise PageError(bad_request(message_of(error))) from error
         return PlanReview(self, request, title, _("End now"), "", lambda: plan)
 
     def _once(self, request: HttpRequest, build: Callable[[], SavingView]) -> HttpResponseBase:
@@ -134,8 +134,8 @@ class CancelPage(SavingView):
         names = ", ".join(self.plan.names)
         logger.info("User %.300r cancelled a change of %s", options["user"], names)
         if self.is_end:
-            return _("The value of %s is no longer temporary.") % names
-        return _("Cancelled the scheduled change of %s.") % names
+            return _("The value of %s is no longer temporary.") % labels_of(self.plan.names)
+        return _("Cancelled the scheduled change of %s.") % labels_of(self.plan.names)
 
     def refused(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
         if isinstance(error, NotPendingError):

@@ -20,11 +20,11 @@ from ...live.cache import latest
 from ...live.setting_state import SettingState, is_take_back
 from ...rollouts.dismissals import TAKE_BACK_SECONDS, is_dismissed
 from ...rollouts.progress import RolloutStatus, status
-from ...schema import Conditional, Setting, display, display_text, for_everybody
+from ...schema import Conditional, Setting, display, display_text, for_everybody, label_of, shorten
 from ...schema.conditions.localized import phrase
+from ...schema.formatting import MAX_BRIEF
 from ...state_machine import ChangeRequest, Value
 from ..changes import Author, author_of, value_display
-from ..differences import truncated
 from ..problems import not_found
 
 MAX_CHARACTERS: Final = 2000
@@ -51,8 +51,7 @@ class SettingDetails:
 
     @property
     def label(self) -> str:
-        """Its name in words, or else its name in the code."""
-        return str(self.setting.label or self.name)
+        return label_of(self.name)
 
     @cached_property
     def can_edit(self) -> bool:
@@ -110,13 +109,17 @@ class SettingDetails:
         return value_display(self.setting, self.setting.default)
 
     @property
+    def short_default(self) -> str:
+        return shorten(self.default, MAX_BRIEF)
+
+    @property
     def length(self) -> int:
         """The length of the displayed value; 0 for a file, whose preview is HTML."""
         return 0 if isinstance(self.value, SafeString) else len(self.value)
 
     @property
     def short_value(self) -> str:
-        return truncated(self.value, MAX_CHARACTERS)
+        return shorten(self.value, MAX_CHARACTERS)
 
     @property
     def visitors(self) -> str:
@@ -158,7 +161,7 @@ def named_setting(request: HttpRequest, *, for_visitors: bool = False) -> tuple[
     if setting is None:
         raise not_found(_("No setting %r is declared here, or you may not see it.") % name)
     if for_visitors and setting.is_secret:
-        raise not_found(f"{name} {_('is secret, and so the same for everybody')}.")
+        raise not_found(f"{label_of(name)} {_('is secret, and so the same for everybody')}.")
     return name, setting
 
 

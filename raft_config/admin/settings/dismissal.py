@@ -10,6 +10,7 @@ from django.utils.translation import gettext as _
 from ...conf.translation import localized_message
 from ...exceptions import ConflictError, RaftConfigError
 from ...rollouts.dismissals import dismiss
+from ...schema import label_of
 from ..base import PageAdmin
 from ..changes import stored_values
 from ..csrf import is_confirmation
@@ -23,7 +24,7 @@ def dismiss_take_back(page: PageAdmin, request: HttpRequest) -> HttpResponseBase
     if not details.can_edit:
         raise PermissionDenied
     last = details.last if details.taken_back else None
-    still_open = _("The take-back of %s is not dismissed yet.") % name
+    still_open = _("The take-back of %s is not dismissed yet.") % label_of(name)
     # The index keeps a later take-back, which the editor has not seen, from being dismissed.
     if last and is_confirmation(request) and request.GET.get("index") == str(last.index):
         try:
@@ -33,7 +34,7 @@ def dismiss_take_back(page: PageAdmin, request: HttpRequest) -> HttpResponseBase
         except RaftConfigError as error:
             messages.error(request, localized_message(error))
         else:
-            messages.success(request, _("The take-back of %s is dismissed.") % name)
+            messages.success(request, _("The take-back of %s is dismissed.") % label_of(name))
     elif last:
         messages.warning(request, still_open)
     return HttpResponseRedirect(page.list_url(request, name))

@@ -25,7 +25,7 @@ from ...exceptions import CommandError, ConflictError, NotPendingError, RaftConf
 from ...history.states import current_states
 from ...live.cache import latest
 from ...live.setting_state import before_and_after, state_in
-from ...schema import Conditional, Setting
+from ...schema import Conditional, Setting, label_of, labels_of
 from ...schema.files import StoredFile
 from ...writing import delivery
 from ...writing.differences import text_to_show
@@ -207,7 +207,7 @@ class Editor(SavingView):
             if field := self.form.field_for_errors(name):
                 self.form.add_error(field, text)
             else:
-                self.form.add_error(None, f"{name}: {text}" if name else text)
+                self.form.add_error(None, f"{label_of(name)}: {text}" if name else text)
         return self.show()
 
     def next_url(self, names: Sequence[str]) -> str:
@@ -267,7 +267,7 @@ class Editor(SavingView):
         """The text beside Save: each change as it was understood, then when it applies."""
         form = self.form
         lines = [
-            f"{form[key].label}: {' '.join(map(str, errors))}"
+            f"{label_of(str(form[key].label))}: {' '.join(map(str, errors))}"
             for key, errors in form.errors.items()
             if key in form.fields and form[key].label in form.seen
         ]
@@ -332,13 +332,13 @@ class Editor(SavingView):
             yours = text_to_show(name, value) if name in wanted.values else None
             choice = form[CHOICE + name]
             conflicts.append(Conflict(details, theirs, coming_step(name, before, yours), choice))
-        changed = _("Somebody else has changed %s in the meantime.") % ", ".join(among)
+        changed = _("Somebody else has changed %s in the meantime.") % labels_of(among)
         return self.render(
             "conflict",
             _("Conflict: %s") % self.target.title,
             not_stored(changed, _("Choose which value to keep."), HTTPStatus.CONFLICT),
             conflicts=conflicts,
-            others=[name for name in wanted.names if name not in among],
+            others=[label_of(name) for name in wanted.names if name not in among],
             typed=self._carried(but=[key for key in form.posted if key.startswith(CHOICE)]),
             asked_before=not newly,
         )

@@ -21,6 +21,7 @@ from ...writing.advice import warnings_about
 from ...writing.command_builder import with_conditions
 from ...writing.rule_warnings import redundancy_warnings
 from ..base import PageAdmin
+from ..change_preview import WORDING
 from ..changes import made_rows
 from ..forms.conditions import ConditionsForm
 from ..forms.vocabulary import vocabulary
@@ -102,7 +103,7 @@ class SettingPage(Editor):
             if self.editable:
                 warnings = warnings_about(whole, request.user)
                 if not row.details.rollout:
-                    warnings += redundancy_warnings(self.name, whole)
+                    warnings += redundancy_warnings(self.name, whole, WORDING)
                 context |= vocabulary(request) | {"warnings": warnings, "is_tried": self.is_tried}
         return self.render(
             "setting",

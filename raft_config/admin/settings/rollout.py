@@ -16,7 +16,7 @@ from django.utils.translation import gettext as _
 from ...exceptions import CommandError, RaftConfigError
 from ...rollouts import changes
 from ...rollouts.progress import status
-from ...schema import display
+from ...schema import display, label_of
 from ...writing.plan import ChangePlan
 from ..base import PageAdmin
 from ..carried_input import fields_of
@@ -90,7 +90,7 @@ class RolloutPage(SavingView):
             preview.plan.propose(**options)
             for warning in preview.warnings:
                 messages.warning(self.request, warning)
-        return _("The roll-out of %s has started.") % self.name
+        return _("The roll-out of %s has started.") % label_of(self.name)
 
     def _build_preview(self) -> ChangePreview:
         sent = self.form.cleaned_data
@@ -113,7 +113,7 @@ class RolloutPage(SavingView):
         typed = [field for field in fields_of(self.request.POST) if field[0] not in left_out]
         return self.render(
             "rollout_review",
-            _("Review: roll-out of %s") % self.name,
+            _("Review: roll-out of %s") % label_of(self.name),
             INVALID if self.form.errors else None,
             value=display(self.details.setting, self.form.cleaned_data["value"]),
             stops=planned_stops(preview.plan.rollouts[self.name].steps, time.time()),
@@ -140,4 +140,4 @@ class RolloutPage(SavingView):
             context |= vocabulary(request)
             if request.POST:
                 context["acting" if self.action else "starting"] = self.form
-        return self.render("rollout", _("Roll-out of %s") % self.name, problem, **context)
+        return self.render("rollout", _("Roll-out of %s") % label_of(self.name), problem, **context)

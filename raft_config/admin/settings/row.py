@@ -11,8 +11,8 @@ from django import forms
 from django.core.validators import BaseValidator, MaxValueValidator, MinValueValidator
 from django.utils.translation import gettext as _
 
+from ...schema import shorten
 from ...schema.fields import NOTHING
-from ..differences import truncated
 from ..forms.inputs import STANDS_IN
 from ..forms.media import is_editor
 from ..forms.settings import CHOICE, RESET, VALUE, SettingsForm
@@ -60,10 +60,8 @@ class Row:
     @property
     def folded(self) -> str:
         """The text that the list shows in place of an input that is folded away."""
-        field, text = self.value and self.value.field, self.details.value
-        if isinstance(field, JSONTextField) and field.has_lines:
-            text = ", ".join(field.initial.splitlines())
-        return _("empty") if text in ("", NOTHING) else truncated(text, MAX_SUMMARY)
+        text = self.details.value
+        return _("empty") if text == NOTHING else shorten(text, MAX_SUMMARY)
 
     @property
     def is_edited_elsewhere(self) -> bool:

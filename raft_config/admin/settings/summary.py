@@ -8,33 +8,23 @@ from typing import Any, Final, Literal, NamedTuple
 
 from django.utils.text import capfirst
 from django.utils.translation import gettext as _
-from django.utils.translation import ngettext
 
 from ... import history, permissions
 from ...history.forecast import Span, Timeline, timeline_of
-from ...history.timeline_text import Segment, Wording, bar_of, changes_in_words, gaps_in_words
+from ...history.timeline_text import Segment, bar_of, changes_in_words, gaps_in_words
 from ...live.setting_state import SettingState, state_in
 from ...node.node import get_node
 from ...rollouts.progress import RolloutStatus
-from ...schema import Conditional, Setting, display
-from ...schema.conditions import parse_condition
-from ...schema.conditions.localized import audience, joined
+from ...schema import Conditional, Setting, brief, display
+from ...schema.conditions.summary import audiences
+from ...schema.formatting import MAX_BRIEF
 from ...state_machine import CancelSchedule, ChangeRequest
-from ..differences import isolated, truncated
-from ..times import in_words, moment
+from ..change_preview import WORDING
 from .details import SettingDetails
 
-MAX_VALUE: Final = 24
-MAX_TEXT: Final = 60
 MAX_ON_BUTTON: Final = 12
-MAX_AUDIENCE: Final = 50
-MAX_NAMED: Final = 3
 
-BRIEF: Final = Wording(
-    time=lambda at: in_words(moment(at)),
-    value=lambda text: isolated(truncated(" ".join(text.split()), MAX_VALUE)),
-    lists_conditions=False,
-)
+BRIEF: Final = WORDING._replace(length=MAX_BRIEF, lists_conditions=False)
 
 Tone = Literal["plain", "some", "moving", "waiting", "stopped"]
 """The colour of the status marker. The text beside it conveys the same without colour."""
@@ -120,7 +110,7 @@ class Summary:
     def _values(self) -> str:
         setting, value = self.details.setting, self.details.state.in_force
         if isinstance(value, Conditional) and value.cases:
-            return _flag(value) if setting.is_flag else _cases(setting, value)
+            return brief(setting, value)
         if self.facts and not self.details.is_off:  # the facts follow: "5 · until 18:00, then 3"
             return capfirst(display(setting, value)) if setting.is_flag else brief(setting, value)
         if setting.is_flag:
@@ -244,12 +234,6 @@ def give_label(setting: Setting[Any], state: SettingState) -> str:
     return _("Give everybody %s") % brief(setting, state.value)
 
 
-def brief(setting: Setting[Any], value: Any, length: int = MAX_VALUE) -> str:
-    """A value on one line, shortened for use in a sentence."""
-    text = isolated(truncated(" ".join(display(setting, value).split()), length))
-    return _("“%s”") % text if " " in text else text
-
-
 def _progress(setting: Setting[Any], found: RolloutStatus) -> str:
     rollout = found.rollout
     value = state_in(found.name, rollout.value).value
@@ -261,50 +245,7 @@ def _progress(setting: Setting[Any], found: RolloutStatus) -> str:
         text = _("Rolling out %(value)s: %(who)s, step %(number)d of %(count)d")
     return text % {
         "value": brief(setting, value),
-        "who": _who([rollout.steps[rollout.step].condition]),
+        "who": audiences([rollout.steps[rollout.step].condition]),
         "number": rollout.step + 1,
         "count": len(rollout.steps),
     }
-
-
-def _flag(flag: Conditional) -> str:
-    cases = list(flag.cases)
-    while cases and cases[-1][1] == flag.value:  # they make no difference
-        cases.pop()
-    if not cases:
-        return _("On for everybody") if flag.value else _("Off for everybody")
-    others = _who([text for text, value in cases if value != flag.value])
-    line = (_("On, except for %s") if flag.value else _("On for %s")) % others
-    if spared := [text for text, value in cases if value == flag.value]:
-        text = (
-            _("%(line)s, but on for %(who)s") if flag.value else _("%(line)s, but not for %(who)s")
-        )
-        return text % {"line": line, "who": _who(spared)}
-    return line
-
-
-def _cases(setting: Setting[Any], whole: Conditional) -> str:
-    values = [whole.value, *(value for _text, value in whole.cases)]
-    if len(whole.cases) > MAX_NAMED or any(len(display(setting, v)) > MAX_VALUE for v in values):
-        count = len(whole.cases)
-        line = ngettext(
-            "%(value)s, and another value for %(who)s",
-            "%(value)s, and other values for %(who)s",
-            count,
-        )
-        who = _who([text for text, _value in whole.cases])
-        return line % {"value": brief(setting, whole.value, MAX_TEXT), "who": who}
-    cases = (
-        _("%(value)s for %(who)s") % {"value": brief(setting, value), "who": _who([text])}
-        for text, value in whole.cases
-    )
-    facts = {"cases": ", ".join(cases), "value": brief(setting, whole.value)}
-    return _("%(cases)s, else %(value)s") % facts
-
-
-def _who(conditions: list[str]) -> str:
-    named = [audience(parse_condition(condition)) for condition in conditions[:MAX_NAMED]]
-    named = [isolated(truncated(name, MAX_AUDIENCE)) for name in named]
-    if more := len(conditions[MAX_NAMED:]):
-        named.append(ngettext("%(more)d more", "%(more)d more", more) % {"more": more})
-    return joined(named).replace(" %", "\N{NO-BREAK SPACE}%")

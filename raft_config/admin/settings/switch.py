@@ -11,15 +11,15 @@ from django.http import HttpRequest, HttpResponseBase
 from django.utils.translation import gettext as _
 
 from ... import permissions
-from ...conf.translation import localized_message
 from ...exceptions import InvalidCommandError
 from ...history.states import current_state
+from ...schema import brief, label_of
 from ...writing.plan import ChangePlan, plan_switch
 from ..base import PageAdmin
 from ..plan_review import PlanReview
-from ..problems import PageError, PageProblem, bad_request
+from ..problems import PageError, PageProblem, bad_request, message_of
 from .details import named_setting
-from .summary import brief, give_label
+from .summary import give_label
 
 
 class SwitchPage(PlanReview):
@@ -36,7 +36,9 @@ class SwitchPage(PlanReview):
             button = give_label(setting, state)
             text = _("Every visitor then gets %s. The conditions are kept until you resume them.")
             self.lead = text % brief(setting, state.value)
-        super().__init__(page, request, f"{button}: {self.name}", button, "", self._switch)
+        super().__init__(
+            page, request, f"{button}: {label_of(self.name)}", button, "", self._switch
+        )
 
     def _switch(self) -> ChangePlan:
         if not self.off and not current_state(self.name).is_off:
@@ -44,7 +46,7 @@ class SwitchPage(PlanReview):
         try:
             return plan_switch(self.name, off=self.off)
         except InvalidCommandError as error:
-            raise PageError(bad_request(localized_message(error))) from error
+            raise PageError(bad_request(message_of(error))) from error
 
     def render(
         self, template: str, title: str, problem: PageProblem | None, **context: Any

@@ -1,0 +1,86 @@
+"""What every sentence for people is made of: a setting's name, a time, a text that is cut short.
+
+`formatting` writes values with these.
+"""
+
+from __future__ import annotations
+
+import datetime as dt
+import re
+from collections import Counter
+from collections.abc import Callable, Iterable
+from functools import lru_cache
+from typing import Final
+from unicodedata import bidirectional
+
+from django.utils.formats import time_format
+from django.utils.safestring import SafeString
+from django.utils.translation import override
+
+from ..conf import RaftConfig, get_config
+from .declarations import declared, present_names
+from .declarative import Settings, registry
+
+# They could add a line, or reverse the text that follows.
+_CONTROLS: Final = r"[\x00-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff]"
+
+
+def label_of(name: str) -> str:
+    """What people call the setting with this present or former name: its label, or that name.
+
+    A label that several settings have is followed by the name.
+    """
+    present = present_names().get(name, name)
+    setting = declared().get(present)
+    if setting is None or not setting.label:
+        return name
+    is_shared = present in _sharing_labels(get_config(), registry.classes)
+    return f"{setting.label} ({present})" if is_shared else str(setting.label)
+
+
+@lru_cache(maxsize=1)
+def _sharing_labels(_config: RaftConfig, _classes: tuple[type[Settings], ...]) -> frozenset[str]:
+    """The arguments are what `declared` depends on."""
+    with override(None):
+        labels = {name: str(setting.label or name) for name, setting in declared().items()}
+    counts = Counter(labels.values())
+    return frozenset(name for name, label in labels.items() if counts[label] > 1)
+
+
+def labels_of(
+    names: Iterable[str], limit: int | None = None, label: Callable[[str], str] = label_of
+) -> str:
+    """Several settings in a sentence; an ellipsis stands for those beyond the first `limit`."""
+    given = list(names)
+    labels = [label(name) for name in given[:limit]]
+    return ", ".join([*labels, "…"] if len(labels) < len(given) else labels)
+
+
+def shorten(text: str, length: int) -> str:
+    """The first `length` characters on one line, and an ellipsis if there are more.
+
+    HTML, such as the preview of a file, is never cut.
+    """
+    if isinstance(text, SafeString):
+        return text
+    line = re.sub(_CONTROLS, " ", text[:length].replace("\n", "↵"))
+    return line if len(text) <= length else f"{line}…"
+
+
+def isolated(text: str) -> str:
+    """Keep right-to-left text from reordering its surroundings, as <bdi> does in HTML."""
+    if not any(bidirectional(character) in ("R", "AL") for character in text):
+        return text
+    return f"\N{FIRST STRONG ISOLATE}{text}\N{POP DIRECTIONAL ISOLATE}"
+
+
+def without_isolation(text: str) -> str:
+    return re.sub("[\N{FIRST STRONG ISOLATE}\N{POP DIRECTIONAL ISOLATE}]", "", text)
+
+
+def clock(at: dt.time) -> str:
+    """A time of day as the reader's language writes it; with seconds, in figures."""
+    if at.second or at.microsecond:
+        return at.isoformat()
+    # Django says "midnight", which people take for the end of that day.
+    return time_format(at) if at.hour or at.minute else "00:00"
