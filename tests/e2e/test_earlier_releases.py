@@ -33,7 +33,7 @@ NEW_FORMS = {
 }
 """What the first two releases cannot apply, each with the exit code of its success."""
 
-LAST_RELEASE = "07aabd2"
+LAST_RELEASE = "8a2b8e88"
 
 
 def code_in(folder: Path) -> AbstractContextManager[object]:
