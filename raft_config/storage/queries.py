@@ -196,7 +196,8 @@ def stored_version(alias: str) -> int:
 
 def poll_node(alias: str) -> PollResult:
     """The node's identity and its next timed work, in one query."""
-    rows = _reader(alias).select_untraced(_POLL, {"seal": SEAL, "rollouts": ROLLOUTS})
+    with _reader(alias).untraced() as vendor:
+        rows = vendor.select(_POLL, {"seal": SEAL, "rollouts": ROLLOUTS})
     *identity, work_at, has_rollout = rows[0] if rows else (None, False)
     return PollResult(
         Identity(*identity), math.inf if work_at is None else work_at, bool(has_rollout)

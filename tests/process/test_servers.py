@@ -113,6 +113,7 @@ import threading
 import sentry_sdk
 from django.core.wsgi import get_wsgi_application
 from django.test import RequestFactory
+from raft_config.process import poll_connection
 from raft_config.storage import queries
 
 spans, looks = [], threading.Semaphore(0)
@@ -127,6 +128,7 @@ def count(alias, look=queries.poll_node):
     return look(alias)
 
 queries.poll_node = count
+poll_connection.RENEW_SECONDS = 0.5  # so it connects again, too
 sentry_sdk.init(dsn="http://key@127.0.0.1/1", transport=Kept, traces_sample_rate=1.0)
 response = get_wsgi_application()(RequestFactory().get("/").environ, lambda *_: None)
 list(response), response.close()
@@ -135,7 +137,7 @@ assert spans, "the request has no trace"
 spans.clear()
 while looks.acquire(blocking=False):
     pass
-assert all(looks.acquire(timeout=60) for _ in range(3)), "nothing looks"
+assert all(looks.acquire(timeout=60) for _ in range(5)), "nothing looks"
 sentry_sdk.flush()
 assert not spans, [span["name"] for span in spans]
 """

@@ -38,18 +38,17 @@ def test_names_and_request_ids_differ_by_case_accent_and_a_space_at_the_end():
     assert [machine.values([name])[name].text for name in ALIKE] == [f'"{name}"' for name in ALIKE]
 
 
-@pytest.mark.parametrize("watching", [nullcontext, lambda: CaptureQueriesContext(connection)])
-def test_what_looks_like_a_placeholder_stays_text_whether_queries_are_logged_or_not(watching):
+def test_what_looks_like_a_placeholder_stays_text():
     values = {name: f'"{name}"' for name in ("%s", "%(index)s", "?", ":index", "100 %%")}
-    with watching():
-        machine = applied(Command("%s", values))
-        assert {name: value.text for name, value in machine.values(values).items()} == values
+    machine = applied(Command("%s", values))
+    assert {name: value.text for name, value in machine.values(values).items()} == values
 
 
-def test_project_that_logs_its_queries_sees_those_of_the_node():
-    with CaptureQueriesContext(connection) as queries:
-        DatabaseMachine("default").values(["LIMIT"])
-    assert ["('LIMIT')" in query["sql"] for query in queries] == [True]
+def test_write_passes_the_cursor_that_other_packages_patch(monkeypatch):
+    traced, execute = [], CursorWrapper.execute
+    monkeypatch.setattr(CursorWrapper, "execute", lambda *a: traced.append(a[1]) or execute(*a))
+    applied(Command("one", {"LIMIT": "1"}))
+    assert any("INSERT" in statement and "storedvalue" in statement for statement in traced)
 
 
 @pytest.mark.parametrize("is_logged", [False, True])
@@ -60,7 +59,8 @@ def test_look_goes_past_the_cursor_that_tracers_patch_unless_queries_are_logged(
     connection.ensure_connection()
     with CaptureQueriesContext(connection) if is_logged else nullcontext():
         monkeypatch.setattr(CursorWrapper, "execute", lambda *a: traced.append(a) or execute(*a))
-        assert Vendor(connection).select_untraced("SELECT %(n)s", {"n": 7}) == [(7,)]
+        with Vendor(connection).untraced() as vendor:
+            assert vendor.select("SELECT %(n)s", {"n": 7}) == [(7,)]
     assert bool(traced) is is_logged
 
 
@@ -141,7 +141,7 @@ def test_pooler_is_known_by_the_process_id_that_it_has_made_up(pid, is_pooler):
 
 
 def test_postgresql_listens_on_the_channel_of_its_announcements():
-    vendor = PostgreSQL(None, cursor := Cursor())
+    vendor = PostgreSQL(SimpleNamespace(execute_wrappers=[1]), cursor := Cursor())
     assert vendor.listen_for_changes()
     vendor.announce_change()
     assert cursor == ["LISTEN raft_config", "NOTIFY raft_config"]

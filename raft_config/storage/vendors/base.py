@@ -79,16 +79,19 @@ class Vendor:
     def select(self, statement: str, parameters: Parameters | None = None) -> list[Row]:
         return self.execute(statement, parameters, has_rows=True)
 
-    def select_untraced(self, statement: str, parameters: Parameters) -> list[Row]:
-        """Select with the driver's own cursor, unless the project logs or wraps its queries.
+    @contextmanager
+    def untraced(self) -> Iterator[Vendor]:
+        """Use the driver's own cursor, unless the project logs or wraps its queries.
 
-        Sentry patches Django's cursor, so an idle process would send it a span every second.
+        Only for what an idle process repeats: Sentry patches Django's cursor, and would get a span
+        each time. A write must pass Django's cursor, where other packages expect it.
         """
         connection = self.connection
         if connection.execute_wrappers or connection.queries_logged:
-            return self.select(statement, parameters)
+            yield self
+            return
         with connection.cursor() as cursor, connection.wrap_database_errors:
-            return type(self)(connection, cursor.cursor).select(statement, parameters)
+            yield type(self)(connection, cursor.cursor)
 
     def on_conflict(self, key: str, replaced: Sequence[str]) -> str:
         """The end of an INSERT that replaces these columns, if any, of a row with the same key."""

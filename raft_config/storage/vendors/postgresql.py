@@ -110,11 +110,13 @@ class PostgreSQL(Vendor):
 
     def is_behind_pooler(self) -> bool:
         """A pooler gives each client a made-up process id."""
-        ((pid,),) = self.select_untraced("SELECT pg_backend_pid()", ())
+        with self.untraced() as vendor:
+            ((pid,),) = vendor.select("SELECT pg_backend_pid()")
         return bool(pid != self.connection.connection.info.backend_pid)
 
     def listen_for_changes(self) -> bool:
-        self.execute("LISTEN raft_config")
+        with self.untraced() as vendor:
+            vendor.execute("LISTEN raft_config")
         return True
 
     @contextmanager

@@ -14,7 +14,7 @@ from contextlib import (
     nullcontext,
     suppress,
 )
-from functools import cache, lru_cache, partial
+from functools import cache, partial
 from typing import Any, ClassVar, Final
 
 from django.core.exceptions import SynchronousOnlyOperation
@@ -79,19 +79,8 @@ class SQLite(Vendor):
     def _run(
         self, cursor: CursorWrapper, statement: str, given: Parameters | None, *, has_rows: bool
     ) -> list[Row]:
-        """Bypass Django's cursor, unless the project logs or wraps its queries.
-
-        That cursor rewrites the placeholders each time, which takes as long as the query.
-        """
-        connection = self.connection
-        if connection.execute_wrappers or connection.queries_logged:
-            return super()._run(cursor, _strict(statement), given, has_rows=has_rows)
-        connection.validate_no_broken_transaction()
-        with connection.wrap_database_errors:
-            return list(cursor.cursor.connection.execute(_for_driver(statement), given or ()))
-
-    def select_untraced(self, statement: str, parameters: Parameters) -> list[Row]:
-        return self.select(statement, parameters)
+        """With backticks: SQLite silently reads a missing column in double quotes as a string."""
+        return super()._run(cursor, statement.replace('"', "`"), given, has_rows=has_rows)
 
     @contextmanager
     def transaction(self, *, durable: bool, flush: bool) -> Iterator[None]:
@@ -203,17 +192,6 @@ class SQLite(Vendor):
         is_of_django = error.__cause__ is None and not isinstance(error, _OF_DATABASES)
         is_known = re.search(_CAUSED_BY_COMMAND, str(error)) is not None
         return is_of_django or is_known or isinstance(error, _OF_COMMANDS)
-
-
-def _strict(statement: str) -> str:
-    """Use backticks: SQLite silently reads a missing column in double quotes as a string."""
-    return statement.replace('"', "`")
-
-
-@lru_cache(maxsize=256)
-def _for_driver(statement: str) -> str:
-    """With the placeholders of sqlite3. Our statements have no other percent signs."""
-    return re.sub(r"%\((\w+)\)s", r":\1", _strict(statement)).replace("%s", "?")
 
 
 @cache
