@@ -21,6 +21,9 @@ from ..compat import connect_like_pool
 from ..storage.vendors import vendor_class
 from .forks import fork_gate
 
+POOLS: Final = ("dj_db_conn_pool", "django_db_geventpool", "django_postgrespool2")
+"""The packages whose backends take each connection from a pool. Django has no API to ask."""
+
 _own: Final[WeakSet[BaseDatabaseWrapper]] = WeakSet()
 
 
@@ -34,7 +37,7 @@ def own_connections(alias: str) -> Iterator[None]:
     with ExitStack() as stack:
         stack.callback(connections.close_all)
         for name, entry in connections.settings.items():
-            if name == alias or entry["OPTIONS"].get("pool") or "pool" in entry["ENGINE"]:
+            if name == alias or entry["OPTIONS"].get("pool") or _is_pool(entry["ENGINE"]):
                 stack.enter_context(own_connection(name))
         yield
 
@@ -79,14 +82,14 @@ def close(connection: BaseDatabaseWrapper) -> None:
 def new_connection(alias: str) -> BaseDatabaseWrapper:
     """A connection like the site's, but outside any pool. It is not open yet.
 
-    A backend that wraps Django's may supply the password or the schema, so it is used. If it is a
-    pool, Django's own class below it is used instead.
+    A backend that wraps Django's may supply the password or the schema, so it is used. If it is one
+    of the `POOLS`, Django's own class below it is used instead.
     """
     entry = connections.settings[alias]
     backend = load_backend(entry["ENGINE"]).DatabaseWrapper
     options: dict[str, Any] = dict(entry["OPTIONS"])
     pool = options.pop("pool", None)
-    if any(map(_is_pool, backend.__mro__)):
+    if any(_is_pool(base.__module__) for base in backend.__mro__):
         backend = next(filter(is_stock, backend.__mro__))
         # Options such as MAX_CONNS are the pool's, and the driver would refuse them.
         options = {name: value for name, value in options.items() if not name.isupper()}
@@ -105,7 +108,5 @@ def is_stock(backend: type) -> bool:
     return backend.__module__.startswith("django.") and issubclass(backend, BaseDatabaseWrapper)
 
 
-def _is_pool(backend: type) -> bool:
-    """Django has no API for this, so guess from the class's module and attribute names."""
-    names = (backend.__module__, *vars(backend))
-    return not is_stock(backend) and any("pool" in name.lower() for name in names)
+def _is_pool(module: str) -> bool:
+    return module.partition(".")[0] in POOLS

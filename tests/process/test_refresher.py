@@ -319,11 +319,12 @@ def test_query_in_a_transaction_uses_the_pollers_connection(database):
 
 
 @pytest.mark.parametrize(
-    ("attributes", "is_used"), [({"token": "fresh"}, True), ({"pool_class": list}, False)]
+    ("base", "is_used"), [("liverpool.base", True), ("django_db_geventpool.backends.base", False)]
 )
-def test_wrapped_backend_is_used_unless_it_is_a_pool(monkeypatch, attributes, is_used):
+def test_wrapped_backend_is_used_unless_it_is_a_known_pool(monkeypatch, base, is_used):
     stock = type(connections["default"])
-    wrapped = type("DatabaseWrapper", (stock,), {"__module__": "wrapped.base", **attributes})
+    mixin = type("Mixin", (), {"__module__": base})
+    wrapped = type("DatabaseWrapper", (mixin, stock), {"__module__": "wrapped.base", "pool": None})
     monkeypatch.setitem(sys.modules, "wrapped.base", SimpleNamespace(DatabaseWrapper=wrapped))
     entry = {**connections.settings["default"], "ENGINE": "wrapped", "OPTIONS": {"MAX_CONNS": 4}}
     monkeypatch.setitem(connections.settings, "other", entry)
