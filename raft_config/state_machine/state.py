@@ -126,6 +126,41 @@ class Record:
     new: str | None
     note: Note
 
+    @property
+    def old_text(self) -> str | None:
+        """The encoded value before the change; None if the setting was not set."""
+        return self.old
+
+    @property
+    def new_text(self) -> str | None:
+        """The encoded value after the change; None if the setting was reset."""
+        return self.new
+
+    @property
+    def changed_at(self) -> float:
+        """Seconds since 1970."""
+        return self.note.changed_at
+
+    @property
+    def user(self) -> str:
+        """Who made the change; "" if that is not known."""
+        return self.note.user
+
+    @property
+    def origin(self) -> str:
+        """From where, such as "admin" or "schedule"."""
+        return self.note.origin
+
+    @property
+    def node(self) -> str:
+        """The node that received the change."""
+        return self.note.node
+
+    @property
+    def comment(self) -> str:
+        """Why."""
+        return self.note.comment
+
 
 @dataclass(frozen=True, slots=True)
 class Plan:

@@ -1,0 +1,93 @@
+"""Each member that docs/python.md lists exists on the object that a program really gets."""
+
+import re
+from datetime import timedelta
+
+import pytest
+from django.apps import apps
+from django.core.files.base import ContentFile
+from django.utils import timezone
+
+from raft_config import (
+    Setting,
+    Settings,
+    approvals,
+    config,
+    exceptions,
+    exchange,
+    health,
+    history,
+    rollouts,
+)
+
+from .test_docs import ROOT
+
+PAGE = (ROOT / "docs/python.md").read_text()
+ENTRY = re.compile(r"^::: \S+\.(\w+)\n(?: .*\n)*? +members: \[(.+)\]", re.MULTILINE)
+MEMBERS = {name: members.split(", ") for name, members in ENTRY.findall(PAGE)}
+
+
+@pytest.fixture
+def site(settings, tmp_path, transactional_db):
+    settings.RAFT_CONFIG = {
+        "VERSION_FILE": str(tmp_path / "version"),
+        "SETTINGS": {
+            "LIMIT": Setting(10),
+            "PRICE": Setting(10, approval=True),
+            "TERMS": Setting(None, type="file"),
+        },
+    }
+
+
+def test_each_documented_member_exists(site, admin_user):
+    config.TERMS = ContentFile(b"None", name="terms.txt")
+    config.set("LIMIT", 30, apply_at=timezone.now() + timedelta(days=1))
+    rollouts.start("LIMIT", 20, [("10 %", "1h")])
+    with pytest.raises(exceptions.AwaitingApprovalError) as waiting:
+        config.set("PRICE", 12, user=admin_user, comment="Costs rose")
+    with pytest.raises(exceptions.ConflictError) as conflict:
+        config.set("LIMIT", 7, expected_index=1)
+    received = {
+        "Settings": [Settings],
+        "DeclaredConfig": [config],
+        "Meta": [config.meta],
+        "StoredFile": [config.TERMS],
+        "Record": [history.changes()[0], history.latest()["LIMIT"]],
+        "Scheduled": history.scheduled()[:1],
+        "Note": [history.scheduled()[0].note, approvals.open_requests()[0].note],
+        "RolloutStatus": [rollouts.status("LIMIT")],
+        "ChangeRequest": [*approvals.open_requests(), approvals.find_request(waiting.value.number)],
+        "ChangePlan": [exchange.plan_import({"LIMIT": 5})],
+        "RaftConfigConfig": [apps.get_app_config("raft_config")],
+        "Readiness": [health.check()],
+        "ConflictError": [conflict.value],
+        "AwaitingApprovalError": [waiting.value],
+        "OutcomeUnknownError": [exceptions.OutcomeUnknownError("an id")],
+        "CommandFailedError": [exceptions.CommandFailedError("stock", "Sold out")],
+    }
+    assert received.keys() == MEMBERS.keys()
+    missing = [
+        f"{name}.{member}"
+        for name, members in MEMBERS.items()
+        for member in members
+        if not all(hasattr(found, member) for found in received[name])
+    ]
+    assert missing == []
+
+
+def test_change_in_the_history_has_its_values_and_its_note(site):
+    config.LIMIT = 20
+    before = timezone.now().timestamp()
+    index = config.set("LIMIT", 30, user="eve", comment="A busy week")
+    change = history.latest()["LIMIT"]
+    assert {name: getattr(change, name) for name in MEMBERS["Record"]} == {
+        "index": index,
+        "name": "LIMIT",
+        "old_text": '{"type":"int","value":20}',
+        "new_text": '{"type":"int","value":30}',
+        "changed_at": pytest.approx(before, abs=600),
+        "user": "eve",
+        "origin": "python",
+        "node": config.meta.node_id,
+        "comment": "A busy week",
+    }
