@@ -181,3 +181,5 @@ class WagtailEditor(TransactionTestCase):
         assert config.EMAIL_PORT == 2525
         assert self.client.get("/admin/wagtaildocs/document/").status_code == 302
         assert self.client.get("/cms/live/wagtaildocs/document/").status_code == 404
+        for page in ("login", "password_change"):
+            assert self.client.get(f"/cms/live/{page}/").url == "/cms/account/"
