@@ -11,7 +11,7 @@ from django.apps import AppConfig
 from django.conf import settings
 from django.core.signals import request_finished, request_started, setting_changed
 from django.db import transaction
-from django.db.models.signals import post_migrate, pre_save
+from django.db.models.signals import class_prepared, post_migrate, pre_save
 from django.utils.module_loading import autodiscover_modules
 from django.utils.translation import gettext_lazy
 
@@ -40,6 +40,12 @@ class RaftConfigConfig(AppConfig):
 
     adds_middleware = True
     """False in a subclass leaves MIDDLEWARE as it is."""
+
+    def __init__(self, app_name: str, app_module: ModuleType | None) -> None:
+        super().__init__(app_name, app_module)
+        # These read their settings in their own `ready`, which may come before ours.
+        if any(app.startswith(("cachalot", "cacheops")) for app in settings.INSTALLED_APPS):
+            class_prepared.connect(_exclude_from_query_caches)
 
     def ready(self) -> None:
         """Do what has to wait for the models."""
@@ -85,6 +91,19 @@ def _keep_middleware(*, setting: str, enter: bool, **_: Any) -> None:
     if setting == "MIDDLEWARE" and enter:
         _include_middleware()
         _include_node_urls()
+
+
+def _exclude_from_query_caches(sender: Any, **_: Any) -> None:
+    """Keep a model of the node out of django-cachalot and django-cacheops.
+
+    Neither can know when its table changes: cacheops does not see plain SQL, and the nodes of a
+    cluster, which may share a cache, have different rows for the same query.
+    """
+    options = sender._meta  # noqa: SLF001 - Django's own API
+    if options.app_label == "raft_config" or _module("storage.router").is_replicated(sender):
+        tables = getattr(settings, "CACHALOT_UNCACHABLE_TABLES", ["django_migrations"])
+        settings.CACHALOT_UNCACHABLE_TABLES = frozenset([*tables, options.db_table])
+        settings.CACHEOPS = {**getattr(settings, "CACHEOPS", {}), options.label_lower: None}
 
 
 def _prepare_tables(*, using: str, **_: Any) -> None:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
+from functools import wraps
 from typing import Any, ClassVar, Final, NamedTuple, NoReturn
 
 from django.contrib import admin
@@ -88,12 +89,17 @@ class RoutedAdmin(ReadOnlyAdmin):
         @login_not_required
         @csrf_exempt
         @sensitive_post_parameters()  # what was typed may be a secret
+        @wraps(RoutedAdmin.page_view)  # admindocs imports each view by its name
         def view(request: HttpRequest, **captured: Any) -> HttpResponseBase:
-            pages = import_string(self.pages)(self)
-            response: HttpResponseBase = pages.serve(request, getattr(pages, method), **captured)
-            return response
+            return self.page_view(request, method, **captured)
 
         return view
+
+    def page_view(self, request: HttpRequest, method: str, **captured: Any) -> HttpResponseBase:
+        """A page of the live settings, their history, or the status of the site."""
+        pages = import_string(self.pages)(self)
+        response: HttpResponseBase = pages.serve(request, getattr(pages, method), **captured)
+        return response
 
 
 class SettingsViewerAdmin(RoutedAdmin):

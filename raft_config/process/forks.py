@@ -8,9 +8,8 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from functools import cache
-from importlib import import_module
 from typing import Any, Final
 
 logger = logging.getLogger("raft_config")
@@ -125,12 +124,10 @@ def warn_without_threads() -> None:
 
 
 def _follow_uwsgi(uwsgi: Any) -> None:
-    # uWSGI has a single post-fork hook, which importing uwsgidecorators overwrites. So register
-    # through that module if possible. Without a master process, importing it raises.
-    if uwsgi.masterpid():
-        with suppress(ImportError):
-            import_module("uwsgidecorators").postfork(notice_fork)
-            return
+    """UWSGI has a single post-fork hook. Importing uwsgidecorators would discard the project's.
+
+    If the project replaces ours later, a worker notices the fork at its first request or read.
+    """
     earlier = getattr(uwsgi, "post_fork_hook", int)
 
     def hook() -> None:

@@ -1,0 +1,202 @@
+"""Beside other packages, each of them the real one, and after the app is removed."""
+
+import os
+import signal
+import socket
+import subprocess
+import sysconfig
+from contextlib import contextmanager
+from importlib.util import find_spec
+
+import pytest
+import requests
+
+from .process.databases import program
+from .support.peers import PATIENCE_SECONDS, eventually
+from .support.project import ROOT, Project
+
+pytestmark = pytest.mark.long
+
+
+@pytest.fixture
+def project(tmp_path):
+    return Project(tmp_path)
+
+
+def shell(project, code):
+    return project.run("django", "shell", "-v0", "-c", code)
+
+
+@contextmanager
+def running(*command, **options):
+    with subprocess.Popen(command, **options) as process:  # noqa: S603 - our own command line
+        try:
+            yield
+        finally:
+            process.send_signal(signal.SIGINT)
+
+
+# -- caches of queries
+
+STOCK = """
+from django.db import models
+from raft_config.replicated import ReplicatedModel
+
+class Loaf(ReplicatedModel):
+    id = models.AutoField(primary_key=True)
+"""
+
+COUNT_AFTER_UNSEEN_WRITES = """
+import sqlite3
+from django.contrib.auth.models import Group
+from raft_config import config, history
+from shop.models import Loaf
+
+def counts():
+    return len(history.changes()), Loaf.objects.count(), Group.objects.count()
+
+counts()
+config.MAX_ITEMS = 30
+print(*counts())
+with sqlite3.connect("db.sqlite3") as unseen:
+    unseen.execute("DELETE FROM raft_config_change")
+    unseen.execute("INSERT INTO shop_loaf VALUES (1)")
+    unseen.execute("INSERT INTO auth_group VALUES (1, 'Editors')")
+print(*counts())
+"""
+
+
+@pytest.mark.parametrize("position", [0, 9], ids=["listed first", "listed last"])
+@pytest.mark.parametrize("package", ["cachalot", "cacheops"])
+def test_cache_of_queries_serves_the_sites_tables_but_not_the_nodes(project, package, position):
+    if not find_spec(package):
+        pytest.skip(f"{package} is not installed")
+    redis = project.folder / "redis"
+    project.configure(
+        f"INSTALLED_APPS.append('shop'); INSTALLED_APPS.insert({position}, '{package}')\n"
+        f"CACHEOPS_REDIS = 'unix://{redis}'\n"
+        "CACHEOPS = {'*.*': {'ops': 'all', 'timeout': 3600}}"
+    )
+    project.write("shop/models.py", STOCK)
+    with running(program("redis-server"), "--port", "0", "--unixsocket", redis, "--save", ""):
+        eventually(redis.exists)
+        project.run("django", "migrate", "--run-syncdb")
+        assert shell(project, COUNT_AFTER_UNSEEN_WRITES) == "1 0 0\n0 1 0\n"
+
+
+# -- admindocs
+
+WITH_ADMINDOCS = """
+from tests.settings import INSTALLED_APPS, MIDDLEWARE, STATIC_URL, TEMPLATES
+INSTALLED_APPS += ["django.contrib.admindocs"]
+ROOT_URLCONF, ALLOWED_HOSTS = "urls", ["testserver"]
+"""
+
+URLS = """
+from django.contrib import admin
+from django.urls import include, path
+urlpatterns = [
+    path("admin/doc/", include("django.contrib.admindocs.urls")),
+    path("admin/", admin.site.urls),
+    path("raft/", include("raft_config.urls")),
+    path("api/", include("raft_config.api.urls")),
+]
+"""
+
+OPEN_OUR_DOCS = """
+import re
+from django.contrib.auth.models import User
+from django.test import Client
+
+client = Client(raise_request_exception=False)
+client.force_login(User.objects.create_superuser("ada"))
+for part in ("tags", "filters", "models", "views"):
+    page = client.get(f"/admin/doc/{part}/")
+    print(page.status_code, part, "System Message" in page.text)
+    for url in {*re.findall(f'href="(/admin/doc/{part}/raft_config[^"]*)"', page.text)}:
+        page = client.get(url)
+        print(page.status_code, url, "System Message" in page.text)
+"""
+
+
+def test_each_page_of_admindocs_about_the_app_opens(project):
+    pytest.importorskip("docutils")
+    project.configure(WITH_ADMINDOCS)
+    project.write("urls.py", URLS)
+    project.run("django", "migrate")
+    lines = shell(project, OPEN_OUR_DOCS).splitlines()
+    assert "200 /admin/doc/models/raft_config.storedvalue/ False" in lines
+    assert [line for line in lines if line.split()[::2] != ["200", "False"]] == []
+
+
+# -- uWSGI
+
+BY_HAND = "uwsgi.post_fork_hook, uwsgi.spooler = after_fork, print; spooler = uwsgi.spooler"
+DECORATED = "import uwsgidecorators; uwsgidecorators.postfork(after_fork); spooler = uwsgi.spooler"
+
+WSGI = """
+import threading, uwsgi
+from django.core.wsgi import get_wsgi_application
+
+forks = []
+def after_fork():
+    forks.append(1)
+
+{before}
+django = get_wsgi_application()
+from raft_config import config
+config.MAX_ITEMS
+{after}
+
+def application(environ, start_response):
+    django(environ, lambda *_: None).close()
+    start_response("200 OK", [])
+    has_thread = "raft-watch" in [thread.name for thread in threading.enumerate()]
+    return [f"{{forks}} {{uwsgi.spooler is spooler}} {{has_thread}} {{config.MAX_ITEMS}}".encode()]
+"""
+
+
+@pytest.mark.parametrize("when", ["before", "after"])
+@pytest.mark.parametrize("hooks", [BY_HAND, DECORATED], ids=["by hand", "uwsgidecorators"])
+def test_hooks_of_the_project_stay_under_uwsgi_and_a_worker_gets_changes(project, hooks, when):
+    project.configure("ROOT_URLCONF, ALLOWED_HOSTS = 'tests.support.no_urls', ['127.0.0.1']")
+    project.write("wsgi.py", WSGI.format(**{"before": "", "after": "", when: hooks}))
+    project.run("django", "migrate")
+    paths = os.pathsep.join(map(str, [ROOT, project.folder, sysconfig.get_path("purelib")]))
+    with socket.create_server(("127.0.0.1", 0)) as listening, requests.Session() as session:
+        session.trust_env = False
+        url = f"http://127.0.0.1:{listening.getsockname()[1]}/"
+        with running(
+            *(program("uwsgi"), "--plugin=python3", "--master", "--enable-threads", "--need-app"),
+            *("--module=wsgi", "--http-socket", f"fd://{listening.fileno()}"),
+            env={"PYTHONPATH": paths, "DJANGO_SETTINGS_MODULE": "site_settings"},
+            pass_fds=[listening.fileno()],
+        ):
+            assert session.get(url, timeout=PATIENCE_SECONDS).text == "[1] True True 20"
+            project.run("django", "raft_config", "set", "MAX_ITEMS=30")
+            assert session.get(url, timeout=PATIENCE_SECONDS).text == "[1] True True 30"
+
+
+# -- removing the app
+
+PRINT_WHAT_IS_LEFT = """
+from django.contrib.auth.models import ContentType, Permission
+from django.db import connection
+print(
+    sum("raft" in table for table in connection.introspection.table_names()),
+    ContentType.objects.filter(app_label="raft_config").count(),
+    Permission.objects.exclude(content_type__app_label__in=["auth", "contenttypes"]).count(),
+)
+"""
+
+
+def test_steps_of_the_manual_leave_nothing_of_the_app_in_the_database(project):
+    steps = (ROOT / "docs/side-effects.md").read_text().partition("## Removing the app")[2]
+    _list, migrate, clean = [part.split("`")[0].split() for part in steps.split("`manage.py ")[1:]]
+    project.run("django", "migrate")
+    project.run("django", "raft_config", "set", "MAX_ITEMS=30")
+    assert "0" not in shell(project, PRINT_WHAT_IS_LEFT).split()
+    project.run("django", *migrate)
+    project.configure("INSTALLED_APPS.remove('raft_config')")
+    project.run("django", *clean, "--no-input")
+    assert shell(project, PRINT_WHAT_IS_LEFT) == "0 0 0\n"
