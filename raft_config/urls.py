@@ -24,6 +24,9 @@ rpc_patterns = [
     path("rpc/describe/", RpcView.as_view(handle=views.handle_describe), name="describe"),
     path("rpc/probe/", RpcView.as_view(handle=views.handle_probe), name="probe"),
     path("rpc/digest/", RpcView.as_view(handle=views.handle_digest), name="digest"),
+    path(
+        "rpc/declarations/", RpcView.as_view(handle=views.handle_declarations), name="declarations"
+    ),
     path("rpc/ping/", RpcView.as_view(handle=views.handle_ping), name="ping"),
 ]
 

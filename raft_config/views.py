@@ -352,10 +352,13 @@ def handle_operate(node: Node, caller: Caller, body: bytes) -> bytes:
     return _json(cluster.answer_here(node, operation, **options))
 
 
-def handle_describe(node: Node, _caller: Caller, body: bytes) -> bytes:
+def handle_describe(node: Node, caller: Caller, body: bytes) -> bytes:
     """Describe this node, even to one that is not a member and wants to know why."""
     _request(calls.Question, body)
-    return _json(cluster.describe(node))
+    facts = cluster.describe(node)
+    if facts.peers and facts.is_blank and caller.node_id not in (*facts.peers, *facts.members):
+        node.journal.note_stranger(caller.node_id)  # it may be the server with the settings
+    return _json(facts)
 
 
 def handle_probe(node: Node, caller: Caller, body: bytes) -> bytes:
@@ -376,6 +379,13 @@ def handle_digest(node: Node, caller: Caller, body: bytes) -> bytes:
     _require_listed(node, caller)
     take_digests(node.config.database)  # of the state machines; the caller requests them next
     return _json(calls.Digest(*node.storage.digest()))
+
+
+def handle_declarations(node: Node, caller: Caller, body: bytes) -> bytes:
+    """Say how the settings are declared here; no value is shown."""
+    _request(calls.Question, body)
+    _require_listed(node, caller)
+    return _json(cluster.own_declarations())
 
 
 def handle_ping(node: Node, _caller: Caller, body: bytes) -> bytes:

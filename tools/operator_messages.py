@@ -22,7 +22,7 @@ LEVELS: Final = frozenset({"unknown", "warning", "error"})
 """Of the findings that are no good news."""
 
 FINDINGS: Final = "cluster/report/findings/"
-SUBJECTS: Final = "quorum database membership lost_data nodes drivers etcd project"
+SUBJECTS: Final = "quorum database setup membership lost_data nodes drivers etcd project"
 """The files in that folder, in the order of the page."""
 
 # -- what the package says

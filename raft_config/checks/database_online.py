@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from django.core.checks import CheckMessage, Error, Warning  # noqa: A004 -- Django's name for it
+from django.db import DEFAULT_DB_ALIAS
 from django.db import Error as DatabaseFailure
 
 from ..conf import ETCD, RaftConfig, name_of
@@ -156,11 +157,35 @@ def check_tables_are_our_own(config: RaftConfig) -> Iterator[CheckMessage]:
         )
         yield Warning(problem, hint=hint, id="raft_config.W018")
         return
+    from ..storage.rebuild import may_take_another_id  # noqa: PLC0415 - keeps startup fast
+
+    if config.engine != ETCD and may_take_another_id(config.database):
+        return  # the driver renames it
     hint = (
-        f"If this node was renamed, set NODE_ID back to {owner!r}. If it is another node, "
+        f"If this node was renamed, set NODE_ID back to {owner!r}, also in the PEERS of every "
+        "node. If it is another node, "
         "give it a database of its own, for instance with raft_config.storage.sqlite_database."
     )
     yield Error(problem, hint=hint, id="raft_config.E018")
+
+
+@checks.add
+def check_values_were_brought_along(config: RaftConfig) -> Iterator[CheckMessage]:
+    """W056: a new database for the node starts empty, so the site would serve the defaults."""
+    if config.database == DEFAULT_DB_ALIAS:
+        return
+    from ..storage.former_database import LeftBehind, left_behind  # noqa: PLC0415 - as below
+    from ..storage.rebuild import has_changes  # noqa: PLC0415
+
+    is_used = _owner(config)[0] is not None and has_changes(config.database)
+    if not is_used and left_behind(config.database) is LeftBehind.SETTINGS:
+        yield Warning(
+            f"{entry_name(config)} has no settings, but DATABASES['default'] has. They are not "
+            "copied.",
+            hint="Unless this node joins a cluster that has them: run raft_backup with the former "
+            "Django settings, and raft_restore with the present ones, before you restart the site.",
+            id="raft_config.W056",
+        )
 
 
 @checks.add

@@ -11,6 +11,7 @@ if TYPE_CHECKING:
     from .operate.leadership import prepare_to_stop, resume
     from .operate.operations import check, perform, plan
     from .operate.plans import NODE_OPERATIONS, Operation, OperationPlan
+    from .report.declarations import own_declarations
     from .report.facts import Facts, describe
     from .report.survey import query_all
 
@@ -23,6 +24,7 @@ __all__ = [
     "check",
     "describe",
     "note_event",
+    "own_declarations",
     "perform",
     "plan",
     "prepare_to_stop",
@@ -35,6 +37,7 @@ _MODULES = {
     ".operate.leadership": ("prepare_to_stop", "resume"),
     ".operate.operations": ("check", "perform", "plan"),
     ".operate.plans": ("NODE_OPERATIONS", "Operation", "OperationPlan"),
+    ".report.declarations": ("own_declarations",),
     ".report.facts": ("Facts", "describe"),
     ".report.survey": ("query_all",),
 }

@@ -104,6 +104,14 @@ class Journal:
         """Store that a peer refuses our messages, or we refuse those of a peer."""
         self._note_once("refused", peer, reason)
 
+    def note_stranger(self, peer: str) -> None:
+        """Store that a node has called which is neither a member nor in PEERS."""
+        self._note_once("stranger", peer, "")
+
+    def strangers(self) -> list[str]:
+        """The nodes that `note_stranger` is still called for."""
+        return self.rings.subjects_since("stranger", self.clock() - 2 * REPEATED_SECONDS)
+
     def _note_once(self, kind: str, subject: str, detail: str) -> None:
         key, now = (kind, subject, detail), self.clock()
         with self._lock:

@@ -107,6 +107,10 @@ class Rings:
         """Whether there is such an event from that time on."""
         return Event.objects.using(self.alias).filter(kind=kind, at__gte=at).exists()
 
+    def subjects_since(self, kind: str, at: float) -> list[str]:
+        events = Event.objects.using(self.alias).filter(kind=kind, at__gte=at)
+        return sorted(set(events.values_list("subject", flat=True)))
+
     def latest_of(self, *kinds: str) -> Event | None:
         """The newest event of one of these kinds."""
         return Event.objects.using(self.alias).filter(kind__in=kinds).first()

@@ -63,10 +63,19 @@ def has_changes(alias: str) -> bool:
     return any(model.objects.using(alias).exists() for model in (Change, ScheduledChange))
 
 
+def may_take_another_id(alias: str) -> bool:
+    """Whether this is a single node that has never stored anything, so that its id is free."""
+    row = Node.objects.using(alias).values_list("node_id", "configuration").first()
+    return row is not None and _is_alone(*row) and not _has_traces(alias)
+
+
 def _is_unused(alias: str, state: NodeState) -> bool:
+    return (state.is_alone or not state.last_log_index) and not _has_traces(alias)
+
+
+def _has_traces(alias: str) -> bool:
     traces = (StoredValue, Change, AnsweredRequest, ScheduledChange)
-    is_used = any(model.objects.using(alias).exists() for model in traces)
-    return (state.is_alone or not state.last_log_index) and not is_used
+    return any(model.objects.using(alias).exists() for model in traces)
 
 
 def begin_from_backup(

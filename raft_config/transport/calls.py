@@ -8,6 +8,7 @@
     describe     Question           -> cluster.Facts
     probe        Question           -> Probe
     digest       Question           -> Digest
+    declarations Question           -> cluster.report.declarations.Declarations
     ping         Question           -> the term, which nobody reads
 
 A reply may get new fields, with defaults. A request may not: an earlier release refuses it rather

@@ -55,8 +55,8 @@ MAX_SESSIONS: Final = 256
 MAX_SHOWN: Final = 300
 """Characters of a stranger's answer in a message: enough for each refusal of a node."""
 
-_LONG: Final = ("fetch", "describe")
-"""The calls whose replies may exceed MAX_REPLY_BYTES: with entries, or the counts of roll-outs."""
+_LONG: Final = ("fetch", "describe", "declarations")
+"""The calls whose replies may exceed MAX_REPLY_BYTES: with entries, counts, or names."""
 
 # What an unsigned answer means: it is from a proxy, or from something else that listens there.
 _TEMPORARY: Final = {
@@ -68,7 +68,8 @@ _HINTS: Final[Mapping[int, str]] = {
     400: "If this is Django's own 400, add the host of this URL to ALLOWED_HOSTS on that node.",
     401: "Compare SECRETS on both nodes.",
     403: "Check the addresses that its proxy allows, a firewall, or a middleware for logins.",
-    404: "Include raft_config.urls in the URLs of that node; its URL must end with their prefix.",
+    404: "Give that node its RAFT_ variables, and restart its web server. Without "
+    "from_environment(), include raft_config.urls there; its URL must end with their prefix.",
     413: "Let the proxy in front of that node accept bodies of 1.5 times MAX_BATCH_BYTES.",
 }
 _GATEWAY: Final = {HTTPStatus.BAD_GATEWAY, HTTPStatus.GATEWAY_TIMEOUT}

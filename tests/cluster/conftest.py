@@ -20,6 +20,7 @@ from ..support.peers import (
     make_node,
     receive_apart,
 )
+from .sites import REAL, Sites, make_empty_database
 
 
 @pytest.fixture
@@ -67,6 +68,25 @@ def terminal(monkeypatch):
         monkeypatch.setattr(sys, "stdin", Stdin(lines, is_terminal=True))
 
     return types
+
+
+@pytest.fixture(scope="session")
+def empty_database(tmp_path_factory, django_db_blocker):
+    path = tmp_path_factory.mktemp("empty") / "db.sqlite3"
+    with django_db_blocker.unblock():
+        make_empty_database(path)
+    return path
+
+
+@pytest.fixture
+def sites(tmp_path, empty_database, monkeypatch, django_db_blocker):
+    """The one server, a, with a value."""
+    with django_db_blocker.unblock():
+        sites = Sites(tmp_path, empty_database, monkeypatch)
+        sites.start("a", {})
+        sites.set("a", REAL)
+        yield sites
+        sites.close()
 
 
 def newcomer(peers, node_id="d", **more):

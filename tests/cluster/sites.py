@@ -4,6 +4,7 @@ One node at a time is the node of this process. Time passes only while `Sites.ru
 """
 
 import io
+import re
 import shutil
 import threading
 import time
@@ -11,6 +12,7 @@ from concurrent.futures import Future
 from contextlib import contextmanager, suppress
 from urllib.parse import urlsplit
 
+import pytest
 import requests
 from django.core.management import call_command
 from django.db import connections
@@ -18,7 +20,8 @@ from django.test import RequestFactory
 from django.urls import resolve
 from urllib3 import HTTPResponse
 
-from raft_config import health
+from raft_config import cluster, health
+from raft_config.cluster.operate import recovery
 from raft_config.cluster.operate.join import Joining
 from raft_config.cluster.report import overview, survey
 from raft_config.conf import get_config, loader
@@ -30,6 +33,9 @@ from raft_config.transport.client import transport_for
 
 from ..support.peers import SECRETS, URLS, adopt, put
 
+REAL = '{"type":"int","value":5}'
+OTHER = '{"type":"int","value":6}'
+COMMAND = re.compile(r"[Oo]n node (\w+): `manage\.py ([^`]+)`")
 STEP_SECONDS = 0.4
 CAUSED_BY_THE_TEST = ("not-driven", "clock-ahead", "clock-behind")
 IN_CLUSTER = {"PEERS": URLS, "SECRETS": SECRETS}
@@ -118,7 +124,7 @@ class Sites:
         clock = lambda: self._now  # noqa: E731
         jitter = lambda: "abc".index(node_id) / 3  # noqa: E731
         node = RaftNode(config, transport_for(config), clock=clock, monotonic=clock, jitter=jitter)
-        node.dispatcher.post = lambda envelope, url, **_: self._messages.append((envelope, url))
+        node.dispatcher.post = lambda *message, **_: self._messages.append((node_id, *message))
         node.latest._sleep = lambda _state: self._pass_a_moment()
         self.running[node_id], self._joinings[node_id] = node, Joining(node)
 
@@ -132,6 +138,13 @@ class Sites:
         alias = self._aliases[node_id] = f"{self._folder.name}_{len(self._all_aliases)}"
         self._all_aliases.append(alias)
         add_database(alias, shutil.copy(self._empty_database, self._folder / f"{alias}.sqlite3"))
+
+    def clone(self, original, node_id):
+        """Give a node a copy of another one's database."""
+        self.replace(node_id)
+        source, target = (connections[self._aliases[name]] for name in (original, node_id))
+        source.ensure_connection(), target.ensure_connection()
+        source.connection.backup(target.connection)
 
     def set(self, node_id, value):
         with self.on(node_id) as node:
@@ -179,9 +192,9 @@ class Sites:
 
     def _deliver(self):
         while self._messages:
-            envelope, url = self._messages.pop(0)
-            if envelope.sender in self.running:
-                with self.on(envelope.sender) as node, suppress(PeerError):
+            sender, envelope, url = self._messages.pop(0)
+            if sender in self.running:
+                with self.on(sender) as node, suppress(PeerError):
                     node.process(Receive(node.transport.send(envelope, url)))
 
     def _session(self):
@@ -212,3 +225,26 @@ class Adapter(requests.adapters.HTTPAdapter):
         body, headers = io.BytesIO(reply.content), dict(reply.headers)
         raw = HTTPResponse(body, headers, reply.status_code, preload_content=False)
         return self.build_response(request, raw)
+
+
+def operate(sites, node_id, *words):
+    with sites.on(node_id) as node:
+        match words:
+            case ("raft_members", "remove", removed):
+                cluster.perform(cluster.Operation("remove", removed))
+            case ("raft_recover", "--join", url):
+                recovery.join_again(node, url)
+            case ("raft_recover",):
+                recovery.recover(node)
+            case _:
+                pytest.fail(f"No such command: {words}")
+    sites.run(2.4)
+
+
+def follow_first_advice(sites, node_id):
+    """Type the commands of the first finding that has any; return whether there was one."""
+    commands = (COMMAND.findall(finding.remedy) for finding in sites.findings(node_id))
+    first = next(filter(None, commands), [])
+    for where, command in first:
+        operate(sites, where, *command.split())
+    return bool(first)

@@ -1,7 +1,6 @@
 """One server grows to three in any order, and no healthy node serves other values than it has."""
 
 import itertools
-import re
 import time
 from dataclasses import replace
 
@@ -18,10 +17,8 @@ from raft_config.state_machine import decode_command
 from raft_config.writing.leader_client import Attempts
 
 from ..support.peers import URLS, put
-from .sites import IN_CLUSTER, Sites, make_empty_database
+from .sites import IN_CLUSTER, OTHER, REAL, follow_first_advice, operate
 
-REAL = '{"type":"int","value":5}'
-OTHER = '{"type":"int","value":6}'
 OLD_SERVER = {
     "unconfigured": {},
     "wrong secret": IN_CLUSTER | {"SECRETS": ["another secret, and long enough for that"]},
@@ -29,26 +26,6 @@ OLD_SERVER = {
     "ready": IN_CLUSTER,
 }
 WHY = {"unconfigured": "has no SECRETS", "wrong secret": "same secret", "down": "refused"}
-COMMAND = re.compile(r"[Oo]n node (\w+): `manage\.py ([^`]+)`")
-
-
-@pytest.fixture(scope="module")
-def empty_database(tmp_path_factory, django_db_blocker):
-    path = tmp_path_factory.mktemp("empty") / "db.sqlite3"
-    with django_db_blocker.unblock():
-        make_empty_database(path)
-    return path
-
-
-@pytest.fixture
-def sites(tmp_path, empty_database, monkeypatch, django_db_blocker):
-    """The one server, a, with a value."""
-    with django_db_blocker.unblock():
-        sites = Sites(tmp_path, empty_database, monkeypatch)
-        sites.start("a", {})
-        sites.set("a", REAL)
-        yield sites
-        sites.close()
 
 
 def put_old_server(sites, condition):
@@ -74,29 +51,6 @@ def await_one_cluster(sites, node_ids="abc"):
     assert sites.served() == dict.fromkeys(node_ids, REAL)
     for node_id in node_ids:
         assert [finding.code for finding in sites.findings(node_id) if finding.remedy] == []
-
-
-def operate(sites, node_id, *words):
-    with sites.on(node_id) as node:
-        match words:
-            case ("raft_members", "remove", removed):
-                cluster.perform(cluster.Operation("remove", removed))
-            case ("raft_recover", "--join", url):
-                recovery.join_again(node, url)
-            case ("raft_recover",):
-                recovery.recover(node)
-            case _:
-                pytest.fail(f"No such command: {words}")
-    sites.run(2.4)
-
-
-def follow_first_advice(sites, node_id):
-    """Type the commands of the first finding that has any; return whether there was one."""
-    commands = (COMMAND.findall(finding.remedy) for finding in sites.findings(node_id))
-    first = next(filter(None, commands), [])
-    for where, command in first:
-        operate(sites, where, *command.split())
-    return bool(first)
 
 
 def check_waiting(sites, node_id, condition):

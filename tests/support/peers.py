@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import threading
 import time
@@ -10,9 +11,11 @@ from dataclasses import replace
 from django.db import connections
 
 from raft_config import __version__
+from raft_config.cluster import own_declarations
 from raft_config.conf import get_config
 from raft_config.conf.peers import generation_of
 from raft_config.core import messages
+from raft_config.core.encoding import dump_json
 from raft_config.core.messages import Envelope
 from raft_config.core.state import PROTOCOL_VERSION
 from raft_config.exceptions import PeerUnavailableError
@@ -107,6 +110,7 @@ class Peers:
         self.later_terms = 0
         """By how much their term is ahead of the reader's."""
         self.answers = {"ping": lambda **_: {"term": 0}, "fetch": lambda **_: {"message": ""}}
+        self.answers["declarations"] = lambda **_: json.loads(dump_json(own_declarations()))
         self.found = {}
         self.facts = {}
         self.sent = []

@@ -18,10 +18,18 @@ from dataclasses import dataclass
 
 from ... import __version__
 from ...core.state import NodeState
-from ...exceptions import InvalidBackupError, RaftConfigError, UnknownCommandError, noop
+from ...exceptions import (
+    InvalidBackupError,
+    RaftConfigError,
+    UnavailableError,
+    UnknownCommandError,
+    noop,
+)
 from ...node.node import Node
 from ...state_machine import is_internal, load_snapshot
+from ...storage.former_database import LeftBehind, last_change_left_behind, left_behind
 from ...storage.rebuild import snapshot_through_end
+from ..report.facts import has_stored_changes
 
 FORMAT = 1
 _KEY = "raft_config_backup"
@@ -39,6 +47,33 @@ class Backup:
     settings: int
     """How many settings have a stored value."""
     data: bytes
+
+
+def refuse_empty_backup(node: Node, *, is_local: bool) -> None:
+    """Raise an error if the settings are elsewhere: that backup would restore the defaults."""
+    if _are_left_behind(node):
+        raise InvalidBackupError(
+            noop(
+                "No backup was made: this database has no settings, but the database `default` "
+                "has. Run this command with the Django settings from before "
+                "RAFT_CONFIG['DATABASE'] was changed."
+            )
+        )
+    if is_local and node.config.has_peers and not node.storage.version():
+        raise UnavailableError(
+            noop("No backup was made: this node has no settings yet. Use a node that has them.")
+        )
+
+
+def lacks_changes_left_behind(node: Node, backup: Backup) -> bool:
+    """Whether it is to fill the node's new database, but the former one was changed after it."""
+    alias = node.config.database
+    return _are_left_behind(node) and backup.made_at < last_change_left_behind(alias)
+
+
+def _are_left_behind(node: Node) -> bool:
+    alias = node.config.database
+    return not has_stored_changes(node) and left_behind(alias) is LeftBehind.SETTINGS
 
 
 def take_backup(node: Node) -> Backup:

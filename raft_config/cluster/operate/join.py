@@ -6,14 +6,16 @@
 
 Two clusters of the same nodes would both accept changes, and the new one would serve the defaults.
 So a node without a log campaigns only once every node in PEERS has answered that it is empty too.
-There is no timeout: a node that is down, or refuses us, may be the one with the settings. A node
-that holds changes never forgets them by itself.
+There is no timeout: a node that is down, or refuses us, may be the one with the settings. They also
+wait while the settings are in a node's former database. A node that holds changes never forgets
+them by itself.
 """
 
 from __future__ import annotations
 
 import logging
 import uuid
+from dataclasses import dataclass
 from functools import lru_cache
 
 from ...conf.peers import differences, new_peers
@@ -26,9 +28,9 @@ from ...exceptions import MembershipError, NotLeaderError, RaftConfigError, Unav
 from ...node.node import Node, get_node
 from ...node.raft import RaftNode
 from ...process.refresher import refresher_of
-from ...storage.rebuild import begin_as_newcomer
+from ...storage.rebuild import begin_as_newcomer, may_take_another_id
 from ...transport.calls import Position, read_reply
-from ..report.facts import Facts
+from ..report.facts import Facts, describe, left_behind_by
 from ..report.finding_types import as_sentence
 from ..report.survey import PeerAnswer, query_facts, query_others
 
@@ -43,11 +45,20 @@ POLL_SECONDS = 1.0
 PAUSE_SECONDS = 3.0
 """The pause after a peer has timed out, so that requests do not pile up on an overloaded one."""
 
-Founded = dict[str, Facts]
-"""The nodes in PEERS that have a cluster, by URL."""
 
-Unknown = dict[str, PeerAnswer]
-"""The nodes in PEERS that are silent or refuse us, by id."""
+@dataclass(frozen=True, slots=True)
+class PeerSurvey:
+    """What the other nodes in PEERS have answered."""
+
+    answered: dict[str, Facts]
+    """By URL."""
+    unknown: dict[str, PeerAnswer]
+    """Those that are silent or refuse us, by id."""
+
+    @property
+    def founded(self) -> dict[str, Facts]:
+        """Those that have a cluster, by URL."""
+        return {url: facts for url, facts in self.answered.items() if facts.has_cluster}
 
 
 def join_cluster() -> bool:
@@ -80,6 +91,10 @@ class Joining:
     def run_next_step(self) -> bool:
         """Return whether this node is a member."""
         node, state = self._node, self._node.state
+        if state.node_id != node.node_id and may_take_another_id(node.config.database):
+            # The machine has run as a single site, under the default id, before it got its own.
+            _begin_again(node, node.first_state(), unused=state)
+            return False
         if not state.configuration.members:
             return self._ask_to_be_added(state)
         if not state.last_log_index:
@@ -91,9 +106,9 @@ class Joining:
         if node.monotonic() >= self._retry_at:
             self._retry_at = node.monotonic() + RETRY_SECONDS
             if state.is_alone and new_peers(node.config, state.configuration):
-                founded, unknown = self._query_peers()
-                if founded:
-                    self._join_one_of(founded, unknown, state)
+                peers = self._query_peers()
+                if peers.founded:
+                    self._join_one_of(peers, state)
             self._announce_url()
         return True
 
@@ -107,10 +122,15 @@ class Joining:
         config, generation = self._node.config, state.configuration.generation
         urls = [config.join]
         if not config.join:
-            founded, unknown = self._query_peers()
-            urls = [url for url, peer in founded.items() if peer.generation == generation]
-            if founded and not urls and (not unknown or not generation):
-                self._choose_again(founded, unknown, state)
+            peers = self._query_peers()
+            if any(answer.other_node == config.node_id for answer in peers.unknown.values()):
+                # The members would accept the database of the one that asks first, for good.
+                text = f"Node {config.node_id} does not join: two nodes in PEERS have this NODE_ID"
+                self._log_once(logging.WARNING, text)
+                return False
+            urls = [url for url, peer in peers.founded.items() if peer.generation == generation]
+            if peers.founded and not urls and (not peers.unknown or not generation):
+                self._choose_again(peers, state)
                 return False
         problems, level = [], logging.INFO
         for url in urls:
@@ -142,14 +162,14 @@ class Joining:
             )
         return member_id
 
-    def _choose_again(self, founded: Founded, unknown: Unknown, state: NodeState) -> None:
+    def _choose_again(self, peers: PeerSurvey, state: NodeState) -> None:
         """Handle the case that no peer is in the cluster that this node is waiting to join.
 
         That cluster's only node may have joined another one. An operator's choice is not
         overridden.
         """
         if state.configuration.generation in ("", self._chosen):
-            self._join_one_of(founded, unknown, state)
+            self._join_one_of(peers, state)
             return
         why = (
             "its cluster: no node in PEERS belongs to it. To join theirs, run: manage.py "
@@ -157,23 +177,18 @@ class Joining:
         )
         self._log_once(logging.WARNING, f"Node {state.node_id} cannot join {why}")
 
-    def _query_peers(self) -> tuple[Founded, Unknown]:
-        """Query the nodes in PEERS. A node that is in neither result has answered, and is empty."""
+    def _query_peers(self) -> PeerSurvey:
         config, sent_at = self._node.config, self._node.monotonic()
-        founded: Founded = {}
-        unknown: Unknown = {}
-        for node_id, answer in query_others(self._node, config.peers).items():
-            if answer.facts is None:
-                unknown[node_id] = answer
-            elif answer.facts.has_cluster:
-                founded[config.peers[node_id]] = answer.facts
+        answers = query_others(self._node, config.peers).items()
+        answered = {config.peers[name]: answer.facts for name, answer in answers if answer.facts}
+        unknown = {name: answer for name, answer in answers if answer.facts is None}
         if unknown:
             now = self._node.monotonic()
             has_timed_out = now - sent_at >= config.rpc_timeout_seconds
             self._pause_deadline = now + (PAUSE_SECONDS if has_timed_out else POLL_SECONDS)
-        return founded, unknown
+        return PeerSurvey(answered, unknown)
 
-    def _log_waiting(self, unknown: Unknown) -> None:
+    def _log_waiting(self, unknown: dict[str, PeerAnswer]) -> None:
         """Log which peers this node waits for, and why. One that is starting causes no warning."""
         refuses = any(answer.refuses for answer in unknown.values())
         names = ", ".join(unknown)
@@ -188,6 +203,20 @@ class Joining:
                 " ".join(as_sentence(str(answer.error)) for answer in unknown.values()),
             )
 
+    def _are_values_left_behind(self, peers: PeerSurvey) -> bool:
+        """Whether no node has settings, but the former database of one may; if so, log it."""
+        node = self._node
+        if not (found := left_behind_by([describe(node), *peers.answered.values()])):
+            return False
+        self._pause_deadline = max(self._pause_deadline, node.monotonic() + POLL_SECONDS)
+        self._log_once(
+            logging.WARNING,
+            f"Node {node.node_id} neither founds nor joins a cluster without settings: they may "
+            f"still be in the database 'default' of node {found[0].node_id}. Run manage.py "
+            "raft_doctor: it says how to keep them",
+        )
+        return True
+
     def _may_found(self, state: NodeState) -> bool:
         return self._node.monotonic() >= self._pause_deadline and self._found_or_join(state)
 
@@ -199,9 +228,11 @@ class Joining:
             # PEERS was changed before the first start.
             begin_as_newcomer(node.config.database, first, unused=state)
             return False
-        founded, unknown = self._query_peers()
+        peers = self._query_peers()
         generation = state.configuration.generation
-        if own := {url: peer for url, peer in founded.items() if peer.generation == generation}:
+        if own := {
+            url: peer for url, peer in peers.founded.items() if peer.generation == generation
+        }:
             # A peer is in this node's own cluster. Its leader will send the log, unless this node
             # was removed or has lost its database.
             url, database = next(iter(own)), (node.node_id, state.incarnation)
@@ -219,26 +250,29 @@ class Joining:
                     f"it: manage.py raft_recover --join {url}",
                 )
             return False
-        if founded:
-            self._join_one_of(founded, unknown, state)
-        elif unknown:
-            self._log_waiting(unknown)
-        return not (founded or unknown)
+        if peers.founded:
+            self._join_one_of(peers, state)
+            return False
+        if self._are_values_left_behind(peers):
+            return False
+        if peers.unknown:
+            self._log_waiting(peers.unknown)
+        return not peers.unknown
 
-    def _join_one_of(self, founded: Founded, unknown: Unknown, state: NodeState) -> None:
+    def _join_one_of(self, peers: PeerSurvey, state: NodeState) -> None:
         """Join the one cluster that is in use; if none is, that of the first node by name.
 
         `state` is that of this node when the others were queried.
         """
         node = self._node
         own = state.configuration.generation
-        others = [peer for peer in founded.values() if peer.generation != own]
-        if not others:
+        others = [peer for peer in peers.founded.values() if peer.generation != own]
+        if not others or self._are_values_left_behind(peers):
             return
         found = {peer.generation: peer for peer in others if peer.is_in_use}
         if not found:
-            if unknown:
-                self._log_waiting(unknown)
+            if peers.unknown:
+                self._log_waiting(peers.unknown)
                 return
             first = min(others, key=lambda peer: peer.node_id)
             if state.last_log_index and node.node_id < first.node_id:
@@ -320,6 +354,10 @@ def forget_all(node: Node, generation: str, *, unused: NodeState | None = None) 
     state = new_node(
         node.node_id, Configuration(generation=generation), incarnation=uuid.uuid4().hex
     )
+    return _begin_again(node, state, unused=unused)
+
+
+def _begin_again(node: Node, state: NodeState, *, unused: NodeState | None) -> bool:
     if not begin_as_newcomer(node.config.database, state, unused=unused):
         return False
     node.latest.note(node.state)
@@ -365,13 +403,13 @@ def add_learner(node: RaftNode, newcomer: AddLearner) -> Accepted:
     """As leader, add a new node, if it can find this one; raises as `RaftNode.propose`."""
     seconds = node.config.write_timeout_seconds
     own = node.state.configuration.by_id.get(node.node_id)
-    if node.node_id != node.config.node_id:
+    if node.state.node_id != node.config.node_id:
         raise MembershipError(
             noop(
                 "The id of the leader is %(node)s. Set RAFT_CONFIG['NODE_ID'] to it there and "
                 "restart that node, so that other nodes recognise it."
             ),
-            node=node.node_id,
+            node=node.state.node_id,
         )
     if own is not None and not own.address:  # a node alone needs no URL
         if not node.config.url:

@@ -31,6 +31,7 @@ from .machine_comparison import compare_machines
 from .member_check import check_condition, check_member, no_answer
 from .observation import Observation
 from .probes import Probes
+from .setup_check import with_mistake_first
 from .wrong_databases import (
     how_to_rejoin,
     older_copy,
@@ -68,8 +69,11 @@ def diagnose(observed: Observation, probes: Probes | None = None) -> list[Findin
                 "url": seen.member.address,
             }
             return [findings.REMOVED("node", **names)]
-    if found := _before_founding(observed, probes):
-        return found
+    found = _before_founding(observed, probes) or _of_cluster(observed, probes)
+    return with_mistake_first(observed, found)
+
+
+def _of_cluster(observed: Observation, probes: Probes) -> list[Finding]:
     found = [*_this_node(observed, probes), *_clocks(observed), *_outsiders(observed)]
     found += _differences(observed)
     for seen in observed.nodes:
@@ -99,6 +103,7 @@ def _before_founding(observed: Observation, probes: Probes) -> list[Finding]:
     if any(facts.generation == own.generation for facts in founded):
         return []
     unknown = [peer for peer in peers if peer[2].facts is None]
+    refusing = [node_id for node_id, _, answer in unknown if answer.refuses]
     in_use = {facts.generation: facts for facts in founded if facts.is_in_use}
     if len(in_use) > 1:
         clusters = [other_cluster(observed, *peer) for peer in other_clusters(observed)]
@@ -107,9 +112,15 @@ def _before_founding(observed: Observation, probes: Probes) -> list[Finding]:
         member = next(iter(in_use.values()), founded[0])
         summary = not_a_member(observed, replace(probes, join=member))
     elif unknown:
-        summary = findings.WAITS_FOR_PEERS("node", nodes=", ".join(peer[0] for peer in unknown))
+        summary = findings.WAITS_FOR_PEERS(
+            "node",
+            remedy=findings.SEE_THE_REFUSAL if refusing else "",
+            nodes=", ".join(peer[0] for peer in unknown),
+            refusing=next(iter(refusing), ""),
+        )
     else:
         return []
+    unknown.sort(key=lambda peer: not peer[2].refuses)
     found = [no_answer(observed, *peer) for peer in unknown]
     found += [*_own_url(observed, probes), *check_condition(observed, own, probes)]
     return [summary, *sorted(found, key=lambda finding: WORST_FIRST.index(finding.level))]
@@ -147,7 +158,8 @@ def _copy(observed: Observation) -> Finding:
     own = observed.configuration.by_id.get(observed.own.node_id)
     names = {"node": observed.own.node_id, "url": own.address if own else observed.config.url}
     if observed.here.standing == Standing.COPY.value:
-        return findings.COPY("node", **names)
+        remedy = "" if observed.own.last_log_index else findings.NODE_ID_IS_TAKEN
+        return findings.COPY("node", remedy=remedy, **names)
     remedy = findings.COPY_OR_MOVED_WITH_ETCD if ETCD in observed.configuration.voters else ""
     return findings.MAY_BE_A_COPY("node", remedy=remedy, **names)
 

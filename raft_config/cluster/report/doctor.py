@@ -10,6 +10,7 @@ import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from typing import Final
 
 from django.core.checks import WARNING, run_checks
 from django.db import Error as DatabaseFailure
@@ -25,10 +26,12 @@ from ...node.node import Node
 from ...node.runtime import CANNOT_TAKE_PART
 from ...schema import DecryptionError, SchemaError
 from ...schema.encryption import key_ids
+from ...storage.summary import NodeSummary
 from ...storage.write_faults import require_readable
 from ...transport.calls import Probe, read_reply
 from ...transport.client import HttpTransport
 from . import findings
+from .declarations import DeclarationComparison, compare_declarations
 from .diagnosis import diagnose, local_time
 from .driver_check import inspect_queue
 from .facts import Facts
@@ -43,6 +46,12 @@ from .survey import members_and_peers, ping, query_all, query_facts, query_other
 STUCK_SECONDS = 3.0
 CERTIFICATE_WARNING_SECONDS = 14 * 24 * 3600
 
+_SAID_BY_CHECKS: Final = {
+    findings.VALUES_LEFT_BEHIND.code: "raft_config.W056",
+    findings.OTHER_NODE_ID.code: "raft_config.E018",
+}
+"""The system checks that would only repeat the summary."""
+
 
 def examine_cluster(node: Node) -> list[Finding]:
     """Every finding, good ones included. The first one says whether settings can be changed."""
@@ -56,15 +65,29 @@ def examine_cluster(node: Node) -> list[Finding]:
 def _examine(node: Node) -> list[Finding]:
     if may_be_a_copy(node):
         return diagnose(combine(node, {}))
+    if not (node.config.may_have_peers or isinstance(node, EtcdNode) or node.storage.load()):
+        unused = NodeSummary(node.first_state())  # `node.state` would store it, and elect the node
+        found = diagnose(combine(node, {}, summary=unused), Probes(is_own_url_known=True))
+        return _with_project(node, found, DeclarationComparison({}, is_complete=True))
     with suppress(*CANNOT_TAKE_PART):  # the findings say so
         node.lead_if_alone()
     node.wake_and_wait()
     observed = combine(node, query_others(node, members_and_peers(node)))
     if observed.own.is_rolled_back:
         return diagnose(observed)
-    found = [*diagnose(observed, _probe(node, observed)), *_check_project(node), *_check_values()]
-    found += [*_check_certificates(node, observed), *check_notifications(node)]
+    found = [*diagnose(observed, _probe(node, observed)), *_check_certificates(node, observed)]
+    found = _with_project(node, found, compare_declarations(node, observed))
     return [*found, *_check_etcd(node)] if isinstance(node, EtcdNode) else found
+
+
+def _with_project(
+    node: Node, found: list[Finding], declarations: DeclarationComparison
+) -> list[Finding]:
+    """Add what concerns the project's settings, rather than the cluster."""
+    repeated = _SAID_BY_CHECKS.get(found[0].code)
+    checks = (finding for finding in _check_project(node) if finding.code != repeated)
+    values = *declarations.findings(), *_check_values(declarations)
+    return [*found, *checks, *values, *check_notifications(node)]
 
 
 def _check_project(node: Node) -> Iterator[Finding]:
@@ -81,17 +104,18 @@ def _check_project(node: Node) -> Iterator[Finding]:
         yield findings.SETTINGS_VALID("settings")
 
 
-def _check_values() -> Iterator[Finding]:
+def _check_values(declarations: DeclarationComparison) -> Iterator[Finding]:
     """What a read cannot load or decode. A missing key has a finding of its own."""
     try:
         loaded = latest()
     except ConfigurationError:  # the checks report it
         return
-    if (problem := loaded.refresher.problem) is not None:
-        yield findings.VALUES_NOT_LOADED("node", problem=str(problem).partition("\n")[0])
+    if (failure := loaded.refresher.problem) is not None:
+        yield findings.VALUES_NOT_LOADED("node", problem=str(failure).partition("\n")[0])
     for name, error in loaded.unreadable.items():
         if not isinstance(error, DecryptionError):
-            yield findings.UNREADABLE_VALUE(name, name=name, problem=localized_message(error))
+            remedy, problem = declarations.remedy_for_unreadable(name), localized_message(error)
+            yield findings.UNREADABLE_VALUE(name, remedy=remedy, name=name, problem=problem)
     for planned in history.scheduled():
         for name, text in planned.values.items():
             try:
@@ -101,7 +125,11 @@ def _check_values() -> Iterator[Finding]:
                 continue
             except SchemaError as error:
                 yield findings.UNREADABLE_SCHEDULE(
-                    name, problem=localized_message(error), name=name, id=planned.schedule_id
+                    name,
+                    remedy=declarations.remedy_for_unreadable(name),
+                    problem=localized_message(error),
+                    name=name,
+                    id=planned.schedule_id,
                 )
 
 

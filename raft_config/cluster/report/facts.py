@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
 from ... import __version__
@@ -11,6 +11,7 @@ from ...models import AnsweredRequest
 from ...node.node import Node
 from ...schema.encryption import key_ids
 from ...storage.buckets import Tally
+from ...storage.former_database import LeftBehind, left_behind
 from ...storage.machines.digests import StateDigest, stored_digests
 from ...storage.rebuild import has_changes
 from ...storage.summary import NodeSummary
@@ -98,6 +99,10 @@ class Facts:
 
     has_changes: bool | None = None
     """Whether people or programs may have stored anything; None from an earlier release."""
+    left_behind: str = ""
+    """Without changes: what the node's former database holds, a value of `LeftBehind`."""
+    peers: tuple[NodeId, ...] = ()
+    """The ids in its PEERS; none from an earlier release."""
 
     @property
     def has_cluster(self) -> bool:
@@ -149,13 +154,31 @@ def describe(node: Node, here: status.ClusterStatus | None = None, *, trial: boo
     summary = node.summary()
     facts = own_facts(node, summary, here or status.from_summary(node, summary), trial=trial)
     tallies = Tallies(node.config.database).current(node.clock())
-    return replace(facts, tallies=tallies, has_changes=has_stored_changes(node))
+    return with_changes(node, replace(facts, tallies=tallies))
+
+
+def with_changes(node: Node, facts: Facts) -> Facts:
+    """Add `has_changes` and `left_behind`, which say where the settings are."""
+    if has_stored_changes(node):
+        return replace(facts, has_changes=True)
+    found = left_behind(node.config.database)
+    is_founding = node.config.peers and not (facts.has_cluster and len(facts.members) > 1)
+    if found is LeftBehind.UNKNOWN and not is_founding:
+        found = LeftBehind.NOTHING  # nothing else waits for that database
+    return replace(facts, has_changes=False, left_behind=found.value)
+
+
+def left_behind_by(nodes: Sequence[Facts]) -> list[Facts]:
+    """The nodes whose former database may have the settings, unless one of them has settings."""
+    if not all(facts.is_blank for facts in nodes):
+        return []
+    return [facts for facts in nodes if facts.left_behind]
 
 
 def own_facts(
     node: Node, summary: NodeSummary, here: status.ClusterStatus, *, trial: bool
 ) -> Facts:
-    """The facts without `tallies` and `has_changes`, which cost queries and concern only peers."""
+    """The facts without `tallies` and those of `with_changes`, which cost queries."""
     state = summary.state
     signer = signer_for(node.config)
     configuration = state.configuration
@@ -179,6 +202,7 @@ def own_facts(
         key_ids=key_ids(),
         approval_hash=approval_hash(),
         lacks_key=lacks_key(scheduled=True),
+        peers=tuple(node.config.peers),
         members=tuple(configuration.by_id),
         member_incarnations=tuple(member.incarnation for member in configuration.members),
         write_fault=fault[0].value if (fault := node.storage.write_fault(trial=trial)) else "",

@@ -49,6 +49,7 @@ def no_answer(observed: Observation, node_id: str, url: str, answer: PeerAnswer)
     kind = findings.NODE_REFUSES if answer.refuses else kind
     lacks_leader = observed.spare_voters < 0 or not observed.own.last_log_index
     remedy = findings.START_IT if kind is findings.NODE_UNREACHABLE and lacks_leader else ""
+    remedy = findings.SAME_NODE_ID if answer.other_node else remedy
     return kind(f"node {node_id}", remedy=remedy, problem=answer.problem, node=node_id, url=url)
 
 

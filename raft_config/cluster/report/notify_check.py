@@ -27,7 +27,7 @@ WRONG_ENTRIES: Final = "(wrong entry)"
 def check_notifications(node: Node) -> Iterator[Finding]:
     for problem in wrong_targets():
         yield findings.NOTIFY_WRONG("notifications", problem=problem)
-    if not node.config.notify:
+    if not node.config.notify or node.storage.load() is None:
         return
     from ...notify.messages import messages, next_entries  # noqa: PLC0415 - only with targets
     from ...notify.muting import is_muted  # noqa: PLC0415

@@ -11,6 +11,8 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
+from django.db import DEFAULT_DB_ALIAS
+
 from ...conf import ETCD, RaftConfig
 from ...core.configuration import Configuration
 from ...exceptions import ConfigurationError
@@ -19,7 +21,7 @@ from ...node.node import Node
 from ...rollouts.progress import RolloutStatus, under_way
 from ...storage.summary import NodeSummary
 from . import status
-from .facts import Facts, has_known_database, has_stored_changes, own_facts, survivors
+from .facts import Facts, has_known_database, own_facts, survivors, with_changes
 from .machine_comparison import Comparison, groups_of
 from .status import ClusterStatus, MemberStatus
 from .survey import PeerAnswer
@@ -71,6 +73,10 @@ class Observation:
     rollouts: tuple[RolloutStatus, ...] = field(default=(), kw_only=True)
     outsiders: Mapping[str, PeerAnswer] = field(default_factory=dict, kw_only=True)
     """The answers of the nodes in PEERS that are not members."""
+    namesake: Facts | None = field(default=None, kw_only=True)
+    """If this database has the id of another node in PEERS: the answer of that node."""
+    strangers: tuple[str, ...] = field(default=(), kw_only=True)
+    """While this node has no settings: the nodes that keep calling it, but are not in PEERS."""
 
     @property
     def peers(self) -> list[tuple[str, str, PeerAnswer]]:
@@ -160,10 +166,16 @@ def combine(
     summary = summary or node.summary()
     here = status.from_summary(node, summary)
     own = own_facts(node, summary, here, trial=trial)
-    if answers:  # if there are two clusters, it decides which one should join the other
-        own = replace(own, has_changes=has_stored_changes(node))
+    if answers or node.config.database != DEFAULT_DB_ALIAS:  # the settings may be elsewhere
+        own = with_changes(node, own)
+    namesake = answers.get(here.node_id, NO_ANSWER).facts
     answers = {**answers, here.node_id: PeerAnswer(own, offset_seconds=0.0)}
     found = observe(node.config, here, answers, summary.state.configuration)
+    found = replace(found, namesake=namesake)
+    if node.config.peers and own.is_blank:
+        known = {*node.config.peers, *own.members}
+        strangers = (node_id for node_id in node.journal.strangers() if node_id not in known)
+        found = replace(found, strangers=tuple(strangers))
     if with_rollouts:
         with suppress(ConfigurationError):  # of the declarations; the checks report it
             found = replace(found, rollouts=tuple(under_way()))

@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from ...conf import ETCD
 from ...conf.translation import localized_message
 from ...exceptions import (
+    MisdirectedError,
     PeerSilentError,
     PeerUnavailableError,
     PeerUnreachableError,
@@ -48,6 +49,12 @@ class PeerAnswer:
     @property
     def refuses(self) -> bool:
         return self.error is not None and not isinstance(self.error, PeerUnavailableError)
+
+    @property
+    def other_node(self) -> str:
+        """The node that has answered in its place; "" if none has."""
+        cause = self.error and self.error.__cause__
+        return str(cause.caller.node_id) if isinstance(cause, MisdirectedError) else ""
 
     @property
     def problem(self) -> str:

@@ -92,6 +92,10 @@ def _gives_way(facts: Facts, *, to: Facts) -> bool:
     if facts.is_blank:  # nothing to lose, so let the fewest nodes move
         first, second = ((bool(f.leader_id), len(f.members), f.generation) for f in (facts, to))
         return first < second
+    if facts.values_hash == to.values_hash and facts.leader_id and to.leader_id:
+        # The same backup was restored on both. Those that are alone join the first by name.
+        size, other_size = ((len(f.members), f.last_log_index) for f in (facts, to))
+        return len(facts.members) == 1 and (size, to.node_id) < (other_size, facts.node_id)
     # The first one has ended, and the other was recovered from it.
     return bool(to.leader_id) and not facts.leader_id and to.last_log_index >= facts.last_log_index
 

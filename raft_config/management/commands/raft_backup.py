@@ -9,7 +9,7 @@ from django.core.management.base import CommandError
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from ...cluster.operate.backup import encode_backup, take_backup
+from ...cluster.operate.backup import encode_backup, refuse_empty_backup, take_backup
 from ...conf.translation import localized_message
 from ...exceptions import NotLeaderError, PeerError, UnavailableError, noop
 from ...node.node import get_node
@@ -37,7 +37,8 @@ class Command(TerminalCommand):
 
     def run(self, terminal: Terminal, options: Namespace) -> Exit:
         node = get_node()
-        with terminal.progress(_("Asking the leader for the latest changes ..."), 3) as progress:
+        refuse_empty_backup(node, is_local=options.local)
+        with terminal.progress(_("Waiting for the latest changes ..."), 3) as progress:
             if not options.local:
                 catch_up_or_hint()
             progress.step(_("Reading the settings ..."))

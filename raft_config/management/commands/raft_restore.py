@@ -11,9 +11,10 @@ from django.core.management.base import CommandError
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from ...cluster.operate.backup import Backup, decode_backup
+from ...cluster.operate.backup import Backup, decode_backup, lacks_changes_left_behind
 from ...cluster.operate.recovery import is_empty, restore_backup
 from ...cluster.report.notify_check import check_notifications
+from ...conf import RaftConfig
 from ...exceptions import noop
 from ...node.node import get_node
 from ...state_machine import load_snapshot
@@ -41,7 +42,9 @@ class Command(TerminalCommand):
         )
         parser.add_argument("--confirm", metavar="WORDS", help=_("the words to type, for scripts"))
         parser.add_argument(
-            "--force", action="store_true", help=_("restore even if secrets cannot be decrypted")
+            "--force",
+            action="store_true",
+            help=_("restore in spite of unreadable secrets, or later changes in `default`"),
         )
 
     def run(self, terminal: Terminal, options: Namespace) -> Exit:
@@ -52,7 +55,15 @@ class Command(TerminalCommand):
             raise CommandError(_("%(path)s cannot be read: %(error)s") % facts) from error
         _check_keys(terminal, backup, force=options.force)
         node = get_node()
-        text = describe(backup, node.config.cluster_id)
+        if not options.force and lacks_changes_left_behind(node, backup):
+            raise CommandError(
+                _(
+                    "Nothing was changed: the database `default` has changes that are later than "
+                    "this backup. Make a new one with the former Django settings. To do without "
+                    "those changes, add --force."
+                )
+            )
+        text = describe(backup, node.config)
         words = f"replace {node.node_id}"
         if is_empty(node):
             confirm(text, yes=options.yes or options.confirm == words)
@@ -74,6 +85,8 @@ class Command(TerminalCommand):
             % {"node": node.node_id, "index": backup.index},
             _(NEXT) % {"url": node.config.url or "URL"},
         ]
+        if not node.config.may_have_peers:
+            lines = [_("This site now has the settings of index %d.") % backup.index]
         lines += [finding.sentence for finding in check_notifications(node)]
         return terminal.answer({"index": backup.index, "generation": generation}, lines)
 
@@ -97,8 +110,14 @@ def _check_keys(terminal: Terminal, backup: Backup, *, force: bool) -> None:
         terminal.notify(_("These secrets cannot be decrypted. Set them again: %s") % names)
 
 
-def describe(backup: Backup, cluster_id: str) -> str:
+def describe(backup: Backup, config: RaftConfig) -> str:
     made_at = time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(backup.made_at))
+    if not config.may_have_peers and backup.cluster_id == config.cluster_id:
+        return ngettext(
+            "The backup has %(count)d setting, and was taken at index %(index)d, %(when)s.",
+            "The backup has %(count)d settings, and was taken at index %(index)d, %(when)s.",
+            backup.settings,
+        ) % {"count": backup.settings, "index": backup.index, "when": made_at}
     text = ngettext(
         "The backup has %(count)d setting of cluster %(cluster)s, taken on node %(node)s at index "
         "%(index)d, %(when)s.",
@@ -112,6 +131,6 @@ def describe(backup: Backup, cluster_id: str) -> str:
         "index": backup.index,
         "when": made_at,
     }
-    if backup.cluster_id != cluster_id:
-        text += " " + _("This node belongs to another cluster, %s.") % cluster_id
+    if backup.cluster_id != config.cluster_id:
+        text += " " + _("This node belongs to another cluster, %s.") % config.cluster_id
     return text

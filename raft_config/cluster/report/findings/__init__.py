@@ -25,3 +25,4 @@ from .membership import *
 from .nodes import *
 from .project import *
 from .quorum import *
+from .setup import *

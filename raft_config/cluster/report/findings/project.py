@@ -24,6 +24,23 @@ UNREADABLE_SCHEDULE: Final = warning(
 """The setting has another type than when the change was scheduled. Do not cancel the end of a
 temporary change without scheduling another one: its value would stay.
 """
+OTHER_DECLARATIONS: Final = warning(
+    "other-declarations",
+    noop("Node %(node)s declares these settings differently: %(settings)s."),
+    noop("Deploy the same release of your project on all nodes."),
+)
+"""This is normal during a deployment, and visitors of the two nodes may get different values. A
+default that depends on the machine or on the time shows this too. Do not set or prune these
+settings until the deployment is finished.
+"""
+FINISH_THE_DEPLOYMENT: Final = noop(
+    "Another node declares %(name)s differently, and may read this value well. Leave it as it is, "
+    "deploy the same release of your project on all nodes, and run `raft_doctor` again."
+)
+UNLESS_DURING_A_DEPLOYMENT: Final = noop(
+    "Other nodes may run another release, and read this value well: finish any deployment first. "
+    "If it is still unreadable then, replace it."
+)
 OTHER_APPROVALS: Final = warning(
     "other-approvals",
     noop("Node %(node)s declares other settings with approval=True than this node."),
