@@ -1,7 +1,8 @@
 """What raft_doctor finds, each with its remedy; also that all is well."""
 
+import enum
 import time
-from dataclasses import replace
+from dataclasses import asdict, replace
 
 import pytest
 from django.db import connection
@@ -9,13 +10,17 @@ from django.test import override_settings
 
 from raft_config.cluster import describe
 from raft_config.cluster.operate.join import forget_all
+from raft_config.cluster.report import declarations
+from raft_config.cluster.report.declarations import Declarations
 from raft_config.cluster.report.findings import NODE_UNREACHABLE
 from raft_config.conf import get_config
 from raft_config.exceptions import PeerRejectedError, PeerUnavailableError, PeerUnreachableError
 from raft_config.models import Node as NodeRow
+from raft_config.schema import Setting
+from raft_config.state_machine import decode_command
 
 from ..cli.conftest import run
-from ..support.peers import GENERATION, adopt, append, elect, from_peer, make_node
+from ..support.peers import GENERATION, adopt, append, elect, from_peer, make_node, put
 
 
 @pytest.fixture
@@ -290,3 +295,80 @@ def test_settings_that_do_not_fit_are_reported(well, raft_settings):
 def test_finding_that_ends_in_an_error_of_the_system_has_one_full_stop(problem):
     found = NODE_UNREACHABLE("node b", node="b", problem=problem)
     assert found.text == f"Node b cannot be reached. {problem.rstrip('.')}."
+
+
+# -- two releases of the project
+
+
+class Size(enum.Enum):
+    SMALL = "s"
+
+
+@pytest.mark.parametrize(
+    ("ours", "theirs", "how"),
+    [
+        (Setting(1), Setting(1, "Another help", group="Shop"), None),
+        (Setting(1), Setting(2), "another default"),
+        (Setting(1), Setting("1"), "str there, int here"),
+        (Setting(1), Setting(1, type=int | None), "int | None there, int here"),
+        (Setting("x", secret=True), Setting("y", secret=True), None),
+        (Setting("x"), Setting("x", secret=True), "str, secret there, str here"),
+        (Setting(Size.SMALL), Setting(enum.Enum("Size", {"S": "s", "L": "l"}).S), "other choices"),
+    ],
+)
+def test_declarations_differ_in_what_decides_a_value(ours, theirs, how):
+    here, there = (Declarations((declarations._declaration("X", s),)) for s in (ours, theirs))
+    assert declarations._differences(here, there).get("X") == how
+
+
+@pytest.fixture
+def unreadable(raft_settings, request):
+    """LIMIT is declared as a number here, and has a list as its value and as its next one."""
+    raft_settings["SETTINGS"] = {"LIMIT": Setting(1), "OLD": Setting(1)}
+    get_config.cache_clear()
+    leader = request.getfixturevalue("well")
+    command = decode_command(put("LIMIT", Setting([]).encode([1])))
+    leader.store(command, 5)
+    leader.store(replace(command, request_id="later", apply_at=leader.clock() + 3600), 5)
+    return leader
+
+
+def test_value_that_another_release_reads_is_left_alone(unreadable, peers, monkeypatch):
+    theirs = {"LIMIT": Setting([]), "A_NEW_ONE": Setting(1), "THIRD": Setting(1)}
+    rows = [asdict(declarations._declaration(*item)) for item in theirs.items()]
+    peers.answers["declarations"] = lambda: {"settings": rows}
+    monkeypatch.setattr(declarations, "MOST_NAMED", 3)
+    found = {(row["code"], row["subject"]): row for row in doctor()["findings"]}
+    assert found["other-declarations", "node b"]["text"] == (
+        "Node b declares these settings differently: LIMIT (list there, int here), "
+        "A_NEW_ONE (only there), OLD (only here), and 1 more."
+    )
+    for code in ("unreadable-value", "unreadable-schedule"):
+        assert "Leave it as it is" in found[code, "LIMIT"]["remedy"]
+
+
+def test_value_that_no_node_reads_is_set_again(unreadable):
+    found = wrong()
+    assert found["unreadable-value"].startswith("Set it again")
+    assert "other-declarations" not in found
+
+
+@pytest.mark.parametrize("facts", [{"version": 4}, {"release": "9.0"}, None, "down"])
+def test_value_is_left_alone_while_a_node_cannot_be_compared(unreadable, peers, facts):
+    if facts == "down":
+        peers.down = {"c"}
+    elif facts is None:
+        peers.answers["declarations"] = fail(PeerUnavailableError("busy"))
+    else:
+        peers.facts["c"] |= facts
+    assert "finish any deployment first" in wrong()["unreadable-value"]
+
+
+# -- a single site
+
+
+@pytest.mark.parametrize("more", [{}, {"NOTIFY": [{"MAIL": ["team@example.com"]}]}])
+def test_doctor_stores_nothing_on_an_unused_site(transactional_db, tmp_path, more):
+    with override_settings(RAFT_CONFIG={"VERSION_FILE": str(tmp_path / "version"), **more}):
+        assert doctor()["findings"][0]["code"] == "single-node"
+    assert not NodeRow.objects.exists()

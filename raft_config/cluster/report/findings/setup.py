@@ -40,8 +40,8 @@ OTHER_NODE_ID: Final = error(
     noop("Node %(node)s has the database of node %(stored)s."),
     noop(
         "A node keeps its first id. If that machine was node %(stored)s, write %(stored)s instead "
-        "of %(node)s in its NODE_ID, and for its URL in the PEERS of every node. Then restart them. "
-        "If it is a new machine, it needs an empty database of its own."
+        "of %(node)s in its NODE_ID, and for its URL in the PEERS of every node. Then restart "
+        "them. If it is a new machine, it needs an empty database of its own."
     ),
     stops_changes=True,
 )
