@@ -71,6 +71,7 @@ class FakeNode:
     def state(self):
         members = Configuration((Member("a"), Member("b", "http://b")), 4, self.removed)
         return SimpleNamespace(
+            node_id=self.node_id,
             is_leader=self.leader,
             leader_id=getattr(self.error, "leader_id", None),
             configuration=members,
