@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -21,6 +21,7 @@ from ..schema.differences import SAME
 from ..schema.wording import isolated
 from ..state_machine import Value
 from ..writing.consequences import Consequence, ConsequenceKind
+from ..writing.differences import Difference
 from ..writing.plan import ChangePlan
 from ..writing.trial import Present
 from .changes import Step, coming_step
@@ -42,15 +43,18 @@ WORDING: Final = Wording(time=lambda at: in_words(moment(at)), name=label_of, is
 _LINE: Final = _LineStyle(width=MAX_QUOTED, marks_defaults=False)
 
 
-class ChangePreview:
-    """The effects of a plan with its start and end, given what is already scheduled."""
+class EffectsInWords:
+    """The effects of a change, before or after it is saved."""
 
     def __init__(
-        self, plan: ChangePlan, period: Period, stored: Mapping[str, Value], user: object
+        self,
+        differences: Sequence[Difference],
+        consequences: Iterable[Consequence],
+        times: Sequence[object],
     ) -> None:
-        self.plan, self.period = replace(plan, **period._asdict()), period
-        differences, self.consequences = self.plan.effects(user, WORDING, Present(stored))
-        if any(period) and (problem := missing_driver()):
+        """`times` are its start and its end."""
+        self.consequences, self.is_temporary = list(consequences), bool(times[1])
+        if any(times) and (problem := missing_driver()):
             self.consequences.append(Consequence(ConsequenceKind.NOT_ON_TIME, "", problem))
         self.texts = {difference.name: difference.new for difference in differences}
         """The new encoded values by name, None for a reset."""
@@ -62,21 +66,9 @@ class ChangePreview:
 
     @property
     def warnings(self) -> list[str]:
-        """The warnings, except the one about a muted node: `SavingView.save` adds that."""
-        return self.warnings_except()
-
-    def warnings_except(self, *kinds: ConsequenceKind) -> list[str]:
-        found = (
-            effect
-            for effect in self.consequences
-            if effect.kind not in (ConsequenceKind.MUTED, *kinds)
-        )
-        return [effect.text for effect in found if effect.is_warning]
-
-    def steps(self) -> list[Step]:
-        return [
-            coming_step(name, self.replaced[name], self.texts[name]) for name in self.plan.names
-        ]
+        """The warnings, except the one about a muted node: `SavingView.report` adds that."""
+        found = (one for one in self.consequences if one.kind is not ConsequenceKind.MUTED)
+        return [one.text for one in found if one.is_warning]
 
     def lines(self) -> list[str]:
         """The first changes, such as "FEE 4.90 → 5.90"; secrets are masked."""
@@ -96,6 +88,21 @@ class ChangePreview:
         left_out = ConsequenceKind.RETURNS if is_involved else ConsequenceKind.TIMELINE
         found = (effect for effect in self.consequences if effect.kind is not left_out)
         return " ".join(effect.text for effect in found if not effect.is_warning)
+
+
+class ChangePreview(EffectsInWords):
+    """The effects of a plan with its start and end, given what is already scheduled."""
+
+    def __init__(
+        self, plan: ChangePlan, period: Period, stored: Mapping[str, Value], user: object
+    ) -> None:
+        self.plan, self.period = replace(plan, **period._asdict()), period
+        super().__init__(*self.plan.effects(user, WORDING, Present(stored)), period)
+
+    def steps(self) -> list[Step]:
+        return [
+            coming_step(name, self.replaced[name], self.texts[name]) for name in self.plan.names
+        ]
 
 
 def _line(name: str, old_text: str | None, new_text: str | None) -> str:

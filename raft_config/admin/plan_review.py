@@ -59,13 +59,18 @@ class PlanReview(SavingView):
         return super().respond()
 
     def submit(self) -> HttpResponseBase:
+        request_id = self.request_id()
+        if response := self.repeated(request_id):
+            return response
         if self.plan.is_empty:
             messages.info(self.request, _("The settings already have these values."))
             return HttpResponseRedirect(self.page.url("changelist"))
         if self.request.POST["expected"] != self._expected():
             return self.show(CHANGED_MEANWHILE)
-        request_id = self.form.request_id(self.comment, sorted(self.plan.expected.items()))
-        return self.save_plan(self.preview, request_id, self.preview.sentence())
+        return self.save(lambda: self.preview.plan, self.plan.names, request_id)
+
+    def request_id(self) -> str:
+        return self.form.request_id(self.request.get_full_path(), self.request.POST["expected"])
 
     def review_of(self, names: Sequence[str]) -> Review | None:
         """Leave out settings that are only switched off: that needs no reason and no approval."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
 from http import HTTPStatus
@@ -18,22 +18,20 @@ from django.utils.translation import gettext as _
 
 from .. import permissions
 from ..conf.translation import localized_message
-from ..exceptions import AwaitingApprovalError, RaftConfigError
-from ..history.states import timeline
-from ..history.timeline_text import timeline_in_words
+from ..exceptions import RaftConfigError, StaleRequestError
 from ..models import Change, ScheduledChange, StoredValue
-from ..schema import label_of, setting_of
+from ..schema import label_of, labels_of, setting_of
 from ..state_machine import Origin
 from ..writing import gate
-from ..writing.command_builder import username_of
-from ..writing.consequences import ConsequenceKind, if_muted
-from ..writing.plan import ChangePlan
+from ..writing.command_builder import Author, username_of
+from ..writing.consequences import Effects, if_muted
+from ..writing.outcomes import Outcome, Writable, earlier_outcome, write
 from .base import PageAdmin
-from .change_preview import WORDING, ChangePreview
+from .change_preview import WORDING, EffectsInWords
 from .csrf import is_confirmation
 from .forms.why_and_when import CommentForm
 from .problems import INVALID, PageProblem, not_stored, problem_of, visible_errors
-from .unanswered_saves import saving
+from .unanswered_saves import forget, saving
 
 logger = logging.getLogger("raft_config")
 
@@ -56,6 +54,8 @@ class SavingView:
     origin: str = Origin.ADMIN
     asks_for_reason = True
     """False if the page never requires a comment, even for a setting with `review`."""
+    may_wait = True
+    """False if what the page saves never becomes a request."""
     fixed_request_id = ""
     """For a page whose subject is gone after a save, so that a retry cannot derive the id again."""
 
@@ -121,93 +121,90 @@ class SavingView:
         return self.page.list_url(self.request, names[0] if names else "")
 
     def save(
-        self, propose: Callable[..., str], names: Sequence[str], request_id: str
+        self, make_plan: Callable[[], Writable], names: Sequence[str], request_id: str
     ) -> HttpResponseBase:
-        """Call `propose`, then redirect; or show the page again with the error.
-
-        `propose` gets `user`, `comment`, `origin` and `request_id`, and returns the success
-        message.
-        """
+        """Write, then redirect; or show the page again with the error."""
         if not self.is_confirmed:  # it may have come without a valid CSRF token
             raise PermissionDenied
-        request_id = self.fixed_request_id or request_id
         if not self.has_reason(names):
             return self.show(INVALID)
         is_emergency = WITHOUT_APPROVAL in self.request.POST
         if is_emergency and not permissions.may_skip_approval(self.request.user):
             raise PermissionDenied
-        user, comment = username_of(self.request.user), self.form.cleaned_data["comment"]
+        comment, request_id = self.form.cleaned_data["comment"], self.fixed_request_id or request_id
+        author = Author(self.request.user, comment, self.origin, request_id)
         try:
             with (
                 saving(self.request, names, request_id),
                 gate.without_approval(comment) if is_emergency else nullcontext(),
             ):
-                done = propose(
-                    user=user, comment=comment, origin=self.origin, request_id=request_id
-                )
-        except AwaitingApprovalError as waiting:
+                outcome = write(make_plan, author, self._describe, may_wait=self.may_wait)
+        except (RaftConfigError, ValidationError) as error:
+            return self.refused(error)
+        if not (outcome.waiting or outcome.is_retry):
+            user, changed = username_of(self.request.user), ", ".join(names)
+            logger.info("User %.300r changed %s at index %d", user, changed, outcome.index)
+        return self.report(outcome, names)
+
+    def _describe(self, plan: Writable) -> Effects:
+        return plan.effects(self.request.user, WORDING)
+
+    def repeated(self, request_id: str) -> HttpResponseBase | None:
+        """The response if this form was saved before; for a page that plans before it saves."""
+        try:
+            may_wait = WITHOUT_APPROVAL not in self.request.POST
+            outcome = earlier_outcome(request_id, may_wait=may_wait)
+        except StaleRequestError as error:
+            messages.warning(self.request, localized_message(error))
+            return HttpResponseRedirect(self.next_url([]))
+        return outcome and self.report(outcome, outcome.names)
+
+    def report(self, outcome: Outcome, names: Sequence[str]) -> HttpResponseBase:
+        forget(self.request)
+        if waiting := outcome.waiting:
             text = _("Nothing is changed yet: a second person has to approve your request.")
             text = localized_message(waiting) if waiting.is_repeated else text
             url = self.page.link(StoredValue, "request", number=waiting.number)
-            link = format_html(
-                '{} <a href="{}">{}</a>', text, url, _("Request %d") % waiting.number
-            )
-            messages.warning(self.request, link if url else text)
-        except (RaftConfigError, ValidationError) as error:
-            return self.refused(error)
+            messages.warning(self.request, _with_link(text, url, _("Request %d") % waiting.number))
         else:
-            messages.success(self.request, done)
+            self.say_saved(outcome)
         for consequence in if_muted():
             messages.warning(self.request, consequence.text)
         return HttpResponseRedirect(self.next_url(names))
 
-    def save_plan(
-        self,
-        preview: ChangePreview,
-        request_id: str,
-        effect: str = "",
-        afterwards: Sequence[ChangePlan] = (),
-    ) -> HttpResponseBase:
-        """Propose the plan. The message says what has changed, with a link to undo it."""
-        names, period = preview.plan.names, preview.period
+    def say_saved(self, outcome: Outcome) -> None:
+        """Say what has changed, with a link to undo it."""
+        if cancelled := outcome.cancelled:
+            text = _("The value of %s is no longer temporary.")
+            text = _("Cancelled the scheduled change of %s.") if cancelled.apply_at else text
+            messages.success(self.request, text % labels_of(outcome.names))
+            return
+        effects = self.warn(outcome)
+        if outcome.apply_at:
+            text, undo = _("Scheduled: %s."), _("Cancel")
+            url = self.page.link(ScheduledChange, "cancel", schedule_id=outcome.index)
+        else:
+            text, undo = _("Saved: %s."), _("Undo")
+            url = self.page.link(Change, "revert", index=outcome.index)
+        if url and (query := self.page.list_query(self.request)):
+            url += f"?{urlencode({'list': query})}"
+        # A value may end with a full stop of its own.
+        saved = f"{text % '; '.join(effects.lines()).removesuffix('.')} {self.effect(effects)}"
+        messages.success(self.request, _with_link(saved.strip(), url, undo, is_undo=True))
 
-        def propose(**options: Any) -> str:
-            index = preview.plan.propose(**options).index
-            user = options["user"]
-            logger.info("User %.300r changed %s at index %d", user, ", ".join(names), index)
-            outcome, warnings = effect, preview.warnings
-            if afterwards and self._schedule_all(afterwards, options):
-                outcome = " ".join(timeline_in_words(timeline(name), WORDING) for name in names)
-                warnings = preview.warnings_except(
-                    ConsequenceKind.CUT_SHORT,
-                    ConsequenceKind.OVERWRITTEN,
-                    ConsequenceKind.END_DROPPED,
-                )
-            for warning in warnings:
-                messages.warning(self.request, warning)
-            if period.apply_at:
-                text, undo = _("Scheduled: %s."), _("Cancel")
-                url = self.page.link(ScheduledChange, "cancel", schedule_id=index)
-            else:
-                text, undo = _("Saved: %s."), _("Undo")
-                url = self.page.link(Change, "revert", index=index)
-            if url and (query := self.page.list_query(self.request)):
-                url += f"?{urlencode({'list': query})}"
-            # A value may end with a full stop of its own.
-            saved = f"{text % '; '.join(preview.lines()).removesuffix('.')} {outcome}".strip()
-            if not url:
-                return saved
-            return format_html('{} <a class="raft-undo" href="{}">{}</a>', saved, url, undo)
+    def warn(self, outcome: Outcome) -> EffectsInWords:
+        times = outcome.apply_at, outcome.expires_at
+        effects = EffectsInWords(outcome.differences, outcome.consequences, times)
+        for warning in effects.warnings:
+            messages.warning(self.request, warning)
+        return effects
 
-        return self.save(propose, names, request_id)
+    def effect(self, effects: EffectsInWords) -> str:
+        """What follows the list of changes."""
+        return effects.sentence()
 
-    def _schedule_all(self, plans: Sequence[ChangePlan], options: Mapping[str, Any]) -> bool:
-        """Propose what follows a change that is saved. Return False, and say so, if that fails."""
-        try:
-            for number, plan in enumerate(plans):
-                plan.propose(**{**options, "request_id": f"{options['request_id']}-{number}"})
-        except (RaftConfigError, ValidationError) as error:
-            text = _("The change is saved, but the other value may not go on afterwards: %s")
-            messages.error(self.request, text % localized_message(error))
-            return False
-        return True
+
+def _with_link(text: str, url: str | None, label: str, *, is_undo: bool = False) -> str:
+    """There is no URL if the project has hidden that page."""
+    markup = '{} <a class="raft-undo" href="{}">{}</a>' if is_undo else '{} <a href="{}">{}</a>'
+    return format_html(markup, text, url, label) if url else text

@@ -20,7 +20,6 @@ from ..cluster.report import overview
 from ..cluster.report.finding_types import Finding, Level
 from ..cluster.report.findings import NO_QUORUM, WAITS_FOR_PEERS
 from ..exceptions import (
-    AwaitingApprovalError,
     CommandError,
     ConflictError,
     NotPendingError,
@@ -49,9 +48,6 @@ def saving(request: HttpRequest, names: Iterable[str], request_id: str) -> Itera
         if found is not None and found.code in (NO_QUORUM.code, WAITS_FOR_PEERS.code):
             raise UnavailableError(found.text)
         yield
-    except AwaitingApprovalError:
-        request.session.pop(SESSION_KEY, None)
-        raise
     except (CommandError, ConflictError, NotPendingError):
         raise
     except RaftConfigError as error:
@@ -60,6 +56,10 @@ def saving(request: HttpRequest, names: Iterable[str], request_id: str) -> Itera
         request.session[SESSION_KEY] = [request_id, labels_of(names), time.time()]
         request.session.save()  # Django does not, after a response of 503
         raise OutcomeUnknownError(request_id) from error
+
+
+def forget(request: HttpRequest) -> None:
+    """The user is told the outcome of their last save."""
     request.session.pop(SESSION_KEY, None)
 
 

@@ -13,7 +13,7 @@ from .. import history, permissions
 from ..live.cache import latest
 from ..writing.differences import Difference
 from ..writing.plan import ChangePlan
-from ..writing.reverts import plan_restore, plan_revert
+from ..writing.reverts import plan_restore
 from ..writing.schedule_changes import Cancellation, plan_undo
 from . import answers, inputs
 from .base import SettingsView
@@ -67,23 +67,27 @@ class DifferenceView(SettingsView):
 
 
 class GoBackView(WritingView):
-    def plan(self) -> ChangePlan:
+    def plan(self) -> ChangePlan | Cancellation:
         """Return what would change. Raises HistoryUnavailableError."""
         raise NotImplementedError
 
     def go_back(self) -> Response:
         if not self.body.get("dry_run"):
-            return self.once(self._propose)
+            return self.submit(self._allowed_plan)
         plan, user = self.plan(), self.request.user
+        seen = plan.only(permissions.viewable(user))
+        if isinstance(plan, Cancellation):
+            return self.preview(seen, overtaken=[])
         is_refused_anyway = plan.changed_since or plan.unreadable
         if plan.names and not is_refused_anyway and permissions.may_change_all(user, plan.names):
             plan.validate()  # for others, its errors could tell about values that they may not see
-        seen = plan.only(permissions.viewable(user))
-        return self.preview(seen, overtaken=list(seen.changed_since))
+        return self.preview(seen, overtaken=[n for n in plan.changed_since if n in seen.names])
 
-    def _propose(self) -> Response:
+    def _allowed_plan(self) -> ChangePlan | Cancellation:
         plan = self.plan()
         self.require_all_changeable(plan.names)
+        if isinstance(plan, Cancellation):
+            return plan
         if plan.changed_since:
             detail = _("Changed since: %s. Nothing was changed; send force to revert anyway.")
             names = list(plan.changed_since)
@@ -91,7 +95,7 @@ class GoBackView(WritingView):
         if plan.unreadable:
             problem = _("The old value does not match the setting's present type.")
             raise invalid({name: [problem] for name in plan.unreadable})
-        return self.submit(plan)
+        return plan
 
 
 class RevertView(GoBackView):
@@ -102,20 +106,14 @@ class RevertView(GoBackView):
         Settings that were changed again since are a conflict, unless `force` is true. A change that
         the entry has scheduled is cancelled.
         """
-        return self.once(self._undo)
+        return self.go_back()
 
-    def _undo(self) -> Response:
+    def plan(self) -> ChangePlan | Cancellation:
         plan = plan_undo(self.body["index"])
-        if not isinstance(plan, Cancellation):
-            return self.go_back()
-        if self.body.get("dry_run"):
-            return self.preview(plan.only(permissions.viewable(self.request.user)), overtaken=[])
-        self.require_all_changeable(plan.names)
-        return self.cancel(plan)
-
-    def plan(self) -> ChangePlan:
-        plan = plan_revert(self.body["index"])
-        return replace(plan, changed_since=()) if self.body.get("force") else plan
+        is_forced = self.body.get("force")
+        return (
+            replace(plan, changed_since=()) if is_forced and isinstance(plan, ChangePlan) else plan
+        )
 
 
 class RestoreView(GoBackView):

@@ -36,15 +36,15 @@ class ImportView(WritingView):
             parsing.content_of(request), prune=prune, user=request.user
         )
         self.require_changeable(plan.forbidden)
-        about = {
-            "unchanged": plan.unchanged,
-            "unknown": list(plan.unknown),
-            "from_environment": plan.from_environment,
-        }
+        about = {"unknown": list(plan.unknown), "from_environment": plan.from_environment}
         if self.query.get("dry_run", False):
-            return self.preview(plan, **about)
-        if plan.is_empty:
-            return uncached({"index": latest().version, "request_id": None, **about})
-        response = self.submit(plan)
-        response.data |= about
+            return self.preview(plan, unchanged=plan.unchanged, **about)
+        outcome = self.write(lambda: None if plan.is_empty else plan)
+        if not outcome.index:
+            nothing = {"index": latest().version, "request_id": None}
+            return uncached({**nothing, "unchanged": plan.unchanged, **about})
+        response = self.written(outcome)
+        # A retry finds the values that its first attempt has set.
+        unchanged = [name for name in plan.unchanged if name not in outcome.names]
+        response.data |= {"unchanged": unchanged, **about}
         return response

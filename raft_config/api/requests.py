@@ -11,10 +11,10 @@ from rest_framework.response import Response
 from ..approvals import requests
 from ..live.cache import latest
 from ..state_machine import ChangeRequest, RequestStatus
-from ..writing.consequences import Effects, if_muted
+from ..writing.outcomes import write
 from ..writing.trial import Present
 from . import answers, inputs
-from .base import SettingsView
+from .base import SettingsView, uncached
 from .openapi import conditional_read, operation
 from .writes import WritingView
 
@@ -50,12 +50,13 @@ class ChangeRequestView(WritingView):
             "withdraw": RequestStatus.WITHDRAWN,
         }
         status = statuses[self.body["answer"]]
-        consequences = (
-            requests.consequences_of(number, request.user)
-            if status == RequestStatus.APPROVED
-            else if_muted()
+        outcome = write(
+            lambda: requests.plan_answer(number, status, self.author),
+            self.author,
+            lambda plan: plan.effects(request.user),
+            may_wait=False,
         )
-        return self.written(requests.close(number, status, **self.note), Effects([], consequences))
+        return uncached({**outcome.as_data(), "request_id": self.author.request_id})
 
 
 def _visible(user: Any, number: int) -> ChangeRequest:

@@ -8,6 +8,7 @@ from rest_framework.response import Response
 
 from ..rollouts import changes
 from ..rollouts.progress import status
+from ..writing.delivery import read_latest
 from . import answers, inputs
 from .openapi import operation
 from .writes import WritingView, cleaned
@@ -24,29 +25,24 @@ class RolloutView(WritingView):
         return Response(found.as_data(), headers={"Cache-Control": "no-store"})
 
     @operation("start_rollout", answers.WrittenSerializer, 404, body=inputs.StartRolloutSerializer)
-    def post(self, request: Request, name: str) -> Response:
+    def post(self, _request: Request, name: str) -> Response:
         """Give the value to the visitors of each step in turn, and then to everybody."""
         self.require_own(name)
         values, warnings = cleaned({name: self.body["value"]}, {})
         steps = [(step["if"], step["duration"]) for step in self.body["steps"]]
         options = {key: self.body[key] for key in self.body.keys() & {"guard", "min_requests"}}
         options["expected_index"] = self.body.get("expected")
-        if index := changes.earlier_index(name, **self.note):
-            return self.written(index)
-        plan = changes.plan_rollout(name, values[name], steps, **options)
-        effects = plan.effects(request.user)
-        return self.written(plan.propose(**self.note).index, effects, warnings)
+        read_latest(name)
+        return self.submit(
+            lambda: changes.plan_rollout(name, values[name], steps, **options), warnings
+        )
 
     @operation(
         "change_rollout", answers.WrittenSerializer, 404, body=inputs.ChangeRolloutSerializer
     )
-    def patch(self, request: Request, name: str) -> Response:
+    def patch(self, _request: Request, name: str) -> Response:
         """Pause the roll-out, continue it, take its next step now, or take it back."""
         self.require_own(name)
         action, expected = self.body["action"], self.body.get("expected")
-        if index := changes.earlier_index(name, **self.note):
-            return self.written(index)
-        effects = changes.plan_action(name, action, expected_index=expected).effects(request.user)
-        return self.written(
-            changes.act(name, action, expected_index=expected, **self.note), effects
-        )
+        read_latest(name)
+        return self.submit(lambda: changes.plan_action(name, action, expected_index=expected))

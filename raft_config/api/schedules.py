@@ -15,7 +15,8 @@ from .. import history
 from ..history import states
 from ..history.timeline_text import timeline_data, timeline_in_words
 from ..live.cache import latest
-from ..writing.schedule_changes import plan_cancel, plan_edit, plan_end, plan_keep
+from ..writing.plan import ChangePlan
+from ..writing.schedule_changes import Cancellation, plan_cancel, plan_edit, plan_end, plan_keep
 from . import answers, inputs, problems, writes
 from .base import SettingsView, uncached
 from .openapi import conditional_read, operation
@@ -47,31 +48,33 @@ class TimelineView(SettingsView):
 
 
 class PlanView(WritingView):
-    def change(self, schedule_id: int, respond: Callable[[], Response]) -> Response:
-        """Respond, if the user may change every setting of this scheduled change."""
+    def change(
+        self,
+        schedule_id: int,
+        plan_for: Callable[[int], ChangePlan | Cancellation],
+        warnings: writes.Warnings | None = None,
+    ) -> Response:
+        """Write, if the user may change every setting of this scheduled change."""
 
-        def check_and_respond() -> Response:
+        def make_plan() -> ChangePlan | Cancellation:
             names = plan_cancel(schedule_id).names
             if not any(map(self.may_view, names)):
                 raise Http404
             self.require_all_changeable(names)
-            return respond()
+            return plan_for(schedule_id)
 
-        return self.once(check_and_respond)
+        return self.submit(make_plan, warnings)
 
 
 class ScheduleView(PlanView):
     @operation("cancel", answers.WrittenSerializer, 404, query=inputs.RequestNoteSerializer)
     def delete(self, _request: Request, schedule_id: int) -> Response:
         """Cancel the scheduled change. The user must be allowed to change every setting in it."""
-        return self.change(schedule_id, lambda: self.cancel(plan_cancel(schedule_id)))
+        return self.change(schedule_id, plan_cancel)
 
     @operation("edit_schedule", answers.WrittenSerializer, 404, body=inputs.EditScheduleSerializer)
     def patch(self, _request: Request, schedule_id: int) -> Response:
         """Replace the scheduled change in one entry. What is left out stays as planned."""
-        return self.change(schedule_id, lambda: self._edit(schedule_id))
-
-    def _edit(self, schedule_id: int) -> Response:
         raw = self.body.get("values", {})
         times: dict[str, Any] = {
             key: self.body[key] for key in self.body.keys() & {"apply_at", "expires_at"}
@@ -80,21 +83,18 @@ class ScheduleView(PlanView):
             raise problems.invalid({"": [_("There is nothing to change.")]})
         self.require_changeable(raw)
         values, warnings = writes.cleaned(raw, self.body.get("when", {}))
-        plan = plan_edit(schedule_id, values, **times)
-        if plan.apply_at:  # the answer is then 202, with the new `schedule_id`
-            self.note["apply_at"] = plan.apply_at
-        return self.submit(plan, warnings=warnings)
+        return self.change(schedule_id, lambda id_: plan_edit(id_, values, **times), warnings)
 
 
 class EndView(PlanView):
     @operation("end_now", answers.WrittenSerializer, 404, body=inputs.RequestNoteSerializer)
     def post(self, _request: Request, schedule_id: int) -> Response:
         """End a running temporary value now: the earlier value returns."""
-        return self.change(schedule_id, lambda: self.submit(plan_end(schedule_id)))
+        return self.change(schedule_id, plan_end)
 
 
 class KeepView(PlanView):
     @operation("keep_for_good", answers.WrittenSerializer, 404, body=inputs.RequestNoteSerializer)
     def post(self, _request: Request, schedule_id: int) -> Response:
         """Keep a running temporary value for good."""
-        return self.change(schedule_id, lambda: self.cancel(plan_keep(schedule_id)))
+        return self.change(schedule_id, plan_keep)

@@ -84,12 +84,11 @@ class SettingsListView(WritingView):
         self.require_visible(given)
         values, warnings = writes.cleaned(raw, self.body.get("when", {}))
 
-        def submit() -> Response:
-            expected, status = writes.expecting_version(request, names, given)
-            plan = ChangePlan(values, tuple(dict.fromkeys(reset)), expected=expected)
-            return self.submit(plan, status, warnings)
+        def make_plan() -> ChangePlan:
+            expected = writes.expecting_version(request, names, given)
+            return ChangePlan(values, tuple(dict.fromkeys(reset)), expected=expected)
 
-        return self.once(submit)
+        return self.submit(make_plan, warnings, writes.conflict_status(request))
 
 
 class SettingDetailView(WritingView):
@@ -110,8 +109,9 @@ class SettingDetailView(WritingView):
         self.require_own(name)
         when = {name: self.body["when"]} if "when" in self.body else {}
         values, warnings = writes.cleaned({name: self.body["value"]}, when)
-        expected, status = writes.expecting(request, name, self.body.get("expected"))
-        return self.submit(ChangePlan(values, expected=expected), status, warnings)
+        expected = writes.expecting(request, name, self.body.get("expected"))
+        plan = ChangePlan(values, expected=expected)
+        return self.submit(lambda: plan, warnings, writes.conflict_status(request))
 
     @operation(
         "partial_set",
@@ -128,8 +128,9 @@ class SettingDetailView(WritingView):
     def delete(self, request: Request, name: str) -> Response:
         """Reset the setting to its declared default, even if that changes later."""
         self.require_own(name)
-        expected, status = writes.expecting(request, name, self.query.get("expected"))
-        return self.submit(ChangePlan({}, (name,), expected=expected), status)
+        expected = writes.expecting(request, name, self.query.get("expected"))
+        plan = ChangePlan({}, (name,), expected=expected)
+        return self.submit(lambda: plan, None, writes.conflict_status(request))
 
 
 class SwitchOffView(WritingView):
@@ -137,7 +138,7 @@ class SwitchOffView(WritingView):
     def post(self, _request: Request, name: str) -> Response:
         """Switch the setting off for everybody, and keep its conditions."""
         self.require_own(name)
-        return self.submit(plan_switch(name, off=True))
+        return self.submit(lambda: plan_switch(name, off=True))
 
 
 class ResumeView(WritingView):
@@ -145,7 +146,7 @@ class ResumeView(WritingView):
     def post(self, _request: Request, name: str) -> Response:
         """Give the same visitors the same values as before the switch-off."""
         self.require_own(name)
-        return self.submit(plan_switch(name, off=False))
+        return self.submit(lambda: plan_switch(name, off=False))
 
 
 class ExplainView(SettingsView):

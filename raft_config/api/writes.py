@@ -1,6 +1,6 @@
-"""From the body of a request to a proposal, and to the answer.
+"""From the body of a request to a plan, and from its outcome to the answer.
 
-permissions -> valid values -> expected indexes -> propose -> 200, 202 or a problem
+permissions -> valid values -> expected indexes -> write -> 200, 202 or a problem
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from http import HTTPStatus
 from typing import Any
 
 from django.core.exceptions import ValidationError
-from django.http import Http404, HttpRequest
+from django.http import HttpRequest
 from django.utils.functional import cached_property
 from django.utils.translation import gettext as _
 from rest_framework.request import Request
@@ -22,14 +22,15 @@ from rest_framework.response import Response
 from .. import history, permissions
 from ..approvals import requests
 from ..conf.translation import localized_message
-from ..exceptions import AwaitingApprovalError, ConflictError, InvalidCommandError
+from ..exceptions import ConflictError
 from ..live import wait_until_applied
 from ..live.cache import latest
 from ..schema import MASK, Conditional, declared
 from ..schema.text import is_doubtful_duration
 from ..state_machine import Origin
-from ..writing import delivery, gate
-from ..writing.consequences import Effects
+from ..writing import gate
+from ..writing.command_builder import Author
+from ..writing.outcomes import Outcome, write
 from ..writing.plan import ChangePlan
 from ..writing.schedule_changes import Cancellation
 from . import answers, etags, inputs, problems
@@ -38,8 +39,7 @@ from .fields import StrictSerializer
 from .parsing import content_of
 from .problems import Problem
 
-Expecting = tuple[dict[str, int], HTTPStatus]
-"""The expected index of each name, and the status for a conflict: 412 with If-Match, else 409."""
+PlanMaker = Callable[[], ChangePlan | Cancellation | None]
 Warnings = Mapping[str, Sequence[str]]
 
 
@@ -63,12 +63,14 @@ class WritingView(SettingsView):
         """The fields of the body, checked and converted by the handler's serializer."""
         return self.read(self.handler.body, content_of(self.request))
 
+    @property
+    def _sent(self) -> dict[str, Any]:
+        return self.query if issubclass(self.handler.query, inputs.CommentSerializer) else self.body
+
     @cached_property
-    def note(self) -> dict[str, Any]:
-        """Who makes the change, why and when, as `proposals.propose` takes it."""
-        sent = self.query if issubclass(self.handler.query, inputs.CommentSerializer) else self.body
-        keys = sent.keys() & {"comment", "request_id", "apply_at", "expires_at"}
-        return {"user": self.request.user, "origin": Origin.API, **{key: sent[key] for key in keys}}
+    def author(self) -> Author:
+        comment, request_id = self._sent.get("comment", ""), self._sent.get("request_id")
+        return Author(self.request.user, comment, Origin.API, request_id)
 
     # -- permissions
 
@@ -104,25 +106,31 @@ class WritingView(SettingsView):
 
     def submit(
         self,
-        plan: ChangePlan,
-        conflict_status: HTTPStatus = HTTPStatus.CONFLICT,
+        make_plan: PlanMaker,
         warnings: Warnings | None = None,
+        conflict_status: HTTPStatus = HTTPStatus.CONFLICT,
     ) -> Response:
-        """Propose valid values. The answer has these warnings besides those about the plan."""
-        _validate_names(plan)
-        times = {key: self.note.get(key, getattr(plan, key)) for key in ("apply_at", "expires_at")}
-        plan = replace(plan, apply_at=times["apply_at"], expires_at=times["expires_at"])
-        # On a retry the change is already applied, so its effects would be computed wrongly.
-        is_retry = delivery.earlier_answer(self.note.get("request_id"))
-        effects = None if is_retry else plan.effects(self.request.user)
-        try:
-            return self.written(plan.propose(**self.note).index, effects, warnings)
-        except ConflictError as error:
-            raise _conflict(error, plan.expected, conflict_status) from error
+        return self.written(self.write(make_plan, conflict_status), warnings)
 
-    def cancel(self, plan: Cancellation) -> Response:
-        effects = plan.effects()
-        return self.written(plan.propose(**self.note).index, effects)
+    def write(self, make_plan: PlanMaker, status: HTTPStatus = HTTPStatus.CONFLICT) -> Outcome:
+        """`status` is that of a conflict."""
+        expected: dict[str, int] = {}
+
+        def checked_plan() -> ChangePlan | Cancellation | None:
+            if not isinstance(plan := make_plan(), ChangePlan):
+                return plan
+            _validate_names(plan)
+            expected.update(plan.expected)
+            times = self._sent.keys() & {"apply_at", "expires_at"}
+            return replace(plan, **{key: self._sent[key] for key in times})
+
+        try:
+            outcome = write(checked_plan, self.author, lambda plan: plan.effects(self.request.user))
+        except ConflictError as error:
+            raise _conflict(error, expected, status) from error
+        if outcome.is_retry:  # it was not planned, so no permission was checked
+            self.require_all_changeable(outcome.names)
+        return outcome
 
     def preview(self, plan: ChangePlan | Cancellation, **about: Any) -> Response:
         """Answer a dry run."""
@@ -130,38 +138,21 @@ class WritingView(SettingsView):
         changes = answers.ChangedSerializer(sorted(effects.differences), many=True).data
         return Response({"dry_run": True, "changes": changes, **about, **effects.as_data()})
 
-    def written(
-        self, index: int, effects: Effects | None = None, warnings: Warnings | None = None
-    ) -> Response:
-        """Answer 200 for a change that is applied here, 202 for one that is stored for later."""
-        data: dict[str, Any] = {"index": index, "request_id": self.note.get("request_id")}
-        data |= effects.as_data() if effects else {}
+    def written(self, outcome: Outcome, warnings: Warnings | None = None) -> Response:
+        """Answer 200 for a change that is applied here, 202 for one that is stored for later.
+
+        The answer has these warnings besides those of the outcome.
+        """
+        index, later = outcome.index, {}
+        if outcome.waiting:
+            outcome = Outcome(index, requests.consequences_of(index, self.request.user))
+            later = {"change_request": index}
+        elif outcome.apply_at:
+            later = {"schedule_id": index}
+        data = {"index": index, "request_id": self.author.request_id, **outcome.as_data()}
         for name, texts in (warnings or {}).items():
             data.setdefault("warnings", {}).setdefault(name, []).extend(texts)
-        if self.note.get("apply_at"):
-            return uncached({**data, "schedule_id": index}, HTTPStatus.ACCEPTED)
-        return uncached(data)
-
-    def once(self, respond: Callable[[], Response]) -> Response:
-        """Return the response. A retry of a change that took effect gets the original one.
-
-        This is for requests whose check depends on the current values: a retry would be refused
-        because of its own change.
-        """
-        try:
-            return respond()
-        except (Problem, Http404, InvalidCommandError) as refusal:
-            answer = delivery.earlier_answer(self.note.get("request_id"))
-            if answer is None or getattr(refusal, "status_code", None) == HTTPStatus.FORBIDDEN:
-                raise
-            return self.written(answer.index)
-
-    def handle_exception(self, exc: Exception) -> Response:
-        if not isinstance(exc, AwaitingApprovalError):
-            return super().handle_exception(exc)
-        data = {"index": exc.number, "request_id": self.note.get("request_id")}
-        data |= Effects([], requests.consequences_of(exc.number, self.request.user)).as_data()
-        return uncached({**data, "change_request": exc.number}, HTTPStatus.ACCEPTED)
+        return uncached(data | later, HTTPStatus.ACCEPTED if later else HTTPStatus.OK)
 
 
 def _validate_names(plan: ChangePlan) -> None:
@@ -172,7 +163,7 @@ def _validate_names(plan: ChangePlan) -> None:
     for name in (*values, *reset):
         if name in values and name in reset:
             errors[name] = [_("It cannot be both set and reset.")]
-        elif declared()[name].is_from_environment:
+        elif declared()[name].is_from_environment and not plan.stops:
             text = _("The environment variable %s of this node decides it. Change it there.")
             errors[name] = [text % declared()[name].env]
     if errors:
@@ -181,14 +172,14 @@ def _validate_names(plan: ChangePlan) -> None:
 
 def _conflict(error: ConflictError, expected: Mapping[str, int], status: HTTPStatus) -> Problem:
     loaded = latest()
-    names = [name for name in expected if name in error.names]
+    names = [name for name in expected if name in error.names] or list(error.names)
     is_precondition = status == HTTPStatus.PRECONDITION_FAILED
     return Problem(
         status,
         "precondition_failed" if is_precondition else "conflict",
         localized_message(error),
         names=names,
-        expected={name: expected[name] for name in names},
+        expected={name: expected[name] for name in names if name in expected},
         actual={name: loaded.index_of(name) for name in names},
     )
 
@@ -236,27 +227,32 @@ def cleaned(
 # -- what a change expects
 
 
-def expecting(request: Request, name: str, given: int | None) -> Expecting:
+def conflict_status(request: Request) -> HTTPStatus:
+    is_conditional = etags.required_indexes(request) is not None
+    return HTTPStatus.PRECONDITION_FAILED if is_conditional else HTTPStatus.CONFLICT
+
+
+def expecting(request: Request, name: str, given: int | None) -> dict[str, int]:
     """What a change of one setting expects, from the body and If-Match."""
     allowed = etags.required_indexes(request)
     if allowed is None:
-        return {} if given is None else {name: given}, HTTPStatus.CONFLICT
+        return {} if given is None else {name: given}
     if given is not None and given not in allowed:
         raise problems.invalid({"expected": [_("contradicts If-Match.")]})
     at = latest().index_of(name)
     # The state machine makes the comparison. This node's index is used only to choose among several
     # in If-Match, because this node may be behind.
     index = given if given is not None else at if at in allowed else max(allowed)
-    return {name: index}, HTTPStatus.PRECONDITION_FAILED
+    return {name: index}
 
 
 def expecting_version(
     request: Request, names: Collection[str], given: Mapping[str, int]
-) -> Expecting:
+) -> dict[str, int]:
     """The expected indexes for several settings: none may have changed since If-Match's version."""
     allowed = etags.required_indexes(request)
     if allowed is None:
-        return dict(given), HTTPStatus.CONFLICT
+        return dict(given)
     version = max(allowed)
     wait_until_applied(version)
     loaded = latest()
@@ -274,4 +270,4 @@ def expecting_version(
             expected=dict.fromkeys(changed, version),
             actual={name: expected[name] for name in changed},
         )
-    return expected | dict(given), HTTPStatus.PRECONDITION_FAILED
+    return expected | dict(given)

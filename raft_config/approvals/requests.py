@@ -7,10 +7,9 @@ A person has the permissions of the node where they answer.
 from __future__ import annotations
 
 import time
-import uuid
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from dataclasses import replace
-from typing import Any
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any
 
 from django.utils.translation import gettext as _
 
@@ -30,20 +29,24 @@ from ..models import MAX_COMMENT_CHARACTERS, Change
 from ..schema import declared, label_of
 from ..state_machine import (
     REQUEST,
+    Answer,
     CancelSchedule,
     ChangeRequest,
     CloseRequest,
-    Origin,
     RequestStatus,
 )
-from ..writing import consequence_log, delivery
+from ..writing import delivery
 from ..writing.authors import is_author
-from ..writing.command_builder import expectations, move_needed, note_of, username_of
+from ..writing.command_builder import Author, expectations, move_needed, username_of
 from ..writing.consequences import Consequence, Effects, if_muted
+from ..writing.from_python import AnswerOptions, answer_of
 from ..writing.gate import account_of, needing_approval
 from ..writing.stale_requests import outdated_among
 from ..writing.trial import Present
 from .requested_change import plan_request
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
 
 _CLOSED = {
     RequestStatus.APPROVED: noop("Request %(number)d was approved by %(user)s already."),
@@ -194,56 +197,66 @@ def waiting_for(user: Any, among: Iterable[ChangeRequest]) -> list[ChangeRequest
 # -- closing
 
 
-def approve(number: int, *, user: object, **options: Any) -> int:
+def approve(number: int, *, user: object, **options: Unpack[AnswerOptions]) -> int:
     """Validate the request again, and make its change; return the index of that entry.
 
     It takes `comment`, `request_id` and `timeout_seconds`. Raises ApprovalRefusedError if this user
     may not, StaleRequestError if the request is closed or out of date, and as `config.set`.
     """
-    return close(number, RequestStatus.APPROVED, user=user, **options)
+    return _close(number, RequestStatus.APPROVED, Author(user, **options))
 
 
-def decline(number: int, *, user: object, **options: Any) -> int:
+def decline(number: int, *, user: object, **options: Unpack[AnswerOptions]) -> int:
     """Close somebody else's request without a change. Like `approve`."""
-    return close(number, RequestStatus.DECLINED, user=user, **options)
+    return _close(number, RequestStatus.DECLINED, Author(user, **options))
 
 
-def withdraw(number: int, *, user: object, **options: Any) -> int:
+def withdraw(number: int, *, user: object, **options: Unpack[AnswerOptions]) -> int:
     """Close one's own request without a change. Like `approve`."""
-    return close(number, RequestStatus.WITHDRAWN, user=user, **options)
+    return _close(number, RequestStatus.WITHDRAWN, Author(user, **options))
 
 
-@hides_secrets
-def close(
-    number: int,
-    status: RequestStatus,
-    *,
-    user: object,
-    comment: str = "",
-    origin: str = Origin.PYTHON,
-    request_id: str | None = None,
-    timeout_seconds: float | None = None,
-) -> int:
-    """Close a request with this status. Of two people at once, the first in the log counts."""
-    delivery.catch_up(timeout_seconds)
-    request = find_request(number)
-    is_retry = request and request.status == status and delivery.earlier_answer(request_id)
-    if is_retry:
-        return is_retry.index
-    request = _require_open(number, request)
-    user = _require_allowed(user, request, status)
-    note = note_of(user, comment, origin)
-    command = CloseRequest(str(request_id or uuid.uuid4().hex), number, status, note)
-    if status == RequestStatus.APPROVED:
-        summary = f"Approved by {note.user} (request {number}): {request.note.comment}"
-        expected = _validate(request, user, timeout_seconds)
-        command = replace(command, expected=expected, comment=summary[:MAX_COMMENT_CHARACTERS])
-    try:
-        with consequence_log.logged(if_muted() if origin == Origin.PYTHON else ()):
-            return delivery.send(command, timeout_seconds).index
-    except ConflictError:
-        _require_current(_require_open(number, find_request(number)))
-        raise
+def _close(number: int, status: RequestStatus, author: Author) -> int:
+    return answer_of(lambda: plan_answer(number, status, author), author, may_wait=False).index
+
+
+def plan_answer(number: int, status: RequestStatus, author: Author) -> Closing:
+    """Close a request with this status. Raises StaleRequestError, ApprovalRefusedError."""
+    delivery.catch_up(author.timeout_seconds)
+    request = _require_open(number, find_request(number))
+    return Closing(request, status, _require_allowed(author.user, request, status))
+
+
+@dataclass(frozen=True, slots=True)
+class Closing:
+    """The answer to a request. Of two people at once, the first in the log counts."""
+
+    request: ChangeRequest
+    status: RequestStatus
+    user: object
+
+    def effects(self, reader: Any = None, wording: Wording = PLAIN) -> Effects:
+        if self.status != RequestStatus.APPROVED:
+            return Effects([], if_muted())
+        return Effects([], consequences_of(self.request.number, reader, wording))
+
+    def trial_to_log(self) -> None:
+        """The consequences were logged when the request was filed."""
+
+    @hides_secrets
+    def make(self, author: Author) -> Answer:
+        request, number, seconds = self.request, self.request.number, author.timeout_seconds
+        note = replace(author, user=self.user).note()
+        command = CloseRequest(author.id, number, self.status, note)
+        if self.status == RequestStatus.APPROVED:
+            summary = f"Approved by {note.user} (request {number}): {request.note.comment}"
+            expected = _validate(request, self.user, seconds)
+            command = replace(command, expected=expected, comment=summary[:MAX_COMMENT_CHARACTERS])
+        try:
+            return delivery.send(command, seconds)
+        except ConflictError:
+            _require_current(_require_open(number, find_request(number)))
+            raise
 
 
 def _require_open(number: int, request: ChangeRequest | None) -> ChangeRequest:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from datetime import timedelta
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from django.core.exceptions import ValidationError
 from django.utils.translation import gettext as _
@@ -24,12 +24,16 @@ from ..schema.codec import validation_error
 from ..schema.conditions.conditional import parse_condition
 from ..schema.strict_json import with_salt
 from ..schema.text import parse_duration
-from ..state_machine import Command, StrEnum, encode_command, has_conditions
+from ..state_machine import Answer, Command, StrEnum, encode_command, has_conditions
 from ..writing import delivery, gate
 from ..writing.command_builder import Author, encoded, known_setting
-from ..writing.plan import ChangePlan, Encoded
+from ..writing.from_python import Options, PlanOptions, answer_of
+from ..writing.plan import ChangePlan, Encoded, propose_plan
 from .guard import GuardOutcome
 from .progress import OFF, RolloutStatus, status
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
 
 
 class RolloutAction(StrEnum):
@@ -55,6 +59,7 @@ class RolloutChange(ChangePlan):
     """The plan of an action on a running roll-out."""
 
     action: str
+    expected_index: int | None = None
 
     @property
     def stops(self) -> bool:
@@ -63,6 +68,21 @@ class RolloutChange(ChangePlan):
     @property
     def _runs_rollout(self) -> bool:
         return self.action != TAKE_BACK
+
+    def make(self, author: Author) -> Answer:
+        """Stopping needs no approval."""
+        if not self.stops:
+            return super().make(author)
+        try:
+            return delivery.send(self.unapproved_command(author), author.timeout_seconds)
+        except ConflictError:  # A step was taken just now. Stop the roll-out all the same.
+            again = plan_action(self.names[0], self.action, expected_index=self.expected_index)
+            return again.make(author.after_conflict())
+
+    def unapproved_command(self, author: Author) -> Command:
+        # A take-back is not validated: everybody else has had that value all along.
+        made = Encoded(dict(self.texts), {}) if self.action == TAKE_BACK else self.encoded()
+        return gate.with_summary(self.command(author, made), self.summary)
 
 
 @hides_secrets
@@ -74,31 +94,18 @@ def start(
     guard: bool = True,
     min_requests: int | None = None,
     expected_index: int | None = None,
-    **options: Any,
+    **options: Unpack[PlanOptions],
 ) -> int:
     """Give `value` to the visitors of each step in turn, and then to everybody; return the index.
 
     A step is a condition and how long it lasts: `("10 %", "1d")`. With `min_requests`, every step
     with a share waits for evidence. Raises as `config.set`.
     """
-    if index := earlier_index(name, **options):
-        return index
-    plan = plan_rollout(
-        name, value, steps, guard=guard, min_requests=min_requests, expected_index=expected_index
-    )
-    return plan.propose(**options).index
-
-
-def earlier_index(name: str, **options: Any) -> int | None:
-    """Catch up with the cluster, and return the first attempt's index if this is a retry.
-
-    Call this before planning. A retry cannot be planned, because its first attempt has already
-    moved the roll-out on.
-    """
-    author = Author(**options)
-    delivery.read_latest(name, author.timeout_seconds)
-    answer = delivery.earlier_answer(author.request_id)
-    return answer.index if answer else None
+    delivery.read_latest(name, options.get("timeout_seconds"))
+    limits: dict[str, Any] = {"min_requests": min_requests, "expected_index": expected_index}
+    return propose_plan(
+        lambda: plan_rollout(name, value, steps, guard=guard, **limits), options
+    ).index
 
 
 @hides_secrets
@@ -173,27 +180,23 @@ def _require_room(name: str, text: str) -> None:
         raise InvalidCommandError(problem, name=name, size=f"{size:,}", limit=f"{limit:,}")
 
 
-def act(name: str, action: str, *, expected_index: int | None = None, **options: Any) -> int:
+def act(
+    name: str, action: str, *, expected_index: int | None = None, **options: Unpack[Options]
+) -> int:
     """Do one of ACTIONS for a person; return the index. Raises as `config.set`.
 
     With `expected_index`, two people who both ask for the next step take only one.
     """
-    author = Author(**options)
-    delivery.read_latest(name, author.timeout_seconds)
-    while not (answer := delivery.earlier_answer(author.request_id)):
-        found = _under_way(name, expected_index)
-        if action not in (PAUSE, TAKE_BACK):
-            return _plan_for(found, action).make(author).index
-        try:
-            return delivery.send(command_for(found, action, author), author.timeout_seconds).index
-        except ConflictError:  # A step was taken just now. Stop the roll-out all the same.
-            author = author.after_conflict()
-    return answer.index
+    delivery.read_latest(name, options.get("timeout_seconds"))
+    return answer_of(
+        lambda: plan_action(name, action, expected_index=expected_index), Author(**options)
+    ).index
 
 
 def plan_action(name: str, action: str, *, expected_index: int | None = None) -> ChangePlan:
     """What `act` would do; it changes nothing. Raises InvalidCommandError, ConflictError."""
-    return _plan_for(_under_way(name, expected_index), action)
+    plan = _plan_for(_under_way(name, expected_index), action)
+    return replace(plan, expected_index=expected_index)
 
 
 def command_for(found: RolloutStatus, action: str, author: Author) -> Command:
@@ -201,10 +204,7 @@ def command_for(found: RolloutStatus, action: str, author: Author) -> Command:
 
     Raises InvalidCommandError, and ValidationError if the new value is no longer valid.
     """
-    plan = _plan_for(found, action)
-    # A take-back is not validated: everybody else has had that value all along.
-    made = Encoded(dict(plan.texts), {}) if action == TAKE_BACK else plan.encoded()
-    return gate.with_summary(plan.command(author, made), plan.summary)
+    return _plan_for(found, action).unapproved_command(author)
 
 
 def _under_way(name: str, expected_index: int | None) -> RolloutStatus:

@@ -36,9 +36,9 @@ class Author:
     """Who makes a change and why, and how it is sent. `DeclaredConfig` explains these options."""
 
     user: object = ""
-    comment: str = ""
+    comment: object = ""
     origin: str = Origin.PYTHON
-    request_id: str | None = None
+    request_id: object = None
     timeout_seconds: float | None = None
     _new_id: str = field(default_factory=lambda: uuid.uuid4().hex, init=False)
 
@@ -52,7 +52,11 @@ class Author:
 
     def after_conflict(self) -> Author:
         """A copy with a new request id. A retry under the old id would get the conflict again."""
-        return replace(self, request_id=f"{self.id}+")
+        return replace(self, request_id=id_after_conflict(self.id))
+
+
+def id_after_conflict(request_id: str) -> str:
+    return f"{request_id}+"
 
 
 def known_setting(name: str) -> Setting:

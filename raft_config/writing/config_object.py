@@ -18,17 +18,19 @@ from asgiref.sync import sync_to_async
 from django.db import Error as DatabaseFailure
 
 from ..compat import is_called_by_mock, is_under_test
-from ..exceptions import ConflictError, StaleReadError
+from ..exceptions import StaleReadError
 from ..history.watcher import watcher
 from ..live.cache import latest, on_load, shows
 from ..live.reader import Reader, unknown_attribute
 from ..live.tracebacks import hides_secrets
 from ..schema import bind
-from ..schema.strict_json import plain_value
 from ..storage.local.version_file import version_file_of
 
 if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
     from ..live.meta import Meta
+    from .from_python import PlanOptions, SetOptions
 
 CONSISTENCIES: Final = ("local", "linearizable")
 
@@ -51,7 +53,12 @@ class DeclaredConfig(Reader):
 
     @hides_secrets
     def set(
-        self, name: str, value: Any, *, expected_index: int | None = None, **options: Any
+        self,
+        name: str,
+        value: Any,
+        *,
+        expected_index: int | None = None,
+        **options: Unpack[SetOptions],
     ) -> int:
         """Change one setting, if it was last set at `expected_index` (0: not set at all)."""
         expected = {} if expected_index is None else {name: expected_index}
@@ -64,9 +71,9 @@ class DeclaredConfig(Reader):
         *,
         reset: tuple[str, ...] | list[str] = (),
         expected: Mapping[str, int] | None = None,
-        request_id: str | None = None,
+        request_id: object = None,
         user: object = "",
-        comment: str = "",
+        comment: object = "",
         apply_at: datetime | None = None,
         expires_at: datetime | None = None,
         timeout_seconds: float | None = None,
@@ -85,32 +92,29 @@ class DeclaredConfig(Reader):
         )
         return int(answer.index)
 
-    def reset(self, *names: str, **options: Any) -> int:
+    def reset(
+        self, *names: str, expected: Mapping[str, int] | None = None, **options: Unpack[SetOptions]
+    ) -> int:
         """Return to the declared defaults, even if a later release changes them."""
-        return self.update({}, reset=names, **options)
+        return self.update({}, reset=names, expected=expected, **options)
 
-    def _switch_off(self, name: str, **options: Any) -> int:
+    def _switch_off(self, name: str, **options: Unpack[PlanOptions]) -> int:
         """Off for everybody, until `resume`. Its conditions are kept.
 
         A flag is false meanwhile; another setting has its value for everybody else.
         """
-        return int(_module(".plan").plan_switch(name, off=True).propose(**options).index)
+        return int(_module(".proposals").switch(name, options, off=True))
 
-    def _resume(self, name: str, **options: Any) -> int:
+    def _resume(self, name: str, **options: Unpack[PlanOptions]) -> int:
         """End a `switch_off`: the same visitors get the same values again."""
-        return int(_module(".plan").plan_switch(name, off=False).propose(**options).index)
+        return int(_module(".proposals").switch(name, options, off=False))
 
     @hides_secrets
-    def compare_and_set(self, name: str, old_value: Any, new_value: Any, **options: Any) -> bool:
+    def compare_and_set(
+        self, name: str, old_value: Any, new_value: Any, **options: Unpack[SetOptions]
+    ) -> bool:
         """Change a setting if its latest value is `old_value`; return whether it was."""
-        found, index = _module(".delivery").read_latest(name, options.get("timeout_seconds"))
-        if plain_value(found) != plain_value(old_value):  # perhaps by an earlier attempt
-            return _module(".delivery").earlier_answer(options.get("request_id")) is not None
-        try:
-            self.set(name, new_value, expected_index=index, **options)
-        except ConflictError:
-            return False
-        return True
+        return bool(_module(".proposals").compare_and_set(name, old_value, new_value, options))
 
     def read(
         self,
@@ -180,29 +184,45 @@ class DeclaredConfig(Reader):
     # -- asynchronous versions
 
     @hides_secrets
-    async def aset(self, name: str, value: Any, **options: Any) -> int:
-        return await sync_to_async(self.set)(name, value, **options)
+    async def aset(
+        self,
+        name: str,
+        value: Any,
+        *,
+        expected_index: int | None = None,
+        **options: Unpack[SetOptions],
+    ) -> int:
+        return await sync_to_async(self.set)(name, value, expected_index=expected_index, **options)
 
     @hides_secrets
-    async def aupdate(self, values: Mapping[str, Any], **options: Any) -> int:
-        return await sync_to_async(self.update)(values, **options)
+    async def aupdate(
+        self,
+        values: Mapping[str, Any],
+        *,
+        reset: tuple[str, ...] | list[str] = (),
+        expected: Mapping[str, int] | None = None,
+        **options: Unpack[SetOptions],
+    ) -> int:
+        return await sync_to_async(self.update)(values, reset=reset, expected=expected, **options)
 
-    async def areset(self, *names: str, **options: Any) -> int:
-        return await sync_to_async(self.reset)(*names, **options)
+    async def areset(
+        self, *names: str, expected: Mapping[str, int] | None = None, **options: Unpack[SetOptions]
+    ) -> int:
+        return await sync_to_async(self.reset)(*names, expected=expected, **options)
 
     @hides_secrets
     async def acompare_and_set(
-        self, name: str, old_value: Any, new_value: Any, **options: Any
+        self, name: str, old_value: Any, new_value: Any, **options: Unpack[SetOptions]
     ) -> bool:
         return await sync_to_async(self.compare_and_set)(name, old_value, new_value, **options)
 
     async def aread(self, name: str, **options: Any) -> Any:
         return await sync_to_async(self.read)(name, **options)
 
-    async def _aswitch_off(self, name: str, **options: Any) -> int:
+    async def _aswitch_off(self, name: str, **options: Unpack[PlanOptions]) -> int:
         return await sync_to_async(self._switch_off)(name, **options)
 
-    async def _aresume(self, name: str, **options: Any) -> int:
+    async def _aresume(self, name: str, **options: Unpack[PlanOptions]) -> int:
         return await sync_to_async(self._resume)(name, **options)
 
     if TYPE_CHECKING:

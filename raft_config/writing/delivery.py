@@ -47,7 +47,7 @@ from ..state_machine import (
 from ..storage.vendors import WriteFault
 from ..storage.write_faults import advising_migrate, fault_of
 from ..transport import tracing
-from .command_builder import known_setting
+from .command_builder import id_after_conflict, known_setting
 from .encryption_keys import require_known_keys
 from .gate import admitted
 from .large_changes import parts_of, submit_in_parts
@@ -156,13 +156,15 @@ def _is_not_stored(node: Node, request_id: str) -> bool:
 
 
 def earlier_answer(request_id: object) -> Answer | None:
-    """The answer to an earlier request with this id, if it took effect; None without an id.
-
-    A caller that compares values before it writes needs this in a retry: its own first attempt may
-    have changed them.
-    """
-    answer = get_node().storage.answer(str(request_id)) if request_id else None
-    return None if answer is None or answer.conflicts else answer
+    """The answer to an earlier request with this id, if it took effect; None without an id."""
+    if not request_id:
+        return None
+    node = get_node()
+    with advising_migrate(node.config.database):
+        answer = node.storage.answer(str(request_id))
+    if answer and answer.conflicts:  # some writes then try again by themselves
+        return earlier_answer(id_after_conflict(str(request_id)))
+    return answer
 
 
 def read_index(timeout_seconds: float | None = None) -> int:

@@ -46,6 +46,7 @@ from ..state_machine import (
     is_internal,
 )
 from .authors import account_note, find_account
+from .command_builder import id_after_conflict
 
 logger = logging.getLogger("raft_config")
 
@@ -153,7 +154,7 @@ def admitted(command: AnyCommand, summary: str = "") -> AnyCommand:
         )
     if note.origin not in _LOGGED_IN or not note.user:
         account_of(note.user)
-    _refuse_if_closed(command.request_id)
+    filed_as(command.request_id)
     return _request_for(command, texts)
 
 
@@ -172,13 +173,20 @@ def filing_id(request_id: str) -> str:
     return uuid.uuid5(uuid.NAMESPACE_OID, ascii(request_id)).hex
 
 
-def _refuse_if_closed(request_id: str) -> None:
-    """Refuse a retry whose request is closed. Its first answer would say that it still waits."""
+def filed_as(request_id: str) -> int | None:
+    """The number of the request that an earlier attempt has filed.
+
+    Raises StaleRequestError if it is closed: the first answer would say that it still waits.
+    """
     first = get_node().storage.answer(filing_id(request_id))
-    waiting = ScheduledChange.objects.using(get_config().database)
-    if first and not first.conflicts and not waiting.filter(pk=first.index).exists():
+    if first is None:
+        return None
+    if first.conflicts:
+        return filed_as(id_after_conflict(request_id))
+    if not ScheduledChange.objects.using(get_config().database).filter(pk=first.index).exists():
         problem = noop("This change was request %(number)d, which is closed. See the history.")
         raise StaleRequestError(problem, number=first.index)
+    return first.index
 
 
 def _request_for(command: Command | CancelSchedule, texts: Mapping[str, str | None]) -> FileRequest:

@@ -7,7 +7,7 @@ changes and the ends of temporary values along.
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from django.db.models import Q
 
@@ -19,8 +19,20 @@ from ..schema.encryption import STORED as ENCRYPTED
 from ..schema.encryption import decrypt, needs_reencryption, sealed, token_of
 from ..schema.resolution import setting_of
 from ..schema.strict_json import parse_typed, typed_text
-from ..state_machine import ChangeRequest, State, is_internal, read_scheduled, text_key
+from ..state_machine import (
+    Answer,
+    ChangeRequest,
+    Rewrite,
+    State,
+    is_internal,
+    read_scheduled,
+    text_key,
+)
 from ..storage.state_machine import DatabaseMachine
+from .command_builder import Author
+from .consequences import Effects
+from .delivery import submit
+from .large_changes import rewrites_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,3 +122,18 @@ def history_with_older_keys() -> list[str]:
 
 def _settings() -> State:
     return DatabaseMachine(get_config().database).settings()
+
+
+@dataclass(frozen=True, slots=True)
+class Rewriting:
+    """The plan of a `Rewrite`. Visitors notice nothing of it."""
+
+    command: Rewrite
+
+    def effects(self, *_how: object) -> Effects:
+        return Effects([], [])
+
+    def make(self, author: Author) -> Answer:
+        command = replace(self.command, request_id=author.id, note=author.note())
+        parts = rewrites_of(command, get_config().timing.max_command_bytes)
+        return [submit(part, author.timeout_seconds) for part in parts][-1]

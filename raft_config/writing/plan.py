@@ -14,12 +14,10 @@ from __future__ import annotations
 import hashlib
 import logging
 import time
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timezone
-from typing import Any, NamedTuple, TypeVar
-
-from django.utils import translation
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 from .. import permissions
 from ..conf.translation import localized_message
@@ -44,11 +42,14 @@ from .command_builder import (
     with_conditions,
     with_former_names,
 )
-from .consequence_log import consequences_for, logged
-from .consequences import Consequence, Effects, if_approval_needed, if_muted
+from .consequences import Effects, if_approval_needed
 from .differences import Difference, text_to_show
 from .files import store_contents
-from .trial import Present, is_node_muted
+from .from_python import PlanOptions, answer_of
+from .trial import Present
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
 
 logger = logging.getLogger("raft_config")
 
@@ -215,19 +216,17 @@ class ChangePlan:
     # -- making it
 
     @hides_secrets
-    def propose(self, **options: Any) -> Answer:
+    def propose(self, **options: Unpack[PlanOptions]) -> Answer:
         """Make the change. It takes options such as `user`, and raises as `config.set` does."""
-        times = {key: options.pop(key) for key in options.keys() & {"apply_at", "expires_at"}}
-        return replace(self, **times).make(Author(**options))
+        return propose_plan(lambda: self, options)
 
     @hides_secrets
     def make(self, author: Author) -> Answer:
-        """Like `propose`, with the options in an `Author`."""
+        """Store it. Only `outcomes.write` calls this."""
         period(self.apply_at, self.expires_at, is_retry=author.request_id is not None)
         seconds = author.timeout_seconds
         while True:
             made = self.encoded()
-            consequences = self._consequences_to_log(made, author)
             try:
                 store_contents(made.texts.values(), lambda part: delivery.submit(part, seconds))
                 names, is_temporary = {*made.texts, *self.reset}, self.expires_at is not None
@@ -238,10 +237,7 @@ class ChangePlan:
                 raise OutcomeUnknownError(author.id) from error
             only_kept = expectations(made.kept).keys() - expectations(self.expected)
             try:
-                with logged(consequences):
-                    return delivery.submit(
-                        self.command(author, made), seconds, summary=self.summary
-                    )
+                return delivery.submit(self.command(author, made), seconds, summary=self.summary)
             except ConflictError as error:
                 if not {*error.names} <= only_kept:
                     # A value may be stored under a former name, which the caller does not know.
@@ -250,23 +246,13 @@ class ChangePlan:
                 # The conditions that we meant to keep have changed. Try again with the new ones.
                 author = author.after_conflict()
 
-    def _consequences_to_log(self, made: Encoded, author: Author) -> list[Consequence]:
+    def trial_to_log(self) -> Callable[[], Effects] | None:
         """A plain change, to settings with nothing scheduled, skips the trial."""
         names, has_times = self.names, self.apply_at or self.expires_at
-
-        def find() -> list[Consequence]:
-            is_plain = not (has_times or involves_conditions(self.values, names))
-            is_simple = (is_plain and not may_be_scheduled(names)) or delivery.earlier_answer(
-                author.request_id
-            )
-            if is_simple and not is_node_muted():
-                return []
-            with translation.override(None):
-                if is_simple:
-                    return if_muted()
-                return self.effects_with(made, Present(latest().stored)).consequences
-
-        return consequences_for(author, find) if names else []
+        if not (has_times or involves_conditions(self.values, names) or may_be_scheduled(names)):
+            return None
+        made = Encoded({}, {}) if self.stops else self.encoded()
+        return lambda: self.effects_with(made, Present(latest().stored))
 
     @hides_secrets
     def validate(self) -> None:
@@ -349,6 +335,13 @@ class ChangePlan:
                 name=name,
                 problem=localized_message(problem),
             )
+
+
+def propose_plan(make_plan: Callable[[], ChangePlan], options: PlanOptions) -> Answer:
+    """Make a change from Python, at the times that the options give."""
+    given: dict[str, Any] = dict(options)
+    times = {key: given.pop(key) for key in given.keys() & {"apply_at", "expires_at"}}
+    return answer_of(lambda: replace(make_plan(), **times), Author(**given))
 
 
 def _rollout_id(request_id: str, name: str) -> str:

@@ -6,10 +6,14 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
+from ..exceptions import ConflictError
 from ..live.tracebacks import hides_secrets
+from ..schema.strict_json import plain_value
 from ..state_machine import Answer, Origin
 from .command_builder import Author
-from .plan import ChangePlan
+from .delivery import read_latest
+from .from_python import PlanOptions, answer_of
+from .plan import ChangePlan, plan_switch, propose_plan
 
 
 @hides_secrets
@@ -18,10 +22,10 @@ def propose(
     *,
     reset: Sequence[str] = (),
     expected: Mapping[str, int] | None = None,
-    request_id: str | None = None,
+    request_id: object = None,
     timeout_seconds: float | None = None,
     user: object = "",
-    comment: str = "",
+    comment: object = "",
     origin: str = Origin.PYTHON,
     apply_at: datetime | None = None,
     expires_at: datetime | None = None,
@@ -45,4 +49,23 @@ def propose(
         apply_at=apply_at,
         expires_at=expires_at,
     )
-    return plan.make(Author(user, comment, origin, request_id, timeout_seconds))
+    return answer_of(lambda: plan, Author(user, comment, origin, request_id, timeout_seconds))
+
+
+def switch(name: str, options: PlanOptions, *, off: bool) -> int:
+    return propose_plan(lambda: plan_switch(name, off=off), options).index
+
+
+@hides_secrets
+def compare_and_set(name: str, old_value: Any, new_value: Any, options: PlanOptions) -> bool:
+    def make_plan() -> ChangePlan:
+        found, index = read_latest(name, options.get("timeout_seconds"))
+        if plain_value(found) != plain_value(old_value):
+            raise ConflictError((name,))
+        return ChangePlan({name: new_value}, expected={name: index})
+
+    try:
+        propose_plan(make_plan, options)
+    except ConflictError:
+        return False
+    return True

@@ -5,13 +5,12 @@ Each is one entry of the log. A running temporary value has the number of its en
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field, fields, replace
 from datetime import datetime, timezone
 from types import EllipsisType
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from django.utils import translation
 from django.utils.translation import gettext as _
 
 from .. import history
@@ -31,13 +30,17 @@ from ..state_machine import (
     TemporaryEnd,
     read_scheduled,
 )
-from . import consequence_log, delivery
+from . import delivery
 from .change_effects import effects_of_cancelling
 from .command_builder import Author, changeable_setting, check_together
-from .consequences import Consequence, Effects, if_approval_needed
+from .consequences import Effects, if_approval_needed
+from .from_python import Options, answer_of
 from .plan import ChangePlan, Encoded
 from .reverts import plan_revert
 from .trial import Clash, Present
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +50,7 @@ class Cancellation:
     schedule_id: int
     texts: Mapping[str, str | None] = field(repr=False)
     """What the scheduled change would set. It is empty if this node knows no such change."""
+    is_empty = False
 
     @property
     def names(self) -> list[str]:
@@ -69,19 +73,16 @@ class Cancellation:
         if not self.texts:
             raise NotPendingError(self.schedule_id)
 
-    def propose(self, **options: Any) -> Answer:
+    def make(self, author: Author) -> Answer:
         """Raises NotPendingError, and as `config.set`."""
-        author = Author(**options)
         command = CancelSchedule(author.id, self.schedule_id, author.note())
         try:
-            with consequence_log.logged(consequence_log.consequences_for(author, self._in_english)):
-                return delivery.submit(command, author.timeout_seconds)
+            return delivery.submit(command, author.timeout_seconds)
         except ConflictError as error:
             raise NotPendingError(self.schedule_id) from error
 
-    def _in_english(self) -> list[Consequence]:
-        with translation.override(None):
-            return self.effects().consequences
+    def trial_to_log(self) -> Callable[[], Effects]:
+        return self.effects
 
 
 @dataclass(frozen=True)
@@ -98,10 +99,10 @@ class Replacement(ChangePlan):
         return cls(**{**given, "summary": summary}, replaces=ids)
 
     @hides_secrets
-    def propose(self, **options: Any) -> Answer:
+    def make(self, author: Author) -> Answer:
         """Raises NotPendingError if a change that it replaces was made or cancelled meanwhile."""
         try:
-            return super().propose(**options)
+            return super().make(author)
         except ConflictError as error:
             if error.names != (NOT_PENDING,):
                 raise
@@ -193,10 +194,9 @@ def plan_edit(
     return Replacement.of(plan, [schedule_id])
 
 
-def plan_undo(index: int, request_id: str | None = None) -> ChangePlan | Cancellation:
+def plan_undo(index: int) -> ChangePlan | Cancellation:
     """Undo the entry at `index`. If it has scheduled a change, that is cancelled.
 
-    With the `request_id` of an undo that has cancelled it already, the plan repeats that.
     Raises HistoryUnavailableError, InvalidCommandError.
     """
     for row in history.scheduled():
@@ -205,8 +205,6 @@ def plan_undo(index: int, request_id: str | None = None) -> ChangePlan | Cancell
     plan = plan_revert(index)
     entry: dict[str, Any] = {"after_index": index - 1, "before_index": index + 1}
     if plan.is_empty and any(history.plans(**entry)) and not history.changes(**entry):
-        if delivery.earlier_answer(request_id):
-            return plan_cancel(index)
         problem = noop(
             "Index %(index)d changed only the schedule, and nothing of it is pending. If a value "
             "was set since, find that change in the history and revert it."
@@ -292,9 +290,8 @@ def cancel_schedule(
     timeout_seconds: float | None = None,
 ) -> Answer:
     """Cancel a scheduled change. Raises NotPendingError, and the errors of `config.set`."""
-    who = {"user": user, "comment": comment, "origin": origin}
-    plan = plan_cancel(schedule_id)
-    return plan.propose(**who, request_id=request_id, timeout_seconds=timeout_seconds)
+    author = Author(user, comment, origin, request_id, timeout_seconds)
+    return answer_of(lambda: plan_cancel(schedule_id), author)
 
 
 @hides_secrets
@@ -304,7 +301,7 @@ def edit_schedule(
     *,
     apply_at: datetime | EllipsisType | None = ...,
     expires_at: datetime | EllipsisType | None = ...,
-    **options: Any,
+    **options: Unpack[Options],
 ) -> Answer:
     """Replace a scheduled change, or a running temporary value, in one change.
 
@@ -312,23 +309,22 @@ def edit_schedule(
     makes it permanent. The index of the answer is the new `schedule_id`. It takes the options of
     `cancel_schedule`, and raises as that does.
     """
-    if answer := _first_answer(options):
-        return answer
-    plan = plan_edit(schedule_id, values, apply_at=apply_at, expires_at=expires_at)
-    return plan.propose(**options)
+    return _up_to_date(
+        lambda: plan_edit(schedule_id, values, apply_at=apply_at, expires_at=expires_at), options
+    )
 
 
-def end_now(schedule_id: int, **options: Any) -> Answer:
+def end_now(schedule_id: int, **options: Unpack[Options]) -> Answer:
     """End a running temporary value: the earlier one returns at once. Like `cancel_schedule`."""
-    return _first_answer(options) or plan_end(schedule_id).propose(**options)
+    return _up_to_date(lambda: plan_end(schedule_id), options)
 
 
-def keep_for_good(schedule_id: int, **options: Any) -> Answer:
+def keep_for_good(schedule_id: int, **options: Unpack[Options]) -> Answer:
     """Make a running temporary value permanent. Like `cancel_schedule`."""
-    return _first_answer(options) or plan_keep(schedule_id).propose(**options)
+    return _up_to_date(lambda: plan_keep(schedule_id), options)
 
 
-def _first_answer(options: Mapping[str, Any]) -> Answer | None:
-    """Catch up, and return the answer if this is a retry: its plan is no longer pending."""
+def _up_to_date(make_plan: Callable[[], ChangePlan | Cancellation], options: Options) -> Answer:
+    """The schedule may have been made on another node a moment ago."""
     delivery.catch_up(options.get("timeout_seconds"))
-    return delivery.earlier_answer(options.get("request_id"))
+    return answer_of(make_plan, Author(**options))

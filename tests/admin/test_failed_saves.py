@@ -115,7 +115,7 @@ def test_preview_after_an_unknown_outcome_is_no_conflict_with_oneself(editor, fa
     values, options = failing.calls[-1]
     index = proposals.propose(values, **options).index  # it has taken effect after all
     again = editor.send_again(page, _preview="Preview")
-    assert "Saved: LIMIT 30." in text_of(again)
+    assert "Saved: LIMIT 10 → 30." in text_of(again)
     assert f"/{index}/revert/" in markup_of(again)
 
 

@@ -312,9 +312,9 @@ def test_revert_of_what_somebody_changed_since_it_was_looked_at_is_looked_at_aga
 
 def test_revert_twice_tells_that_it_is_like_that_already(editor, elsewhere):
     index = elsewhere(LIMIT=20)
-    data = editor.form(revert(index))
+    data, in_another_tab = editor.form(revert(index)), editor.form(revert(index))
     editor.post(revert(index), data)
-    response = editor.post(revert(index), data, follow=True)
+    response = editor.post(revert(index), in_another_tab, follow=True)
     assert "The settings already have these values." in text_of(response)
 
 

@@ -291,7 +291,7 @@ def test_second_click_says_that_the_plan_was_changed(editor, verb, typed):
     editor.post(url, form)
     index = config.meta.index
 
-    assert "This change is saved already." in text_of(editor.post(url, form, follow=True))
+    assert "Saved: LIMIT" in text_of(editor.post(url, form, follow=True))
     assert config.meta.index == index
     editor.post(url, changed(form, LIMIT="8"), 404)
 

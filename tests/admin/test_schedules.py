@@ -177,7 +177,7 @@ def test_cancel_whose_answer_was_lost_is_reported_as_done_when_it_is_sent_again(
     really_cancel = delivery.submit
     monkeypatch.setattr(delivery, "submit", lose)
     page = editor.send(cancel(schedule_id), status=503)
-    assert "Cancelled the scheduled change." in text_of(editor.send_again(page))
+    assert "Cancelled the scheduled change of LIMIT." in text_of(editor.send_again(page))
     assert history.scheduled() == []
 
 

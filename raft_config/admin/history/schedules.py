@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Callable, Sequence
-from typing import Any
+from functools import cached_property
 
-from django.contrib import messages
 from django.core.exceptions import PermissionDenied, ValidationError
 from django.core.paginator import Paginator
-from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect
+from django.http import HttpRequest, HttpResponseBase
 from django.utils.translation import gettext as _
 
 from ... import permissions
@@ -18,9 +16,7 @@ from ...history.forecast import timeline_of
 from ...history.states import current_states
 from ...history.timeline_text import gaps_in_words
 from ...node.node import get_node
-from ...schema import labels_of
 from ...state_machine import Scheduled
-from ...writing import delivery
 from ...writing.consequences import ConsequenceKind
 from ...writing.schedule_changes import Cancellation, find_scheduled, is_end, plan_end
 from ..base import PageAdmin
@@ -28,15 +24,11 @@ from ..carried_input import fields_of
 from ..change_preview import WORDING, missing_driver
 from ..changes import coming_step, named, scheduled_rows, stored_values
 from ..csrf import accepts_continuation
-from ..forms.why_and_when import CommentForm
-from ..offers import CHOSEN_OFFER
 from ..plan_review import PlanReview
 from ..problems import PageError, PageProblem, bad_request, message_of, not_found
 from ..saving import SavingView
 from ..settings.plan_editor import PlanEditor
 from ..times import with_zone
-
-logger = logging.getLogger("raft_config")
 
 PAGE_SIZE = 50
 
@@ -82,12 +74,7 @@ class ScheduledPages(PageAdmin):
     @accepts_continuation
     def cancel(self, request: HttpRequest, schedule_id: int) -> HttpResponseBase:
         """Cancel a change after a confirmation; or its end, which keeps the value for good."""
-        form = CommentForm(request.POST or None)
-        if form.is_valid() and delivery.earlier_answer(form.request_id("cancel", schedule_id)):
-            # A retry that had worked.
-            messages.success(request, _("Cancelled the scheduled change."))
-            return HttpResponseRedirect(self.url("changelist"))
-        return CancelPage(self, request, _changeable(request, schedule_id)).respond()
+        return CancelPage(self, request, schedule_id).respond()
 
     @accepts_continuation
     def end(self, request: HttpRequest, schedule_id: int) -> HttpResponseBase:
@@ -104,14 +91,12 @@ class ScheduledPages(PageAdmin):
 
     def _once(self, request: HttpRequest, build: Callable[[], SavingView]) -> HttpResponseBase:
         """Respond with the page, unless this very form was saved: its plan is gone then."""
-        form, request_id = CommentForm(request.POST or None), ""
-        # An offer may have more to schedule, so its first answer does not say that all is done.
-        if form.is_valid() and CHOSEN_OFFER not in request.POST:
+        view, request_id = SavingView(self, request), ""
+        if view.is_confirmed and view.form.is_valid():
             typed = sorted(field for field in fields_of(request.POST) if field[0] != "comment")
-            request_id = form.request_id(request.path, typed)
-        if delivery.earlier_answer(request_id):
-            messages.success(request, _("This change is saved already."))
-            return HttpResponseRedirect(self.url("changelist"))
+            request_id = view.form.request_id(request.path, typed)
+        if response := view.repeated(request_id):
+            return response
         page = build()
         page.fixed_request_id = request_id
         return page.respond()
@@ -120,22 +105,23 @@ class ScheduledPages(PageAdmin):
 class CancelPage(SavingView):
     """One request to the page that cancels a pending change."""
 
-    def __init__(self, page: PageAdmin, request: HttpRequest, row: Scheduled) -> None:
+    def __init__(self, page: PageAdmin, request: HttpRequest, schedule_id: int) -> None:
         super().__init__(page, request)
-        self.plan, self.is_end = Cancellation(row.schedule_id, row.values), is_end(row)
-        self.due_at = row.apply_at
+        self.schedule_id = schedule_id
+
+    @cached_property
+    def row(self) -> Scheduled:
+        return _changeable(self.request, self.schedule_id)
+
+    @property
+    def plan(self) -> Cancellation:
+        return Cancellation(self.schedule_id, self.row.values)
 
     def submit(self) -> HttpResponseBase:
-        request_id = self.form.request_id("cancel", self.plan.schedule_id)
-        return self.save(self._cancel, self.plan.names, request_id)
-
-    def _cancel(self, **options: Any) -> str:
-        self.plan.propose(**options)
-        names = ", ".join(self.plan.names)
-        logger.info("User %.300r cancelled a change of %s", options["user"], names)
-        if self.is_end:
-            return _("The value of %s is no longer temporary.") % labels_of(self.plan.names)
-        return _("Cancelled the scheduled change of %s.") % labels_of(self.plan.names)
+        request_id = self.form.request_id("cancel", self.schedule_id)
+        return self.repeated(request_id) or self.save(
+            lambda: self.plan, self.plan.names, request_id
+        )
 
     def refused(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
         if isinstance(error, NotPendingError):
@@ -151,10 +137,10 @@ class CancelPage(SavingView):
         keep = _("Keep for good: %s") % named(self.plan.names)
         return self.render(
             "cancel",
-            keep if self.is_end else _("Cancel a scheduled change"),
+            keep if is_end(self.row) else _("Cancel a scheduled change"),
             problem,
-            is_end=self.is_end,
-            due_at=with_zone(self.due_at),
+            is_end=is_end(self.row),
+            due_at=with_zone(self.row.apply_at),
             steps=[coming_step(*difference) for difference in differences],
             consequences=[
                 effect for effect in consequences if effect.kind is not ConsequenceKind.CANCELS

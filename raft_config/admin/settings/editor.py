@@ -21,6 +21,7 @@ from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect
 from django.utils.translation import gettext as _
 
 from ... import history, permissions
+from ...conf.translation import localized_message
 from ...exceptions import CommandError, ConflictError, NotPendingError, RaftConfigError
 from ...history.states import current_states
 from ...live.cache import latest
@@ -30,10 +31,11 @@ from ...schema.files import StoredFile
 from ...writing import delivery
 from ...writing.differences import text_to_show
 from ...writing.files import store_contents
+from ...writing.outcomes import Outcome
 from ...writing.plan import ChangePlan
 from ..base import PageAdmin
 from ..carried_input import SEALED, fields_of, fits, sealed
-from ..change_preview import ASKS_FOR_EFFECT, ChangePreview, plain_text, quoted
+from ..change_preview import ASKS_FOR_EFFECT, ChangePreview, EffectsInWords, plain_text, quoted
 from ..changes import Step, coming_step, named, stored_values
 from ..forms.settings import CHOICE, VALUE, SettingsForm
 from ..forms.why_and_when import Period
@@ -81,6 +83,7 @@ class Editor(SavingView):
 
     form_class: type[SettingsForm] = SettingsForm
     form: SettingsForm
+    afterwards: Sequence[ChangePlan] = ()
 
     def __init__(self, page: PageAdmin, request: HttpRequest, target: Target) -> None:
         super().__init__(page, request)
@@ -150,23 +153,27 @@ class Editor(SavingView):
             return self.show()
         if not form.is_valid():
             return self._conflict() if form.is_undecided else self.show()
+        chosen = self.request.POST.get(CHOSEN_OFFER)
+        request_id = form.request_id(form.plan_id(), chosen) if chosen else form.plan_id()
+        if response := self.repeated(request_id):
+            return response
         try:
             preview = self._build_preview(*self._plan())
         except (ValidationError, CommandError, NotPendingError) as error:
             return self.refused(error)
-        return self._nothing_to_save() if preview.plan.is_empty else self._save_or_ask(preview)
+        if preview.plan.is_empty:
+            return self._nothing_to_save()
+        return self._save_or_ask(preview, request_id)
 
-    def _save_or_ask(self, preview: ChangePreview) -> HttpResponseBase:
-        form = self.form
-        overtaken = form.overtaken(preview.plan.names)
-        # If this very change was applied, but its answer was lost, saving again only repeats it.
+    def _save_or_ask(self, preview: ChangePreview, request_id: str) -> HttpResponseBase:
         offers, chosen = offers_for(preview), self.request.POST.get(CHOSEN_OFFER)
-        is_retry = (overtaken or offers) and delivery.earlier_answer(form.plan_id())
         is_reviewed = self._is_reviewed(preview, has_offers=bool(offers))
-        if not chosen and (is_retry or is_reviewed):
-            return self.save_plan(preview, form.plan_id(), self._effect(preview))
+        if is_reviewed and not chosen:
+            return self.save(lambda: preview.plan, preview.plan.names, request_id)
         if is_reviewed and (offer := next((it for it in offers if it.key == chosen), None)):
-            return self._save_offer(offer, preview.period)
+            self.afterwards = offer.afterwards
+            return self.save(lambda: offer.plan, preview.plan.names, request_id)
+        overtaken = self.form.overtaken(preview.plan.names)
         return self._conflict(overtaken) if overtaken else self._preview(preview, offers)
 
     def _is_reviewed(self, preview: ChangePreview, *, has_offers: bool) -> bool:
@@ -176,10 +183,16 @@ class Editor(SavingView):
             return self.has_reason(names)
         return not ("_preview" in posted or has_offers or self.review_of(names))
 
-    def _save_offer(self, offer: Offer, period: Period) -> HttpResponseBase:
-        preview = ChangePreview(offer.plan, period, self.stored, self.request.user)
-        request_id = self.form.request_id(self.form.plan_id(), offer.key)
-        return self.save_plan(preview, request_id, self._effect(preview), offer.afterwards)
+    def say_saved(self, outcome: Outcome) -> None:
+        try:
+            for plan in self.afterwards:
+                comment = self.form.cleaned_data["comment"]
+                plan.propose(user=self.request.user, comment=comment, origin=self.origin)
+                outcome = replace(outcome, consequences=())
+        except (RaftConfigError, ValidationError) as error:
+            text = _("The change is saved, but the other value may not go on afterwards: %s")
+            messages.error(self.request, text % localized_message(error))
+        super().say_saved(outcome)
 
     def _nothing_to_save(self) -> HttpResponseBase:
         form = self.form
@@ -253,12 +266,12 @@ class Editor(SavingView):
             replace(plan, **period._asdict()).encoded()
         return ChangePreview(plan, period, self.stored, self.request.user)
 
-    def _effect(self, preview: ChangePreview) -> str:
+    def effect(self, preview: EffectsInWords) -> str:
         return f"{self._present_value_ends(preview)} {preview.sentence()}".strip()
 
-    def _present_value_ends(self, preview: ChangePreview) -> str:
+    def _present_value_ends(self, preview: EffectsInWords) -> str:
         """Say which value returns, if the user has only entered an end for the current value."""
-        if not self.form.period.expires_at or preview.period.expires_at:
+        if not self.form.period.expires_at or preview.is_temporary or len(preview.texts) != 1:
             return ""
         ((name, text),) = preview.texts.items()
         return _("The present value ends, and %s returns.") % quoted(name, text)
@@ -275,7 +288,7 @@ class Editor(SavingView):
             if not form.is_valid():
                 lines += self._build_preview(form.own_plan(), Period()).lines()
             elif (preview := self._build_preview(*self._plan())).texts:
-                lines += [*preview.lines(), self._effect(preview), *preview.warnings]
+                lines += [*preview.lines(), self.effect(preview), *preview.warnings]
         return "\n".join(filter(None, lines))
 
     # -- the pages

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Sequence
-from typing import Any, Final
+from functools import partial
+from typing import Final
 
+from django.contrib import messages
 from django.http import HttpRequest, HttpResponseBase
 from django.utils.translation import gettext as _
 
@@ -13,15 +14,15 @@ from ...approvals import requests
 from ...state_machine import CancelSchedule, ChangeRequest, RequestStatus
 from ...state_machine.requests import DECISIONS
 from ...writing.authors import is_author
+from ...writing.command_builder import Author
 from ...writing.consequences import ConsequenceKind
+from ...writing.outcomes import Outcome
 from ..base import PageAdmin
 from ..change_preview import WORDING
 from ..changes import author_of, coming_step, request_rows
 from ..problems import PageProblem, not_found
 from ..saving import SavingView
 from ..times import with_zone
-
-logger = logging.getLogger("raft_config")
 
 LAST_EVENTS: Final = 20
 """How far back the list looks for requests that were closed."""
@@ -51,7 +52,7 @@ def list_page(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
 class RequestPage(SavingView):
     """One request to the page of a request for approval."""
 
-    asks_for_reason = False
+    asks_for_reason = may_wait = False
 
     def __init__(self, page: PageAdmin, request: HttpRequest, number: int) -> None:
         super().__init__(page, request)
@@ -68,15 +69,13 @@ class RequestPage(SavingView):
         status = self.request.POST.get("_answer")
         if status not in DECISIONS:
             return self.show()
+        make_plan = partial(
+            requests.plan_answer, self.number, RequestStatus(status), Author(self.request.user)
+        )
+        return self.save(make_plan, self.names, self.form.request_id(status, self.number))
 
-        def answer(**options: Any) -> str:
-            requests.close(
-                self.number, RequestStatus(status), **{**options, "user": self.request.user}
-            )
-            logger.info("User %.300r has %s request %d", options["user"], status, self.number)
-            return requests.status_in_words(self._found())
-
-        return self.save(answer, self.names, self.form.request_id(status, self.number))
+    def say_saved(self, _outcome: Outcome) -> None:
+        messages.success(self.request, requests.status_in_words(self._found()))
 
     def next_url(self, _names: Sequence[str]) -> str:
         return self.page.url("requests")

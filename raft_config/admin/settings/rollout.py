@@ -5,7 +5,6 @@ from __future__ import annotations
 import time
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any
 
 from django.contrib import messages
 from django.core.exceptions import PermissionDenied, ValidationError
@@ -17,6 +16,8 @@ from ...exceptions import CommandError, RaftConfigError
 from ...rollouts import changes
 from ...rollouts.progress import status
 from ...schema import display, label_of
+from ...writing.delivery import catch_up
+from ...writing.outcomes import Outcome
 from ...writing.plan import ChangePlan
 from ..base import PageAdmin
 from ..carried_input import fields_of
@@ -56,7 +57,7 @@ class RolloutPage(SavingView):
             self.form = StartForm(details.state, details.setting, request.POST or None)
         else:
             self.form = ActionForm(request.POST, auto_id="act_%s")
-        # Pausing and taking back need no reason. They also skip the index check in `_act`, so they
+        # Pausing and taking back need no reason. They also skip the index check in `_plan`, so they
         # work even if a step was taken since the page was shown.
         self.asks_for_reason = self.action not in (changes.PAUSE, changes.TAKE_BACK)
 
@@ -72,29 +73,31 @@ class RolloutPage(SavingView):
     def submit(self) -> HttpResponseBase:
         form = self.form
         sent = {key: value for key, value in form.cleaned_data.items() if key != "comment"}
-        if isinstance(form, ActionForm):
-            return self.save(self._act, [self.name], form.request_id(sent))
-        if "reviewed" in self.request.POST and self.has_reason([self.name]):
-            return self.save(self._start, [self.name], form.request_id(sent))
+        if self.action is not None or (
+            "reviewed" in self.request.POST and self.has_reason([self.name])
+        ):
+            return self.save(self._latest_plan, [self.name], form.request_id(sent))
         return self._review()
 
-    def _act(self, **options: Any) -> str:
-        sent = self.form.cleaned_data
-        index = sent["index"] if self.asks_for_reason else None
-        changes.act(self.name, sent["action"], expected_index=index, **options)
-        return f"{self.name}: {status(self.name)}"
+    def say_saved(self, outcome: Outcome) -> None:
+        if self.action:
+            messages.success(self.request, f"{label_of(self.name)}: {status(self.name)}")
+        else:
+            self.warn(outcome)
+            messages.success(
+                self.request, _("The roll-out of %s has started.") % label_of(self.name)
+            )
 
-    def _start(self, **options: Any) -> str:
-        if not changes.earlier_index(self.name, **options):
-            preview = self._build_preview()
-            preview.plan.propose(**options)
-            for warning in preview.warnings:
-                messages.warning(self.request, warning)
-        return _("The roll-out of %s has started.") % label_of(self.name)
+    def _latest_plan(self) -> ChangePlan:
+        catch_up()
+        return self._plan()
 
-    def _build_preview(self) -> ChangePreview:
+    def _plan(self) -> ChangePlan:
         sent = self.form.cleaned_data
-        plan: ChangePlan = changes.plan_rollout(
+        if self.action:
+            index = sent["index"] if self.asks_for_reason else None
+            return changes.plan_action(self.name, sent["action"], expected_index=index)
+        return changes.plan_rollout(
             self.name,
             sent["value"],
             sent["steps"],
@@ -102,11 +105,10 @@ class RolloutPage(SavingView):
             min_requests=sent["min_requests"],
             expected_index=sent["index"],
         )
-        return ChangePreview(plan, Period(), stored_values(), self.request.user)
 
     def _review(self) -> HttpResponseBase:
         try:
-            preview = self._build_preview()
+            preview = ChangePreview(self._plan(), Period(), stored_values(), self.request.user)
         except (ValidationError, CommandError) as error:
             return self.refused(error)
         left_out = {*self.form.carries(), "comment", "reviewed"}

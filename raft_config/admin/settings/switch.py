@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import uuid
-from collections.abc import Callable, Sequence
 from typing import Any
 
 from django.core.exceptions import PermissionDenied
@@ -53,9 +52,7 @@ class SwitchPage(PlanReview):
     ) -> HttpResponseBase:
         return super().render(template, title, problem, lead=self.lead, **context)
 
-    def save(
-        self, propose: Callable[..., str], names: Sequence[str], request_id: str
-    ) -> HttpResponseBase:
+    def request_id(self) -> str:
         # Each switch-off gets a new request id. With the old one, a page that is submitted again
         # after a resume would count as a retry, and the setting would stay on.
-        return super().save(propose, names, uuid.uuid4().hex if self.off else request_id)
+        return uuid.uuid4().hex if self.off else super().request_id()

@@ -17,6 +17,7 @@ from ...live.value_set import Loaded
 from ...schema import SchemaError, declared
 from ...state_machine import Origin
 from ...writing.differences import Difference
+from ...writing.outcomes import Outcome
 from ...writing.plan import ChangePlan
 from .diffs import difference_data, difference_lines, skipped_lines
 from .terminal import Exit, Terminal
@@ -49,11 +50,17 @@ def copy_values(
         plan, problems = _plan(stored, loaded)
     kept = [name for name in plan.values if plan.expected[name] and not options.overwrite]
     plan = plan.only(plan.values.keys() - kept)
-    changes = [
-        Difference.of_values(name, loaded.values[name], plan.values[name])
-        for name in declared()
-        if name in plan.values
-    ]
+    is_refused = bool(problems) and not options.partial
+    outcome = Outcome(0) if is_refused else write(options, lambda: plan, Origin.IMPORT)
+    changes = (
+        outcome.differences
+        if outcome.is_retry
+        else [
+            Difference.of_values(name, loaded.values[name], plan.values[name])
+            for name in declared()
+            if name in plan.values
+        ]
+    )
     lines = [
         *difference_lines(changes),
         *(_("%s: changed here already, skipped (--overwrite copies it)") % name for name in kept),
@@ -64,21 +71,19 @@ def copy_values(
         ),
         *notes,
     ]
-    is_refused = bool(problems) and not options.partial
-    done = {"index": None} if is_refused else write(options, plan, origin=Origin.IMPORT)
     if is_refused:
         ending = (
             _("Nothing was copied. Correct these values in %s, or add --partial to copy the others")
             % app
         )
-    elif done["index"]:
-        facts = {"count": len(plan.values), "index": done["index"]}
+    elif outcome.index:
+        facts = {"count": len(changes), "index": outcome.index}
         ending = _("Copied %(count)d (index %(index)d)") % facts
     else:
         ending = _("Nothing was copied: this is a dry run") if plan.values else _("Nothing to copy")
     data = {"changes": difference_data(changes), "kept": kept, "problems": problems}
-    lines += [ending, *consequence_lines(done)]
-    terminal.answer({**data, "notes": list(notes), **done}, lines)
+    lines += [ending, *consequence_lines(outcome)]
+    terminal.answer({**data, "notes": list(notes), **outcome.as_data()}, lines)
     return Exit.REFUSED if is_refused else Exit.DONE
 
 

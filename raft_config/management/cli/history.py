@@ -19,7 +19,6 @@ from ...writing.reverts import plan_restore
 from ...writing.schedule_changes import Cancellation, plan_undo
 from .command import Subcommand, require_setting
 from .diffs import difference_lines, pair_data
-from .schedules import write_cancellation
 from .terminal import Exit, Terminal, json_option, local_time, one_line, utc_time
 from .write_options import end_of, instant, plan_options, write_plan
 
@@ -109,26 +108,34 @@ def _revert_arguments(parser: ArgumentParser) -> None:
 
 
 def _revert(terminal: Terminal, options: Namespace) -> Exit:
-    plan = plan_undo(options.index, options.request_id)
-    if isinstance(plan, Cancellation):
-        return write_cancellation(terminal, options, plan)
-    if plan.changed_since and not options.force:
-        raise CommandError(
-            _("%s was changed again since. Add --force to revert to the older value anyway.")
-            % ", ".join(plan.changed_since),
-            returncode=Exit.CONFLICT,
-        )
-    return _go_back(terminal, options, plan, _("Reverted %d") % options.index)
+    title = _("Reverted %d") % options.index
+
+    def make_plan() -> ChangePlan | Cancellation:
+        plan = plan_undo(options.index)
+        if isinstance(plan, Cancellation):
+            return plan
+        if plan.changed_since and not options.force:
+            raise CommandError(
+                _("%s was changed again since. Add --force to revert to the older value anyway.")
+                % ", ".join(plan.changed_since),
+                returncode=Exit.CONFLICT,
+            )
+        return _possible(plan)
+
+    options.comment = options.comment or title
+    return write_plan(terminal, options, make_plan, title)
 
 
 def _restore(terminal: Terminal, options: Namespace) -> Exit:
     title = _("Restored %d") % options.index
-    return _go_back(terminal, options, plan_restore(options.index), title)
-
-
-def _go_back(terminal: Terminal, options: Namespace, plan: ChangePlan, title: str) -> Exit:
     options.comment = options.comment or title
-    return write_plan(terminal, options, plan.limited_to(None), title)
+    return write_plan(terminal, options, lambda: _possible(plan_restore(options.index)), title)
+
+
+def _possible(plan: ChangePlan) -> ChangePlan:
+    plan = plan.limited_to(None)
+    plan.require_readable()
+    return plan
 
 
 ACTIONS = (

@@ -114,7 +114,9 @@ def _import(terminal: Terminal, options: Namespace) -> Exit:
     file = import_export.read_settings(read_input(options.file), options.file)
     with terminal.progress(_("Checking every value ...")) as progress:
         plan = import_export.plan_import(file, prune=options.prune, on_progress=progress.part)
-    return write_plan(terminal, options, plan, _("Imported"), origin=Origin.IMPORT)
+    return write_plan(
+        terminal, options, lambda: plan, _("Imported"), origin=Origin.IMPORT, skipped=plan
+    )
 
 
 ACTIONS = (

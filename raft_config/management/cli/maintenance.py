@@ -2,35 +2,32 @@
 
 from __future__ import annotations
 
-import uuid
 from argparse import ArgumentParser, Namespace
-from typing import Any
 
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from ...conf import get_config
 from ...conf.translation import localized_message
 from ...exceptions import noop
 from ...schema import declared, stubs
 from ...state_machine import Origin, Rewrite
-from ...writing.command_builder import note_of
-from ...writing.delivery import submit
-from ...writing.large_changes import rewrites_of
-from ...writing.maintenance import Stale, find_reencryption, find_stale, history_with_older_keys
+from ...writing.maintenance import (
+    Rewriting,
+    Stale,
+    find_reencryption,
+    find_stale,
+    history_with_older_keys,
+)
+from ...writing.outcomes import Outcome, write
 from .command import Subcommand
 from .diffs import text_line
 from .files import write_text
 from .terminal import Exit, Terminal, one_line
-from .write_options import note_options
+from .write_options import author_of, note_options
 
 
-def _rewrite(options: Namespace, **what: Any) -> int:
-    """Propose a `Rewrite` as the options say; return its index."""
-    note = note_of(options.user, options.comment, Origin.MAINTENANCE)
-    command = Rewrite(options.request_id or uuid.uuid4().hex, note=note, **what)
-    parts = rewrites_of(command, get_config().timing.max_command_bytes)
-    return [submit(part, options.timeout) for part in parts][-1].index
+def _rewrite(options: Namespace, command: Rewrite | None) -> Outcome:
+    return write(lambda: command and Rewriting(command), author_of(options, Origin.MAINTENANCE))
 
 
 # -- stale
@@ -52,11 +49,11 @@ def _stale(terminal: Terminal, options: Namespace) -> Exit:
     stale = find_stale()
     lines = _stale_lines(stale)
     data = {"stale": list(stale.removed), "renamed": stale.renamed}
-    if not options.prune or not lines:
+    renamed = {name: declared()[name].renamed_from for name in stale.renamed.values()}
+    command = Rewrite("", texts=stale.texts, renamed=renamed, removed=stale.removed)
+    if not (index := options.prune and _rewrite(options, command if lines else None).index):
         terminal.answer(data, lines or [_("Nothing is stale")])
         return Exit.FOUND if lines else Exit.DONE
-    renamed = {name: declared()[name].renamed_from for name in stale.renamed.values()}
-    index = _rewrite(options, texts=stale.texts, renamed=renamed, removed=stale.removed)
     ending = _("Done (index %d)") % index
     if names := [*stale.removed, *stale.renamed]:
         facts = {"names": one_line(", ".join(names)), "index": index}
@@ -89,16 +86,17 @@ def _reencrypt(terminal: Terminal, options: Namespace) -> Exit:
         _("%(name)s: %(problem)s; skipped, set it again") % {"name": name, "problem": problem}
         for name, problem in problems.items()
     ]
-    index = _rewrite(options, texts=found.texts) if found.texts else None
+    outcome = _rewrite(options, Rewrite("", texts=found.texts) if found.texts else None)
+    index, names = outcome.index or None, outcome.names if outcome.is_retry else found.names
     if older := history_with_older_keys():
         text = _(
             "Earlier values of %s in the history still need an older key, and so do earlier "
             "backups. Keep that key for as long as you may want to restore them."
         )
         lines.append(text % ", ".join(older))
-    facts = {"names": ", ".join(found.names), "index": index}
+    facts = {"names": ", ".join(names), "index": index}
     done = _("Encrypted %(names)s again (index %(index)d)") % facts if index else _("Nothing to do")
-    data = {"names": found.names, "problems": problems, "history": older, "index": index}
+    data = {"names": names, "problems": problems, "history": older, "index": index}
     return terminal.answer(data, [*lines, done])
 
 

@@ -11,12 +11,13 @@ from django.utils.translation import gettext as _
 from ...approvals import requests
 from ...exceptions import noop
 from ...state_machine import ChangeRequest, RequestStatus
-from ...writing.consequences import Effects, if_muted
+from ...writing.consequences import Effects
+from ...writing.outcomes import write
 from ...writing.trial import Present
 from .command import Subcommand
 from .diffs import difference_data, difference_lines
 from .terminal import Exit, Terminal, json_option, local_time, one_line
-from .write_options import change_options, note_options
+from .write_options import author_of, note_options
 
 
 def _requests(terminal: Terminal, _options: Namespace) -> Exit:
@@ -64,15 +65,15 @@ def _close_arguments(parser: ArgumentParser) -> None:
 
 
 def _close(status: RequestStatus, terminal: Terminal, options: Namespace) -> Exit:
-    consequences = (
-        requests.consequences_of(options.number) if status == RequestStatus.APPROVED else if_muted()
+    author = author_of(options)
+    outcome = write(
+        lambda: requests.plan_answer(options.number, status, author), author, may_wait=False
     )
-    index = requests.close(options.number, status, **change_options(options))
     closed = requests.find_request(options.number)
     lines = [one_line(requests.status_in_words(closed))] if closed else []
-    lines += [one_line(consequence.text) for consequence in consequences]
-    data = {"index": index, "number": options.number, "status": status}
-    return terminal.answer(data | Effects([], consequences).as_data(), lines)
+    lines += [one_line(consequence.text) for consequence in outcome.consequences]
+    data = {"number": options.number, "status": closed.status if closed else status}
+    return terminal.answer(outcome.as_data() | data, lines)
 
 
 ACTIONS = (

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from argparse import ArgumentParser, Namespace
 from collections.abc import Iterator
-from typing import Any
 
 from django.core.management.base import CommandError
 from django.utils.translation import gettext as _
@@ -13,12 +12,14 @@ from ...exceptions import noop
 from ...live.cache import latest
 from ...rollouts import changes
 from ...rollouts.progress import RolloutStatus, status, under_way
+from ...writing.delivery import catch_up
+from ...writing.outcomes import Outcome
 from ...writing.plan import ChangePlan
 from .command import Subcommand, one_version, require_setting
 from .diffs import present_line
 from .terminal import Exit, Terminal, local_time, one_line
 from .values import given_text
-from .write_options import change_options, consequence_lines, dry_run, plan_options, write
+from .write_options import consequence_lines, plan_options, write, write_plan
 
 
 def _arguments(parser: ArgumentParser) -> None:
@@ -75,25 +76,18 @@ def _rollout(terminal: Terminal, options: Namespace) -> Exit:
             [progress.as_data() for progress in found], lines or [_("No roll-out is under way")]
         )
     require_setting(name)
-    described: dict[str, Any] = {"index": None}
-    acted: dict[str, int] = {}
-    if (starts or options.do) and not changes.earlier_index(name, **change_options(options)):
-        plan = _plan(options)
+    outcome = Outcome(0)
+    if starts or options.do:
+        catch_up(options.timeout)
         if options.dry_run:
-            return dry_run(terminal, options, plan)
-        if options.do:  # stopping needs no approval, and is repeated if a step overtakes it
-            described |= plan.effects().as_data()
-            who = {**change_options(options), "expected_index": options.expected_index}
-            acted = {"index": changes.act(name, options.do, **who)}
-        else:
-            described = write(options, plan)
+            return write_plan(terminal, options, lambda: _plan(options))
+        outcome = write(options, lambda: _plan(options))
     with one_version():
         last = status(name)
     if last is None:
         raise CommandError(_("%s has had no roll-out lately.") % name)
-    return terminal.answer(
-        described | last.as_data() | acted, [*_lines(last), *consequence_lines(described)]
-    )
+    data = last.as_data() | (outcome.as_data() if outcome.index else {})
+    return terminal.answer(data, [*_lines(last), *consequence_lines(outcome)])
 
 
 def _plan(options: Namespace) -> ChangePlan:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from argparse import ArgumentParser, Namespace
 from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
 from django.core.management.base import CommandError
@@ -16,13 +17,18 @@ from ...history.states import current_states
 from ...history.timeline_text import timeline_data, timeline_in_words
 from ...node.node import get_node
 from ...state_machine import Scheduled, TemporaryEnd, read_scheduled
-from ...writing.delivery import earlier_answer
-from ...writing.schedule_changes import Cancellation, plan_cancel, plan_edit, plan_end, plan_keep
+from ...writing.schedule_changes import plan_cancel, plan_edit, plan_end, plan_keep
 from .command import Subcommand, require_setting
 from .diffs import text_data, text_line
 from .terminal import Exit, Terminal, json_option, local_time, one_line, utc_time
 from .values import assigned_values
-from .write_options import consequence_lines, instant, plan_options, write, write_plan
+from .write_options import (
+    answer_cancellation,
+    instant,
+    plan_options,
+    write,
+    write_plan,
+)
 
 
 def _schedule(terminal: Terminal, _options: Namespace) -> Exit:
@@ -109,52 +115,27 @@ def _edit_arguments(parser: ArgumentParser) -> None:
 
 
 def _edit(terminal: Terminal, options: Namespace) -> Exit:
-    done = _("Replaced %d") % options.id
-    if answer := earlier_answer(options.request_id):
-        return _repeated(terminal, done, answer.index)
     values = assigned_values(options.assignments) if options.assignments else {}
     start = None if options.now else options.new_apply_at or ...
     end = None if options.no_end else options.new_expires_at or ...
     if not values and start is ... and end is ...:
         raise CommandError(_("Give a new value or a new time."))
-    plan = plan_edit(options.id, values, apply_at=start, expires_at=end)
-    return write_plan(terminal, options, plan, done)
+    make_plan = partial(plan_edit, options.id, values, apply_at=start, expires_at=end)
+    return write_plan(terminal, options, make_plan, _("Replaced %d") % options.id)
 
 
 def _end(terminal: Terminal, options: Namespace) -> Exit:
-    done = _("Ended %d") % options.id
-    if answer := earlier_answer(options.request_id):
-        return _repeated(terminal, done, answer.index)
-    return write_plan(terminal, options, plan_end(options.id), done)
+    return write_plan(terminal, options, lambda: plan_end(options.id), _("Ended %d") % options.id)
 
 
 def _keep(terminal: Terminal, options: Namespace) -> Exit:
-    plan = plan_cancel if earlier_answer(options.request_id) else plan_keep
-    return write_cancellation(terminal, options, plan(options.id), _("Kept %d for good"))
+    outcome = write(options, lambda: plan_keep(options.id))
+    return answer_cancellation(terminal, outcome, options.id, _("Kept %d for good"))
 
 
 def _cancel(terminal: Terminal, options: Namespace) -> Exit:
-    return write_cancellation(terminal, options, plan_cancel(options.id))
-
-
-def write_cancellation(
-    terminal: Terminal, options: Namespace, plan: Cancellation, title: str = ""
-) -> Exit:
-    """Cancel, unless --dry-run is given. `title` has a place for the number."""
-    done = write(options, plan)
-    line = _("Nothing was changed: this is a dry run")
-    if done["index"]:
-        line = _with_index((title or _("Cancelled %d")) % plan.schedule_id, done["index"])
-    return terminal.answer({**done, "id": plan.schedule_id}, [line, *consequence_lines(done)])
-
-
-def _repeated(terminal: Terminal, done: str, index: int) -> Exit:
-    """The answer to a retry, whose plan is no longer pending."""
-    return terminal.answer({"index": index}, [_with_index(done, index)])
-
-
-def _with_index(done: str, index: int) -> str:
-    return _("%(done)s (index %(index)d)") % {"done": done, "index": index}
+    outcome = write(options, lambda: plan_cancel(options.id))
+    return answer_cancellation(terminal, outcome, options.id)
 
 
 ACTIONS = (

@@ -22,10 +22,12 @@ from ...exchange.file_formats import decode_text
 from ...live import config
 from ...live.cache import latest
 from ...live.explanation import described_visitor, explain
+from ...live.setting_state import state_in
 from ...live.value_set import Loaded
 from ...schema import MASK, Conditional, Setting, declared, groups
 from ...schema.files import as_data_url
 from ...schema.formatting import json_value
+from ...writing.outcomes import Outcome
 from ...writing.plan import ChangePlan, plan_switch
 from .command import Subcommand, one_version, require_setting
 from .diffs import present_line, value_line
@@ -33,11 +35,11 @@ from .files import read_input, read_standard_input
 from .terminal import Exit, Terminal, json_option, local_time, one_line, prompt
 from .write_options import (
     consequence_lines,
-    dry_run,
     expected_indexes,
     plan_options,
     time_options,
     write,
+    write_plan,
 )
 
 
@@ -209,20 +211,22 @@ def _set(terminal: Terminal, options: Namespace) -> Exit:
             values[name] = Conditional(value, cases)
     plan = ChangePlan(values, expected=expected)
     if options.dry_run:
-        return dry_run(terminal, options, plan)
-    done = write(options, plan)
-    if not options.apply_at:  # the existing conditions were kept
-        values = {name: latest().conditions_of(name) or value for name, value in values.items()}
-    data = {name: json_value(settings[name], value) for name, value in values.items()}
-    lines = [f"{name} = {value_line(settings[name], value)}" for name, value in values.items()]
-    lines += [_ending(options, done["index"]), *consequence_lines(done)]
-    return terminal.answer({**done, "values": data}, lines)
+        return write_plan(terminal, options, lambda: plan)
+    outcome = write(options, lambda: plan)
+    stored = {name: state_in(name, new) for name, _old, new in outcome.differences}
+    data, lines = {}, []
+    for name in [*filter(stored.__contains__, values), *sorted(stored.keys() - values)]:
+        is_plain = outcome.apply_at and not options.when  # it does not repeat the kept conditions
+        value = stored[name].value if is_plain else stored[name].given
+        data[name] = json_value(require_setting(name), value)
+        lines.append(f"{name} = {value_line(require_setting(name), value)}")
+    lines += [_ending(outcome), *consequence_lines(outcome)]
+    return terminal.answer({**outcome.as_data(), "values": data}, lines)
 
 
-def _ending(options: Namespace, index: int) -> str:
-    start, end = (
-        at and local_time(at.timestamp()) for at in (options.apply_at, options.expires_at)
-    )
+def _ending(outcome: Outcome) -> str:
+    start, end = (at and local_time(at) for at in (outcome.apply_at, outcome.expires_at))
+    index = outcome.index
     facts = {"when": start or end, "end": end, "index": index}
     if start and end:
         return _("Scheduled for %(when)s, until %(end)s (index %(index)d)") % facts
@@ -320,11 +324,13 @@ def _reset(terminal: Terminal, options: Namespace) -> Exit:
         require_setting(name)
     plan = ChangePlan({}, tuple(options.names))
     if options.dry_run:
-        return dry_run(terminal, options, plan)
-    done = write(options, plan)
-    facts = {"names": ", ".join(options.names), "index": done["index"]}
+        return write_plan(terminal, options, lambda: plan)
+    outcome = write(options, lambda: plan)
+    facts = {"names": ", ".join(options.names), "index": outcome.index}
     line = _("Reset %(names)s (index %(index)d)") % facts
-    return terminal.answer({**done, "reset": options.names}, [line, *consequence_lines(done)])
+    return terminal.answer(
+        {**outcome.as_data(), "reset": options.names}, [line, *consequence_lines(outcome)]
+    )
 
 
 def _switch_arguments(parser: ArgumentParser) -> None:
@@ -335,17 +341,17 @@ def _switch_arguments(parser: ArgumentParser) -> None:
 def _switch(terminal: Terminal, options: Namespace, *, off: bool) -> Exit:
     name = options.name
     require_setting(name)
-    was_off = name in latest().off
-    plan = plan_switch(name, off=off)
+    make_plan = partial(plan_switch, name, off=off)
     if options.dry_run:
-        return dry_run(terminal, options, plan)
-    done = write(options, plan)
+        return write_plan(terminal, options, make_plan)
+    outcome = write(options, make_plan)
+    was_off = any(state_in(name, old).is_off for _name, old, _new in outcome.differences)
     if off:
         ending = _("Switched off (index %d)")
     else:
         ending = _("Resumed (index %d)") if was_off else _("It was not switched off (index %d)")
-    lines = [present_line(name, latest()), ending % done["index"], *consequence_lines(done)]
-    return terminal.answer({**done, "name": name, "switched_off": off}, lines)
+    lines = [present_line(name, latest()), ending % outcome.index, *consequence_lines(outcome)]
+    return terminal.answer({**outcome.as_data(), "name": name, "switched_off": off}, lines)
 
 
 ACTIONS = (

@@ -5,10 +5,12 @@ from __future__ import annotations
 import getpass
 import re
 from argparse import ArgumentParser, ArgumentTypeError, Namespace
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Sequence
+from contextlib import nullcontext
 from dataclasses import replace
 from datetime import datetime, timedelta, timezone
-from typing import Any, Final
+from functools import cache
+from typing import Final
 
 from django.core.management.base import CommandError
 from django.utils.dateparse import parse_date, parse_datetime
@@ -16,12 +18,16 @@ from django.utils.timezone import is_naive, make_aware
 from django.utils.translation import gettext as _
 
 from ...state_machine import Origin
+from ...writing import outcomes
+from ...writing.command_builder import Author
 from ...writing.consequences import ConsequenceKind
-from ...writing.delivery import earlier_answer
+from ...writing.outcomes import Outcome
 from ...writing.plan import ChangePlan
 from ...writing.schedule_changes import Cancellation
 from .diffs import difference_data, difference_lines, skipped_lines
 from .terminal import Exit, Terminal, json_option, one_line
+
+PlanMaker = Callable[[], ChangePlan | Cancellation]
 
 _UNITS: Final = {"s": "seconds", "m": "minutes", "h": "hours", "d": "days"}
 
@@ -129,69 +135,84 @@ def expected_indexes(given: Sequence[str], names: Sequence[str]) -> dict[str, in
     return found
 
 
-def change_options(options: Namespace, origin: str = Origin.CLI) -> dict[str, Any]:
-    """What `note_options` and `time_options` have read, as `proposals.propose` takes it."""
-    keys = vars(options).keys() & {"user", "comment", "request_id", "apply_at", "expires_at"}
-    given = {key: getattr(options, key) for key in keys}
-    return {**given, "origin": origin, "timeout_seconds": options.timeout}
+def author_of(options: Namespace, origin: str = Origin.CLI) -> Author:
+    return Author(options.user, options.comment, origin, options.request_id, options.timeout)
 
 
-def write(
-    options: Namespace, plan: ChangePlan | Cancellation, origin: str = Origin.CLI
-) -> dict[str, Any]:
-    """Propose the plan, unless it is a dry run. Return the part of --json that all writes share."""
-    if isinstance(plan, ChangePlan):
-        plan = _with_times(options, plan)
-        if plan.is_empty:
-            return {"index": None, **plan.effects().as_data()}
-    if getattr(options, "dry_run", False):
-        plan.validate()
-        return {"index": None, **plan.dry_run().as_data()}
-    # On a retry the change is already applied, so its effects would be computed wrongly.
-    described = {} if earlier_answer(options.request_id) else plan.effects().as_data()
-    return {"index": plan.propose(**change_options(options, origin)).index, **described}
+def write(options: Namespace, make_plan: PlanMaker, origin: str = Origin.CLI) -> Outcome:
+    """Write, unless it is a dry run. Raises AwaitingApprovalError, for the command to report."""
+    planned = cache(lambda: _with_times(options, make_plan()))
+    if not options.dry_run:
+        outcome = outcomes.write(
+            lambda: None if planned().is_empty else planned(), author_of(options, origin)
+        )
+        if outcome.waiting:
+            raise outcome.waiting
+        if outcome.index:
+            return outcome
+    elif not planned().is_empty:
+        planned().validate()
+    return Outcome(0, planned().dry_run().consequences)
 
 
-def _with_times(options: Namespace, plan: ChangePlan) -> ChangePlan:
-    times = {key: getattr(options, key, getattr(plan, key)) for key in ("apply_at", "expires_at")}
-    return replace(plan, apply_at=times["apply_at"], expires_at=times["expires_at"])
+def _with_times(options: Namespace, plan: ChangePlan | Cancellation) -> ChangePlan | Cancellation:
+    times = vars(options).keys() & {"apply_at", "expires_at"}
+    return replace(plan, **{key: getattr(options, key) for key in times})
 
 
-def consequence_lines(done: Mapping[str, Any]) -> list[str]:
-    """The consequences in a result of `write`, as lines. The timeline says which value returns.
+def consequence_lines(outcome: Outcome) -> list[str]:
+    """The consequences as lines. The timeline says which value returns.
 
     If the change was made, its times are left out: the caller has already printed them.
     """
-    found = done.get("consequences", ())
     already_printed = (
         ConsequenceKind.RETURNS,
-        *((ConsequenceKind.PERIOD, ConsequenceKind.CANCELS) if done["index"] else ()),
+        *((ConsequenceKind.PERIOD, ConsequenceKind.CANCELS) if outcome.index else ()),
     )
-    return [
-        one_line(consequence["text"])
-        for consequence in found
-        if consequence["kind"] not in already_printed
-    ]
+    return [one_line(one.text) for one in outcome.consequences if one.kind not in already_printed]
 
 
 def write_plan(
-    terminal: Terminal, options: Namespace, plan: ChangePlan, done: str, origin: str = Origin.CLI
+    terminal: Terminal,
+    options: Namespace,
+    make_plan: PlanMaker,
+    done: str = "",
+    *,
+    origin: str = Origin.CLI,
+    skipped: ChangePlan | None = None,
 ) -> Exit:
-    """Show what the plan changes, and propose it unless --dry-run is given; then say `done`."""
-    plan.require_readable()
-    changes = _with_times(options, plan).differences()
-    if changes and not options.dry_run:
-        with terminal.progress(_("Saving ...")):
-            answer = write(options, plan, origin)
-        ending = _("%(done)s (index %(index)d)") % {"done": done, "index": answer["index"]}
+    """Write, show what has changed, and say `done`; or show what a dry run would change.
+
+    `skipped` is the plan, if it is known in a retry too: the answer says what it leaves out.
+    """
+    planned = cache(make_plan)
+    with nullcontext() if options.dry_run else terminal.progress(_("Saving ...")):
+        outcome = write(options, planned, origin)
+    plan = skipped or (ChangePlan({}) if outcome.is_retry else planned())
+    if cancelled := outcome.cancelled:
+        return answer_cancellation(terminal, outcome, cancelled.schedule_id)
+    if isinstance(plan, Cancellation):
+        return answer_cancellation(terminal, outcome, plan.schedule_id)
+    if outcome.index:
+        changes, ending = outcome.differences, with_index(done, outcome.index)
     else:
-        answer = write(options, plan)
+        changes = _with_times(options, plan).effects().differences
         ending = _("Nothing was changed: this is a dry run") if changes else _("Nothing to do")
-    data = {"changes": difference_data(changes), "unknown": list(plan.unknown), **answer}
-    lines = [*difference_lines(changes), *skipped_lines(plan), ending, *consequence_lines(answer)]
+    data = {"changes": difference_data(changes), "unknown": list(plan.unknown), **outcome.as_data()}
+    lines = [*difference_lines(changes), *skipped_lines(plan), ending, *consequence_lines(outcome)]
     return terminal.answer(data, lines)
 
 
-def dry_run(terminal: Terminal, options: Namespace, plan: ChangePlan) -> Exit:
-    """The answer to --dry-run, for an action that has its own words for a change that is made."""
-    return write_plan(terminal, options, plan, "")
+def answer_cancellation(
+    terminal: Terminal, outcome: Outcome, schedule_id: int, title: str = ""
+) -> Exit:
+    """`title` has a place for the number."""
+    line = _("Nothing was changed: this is a dry run")
+    if outcome.index:
+        line = with_index((title or _("Cancelled %d")) % schedule_id, outcome.index)
+    data = {**outcome.as_data(), "id": schedule_id}
+    return terminal.answer(data, [line, *consequence_lines(outcome)])
+
+
+def with_index(done: str, index: int) -> str:
+    return _("%(done)s (index %(index)d)") % {"done": done, "index": index}

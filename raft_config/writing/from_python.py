@@ -1,0 +1,96 @@
+"""How Python presents the outcome of a write: an answer or an error, and lines in the log."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+from datetime import datetime
+from typing import Protocol, TypedDict
+
+from django.core.exceptions import ValidationError
+from django.db import Error as DatabaseFailure
+from django.utils import translation
+
+from ..exceptions import CommandError
+from ..node.node import get_node
+from ..state_machine import Answer, Origin
+from .command_builder import Author
+from .consequences import Effects, if_muted
+from .delivery import refuse_within_atomic
+from .outcomes import Writable, write
+from .trial import is_node_muted
+
+logger = logging.getLogger("raft_config")
+
+
+class _Common(TypedDict, total=False):
+    comment: object
+    request_id: object
+    timeout_seconds: float | None
+
+
+class AnswerOptions(_Common, total=False):
+    """The options of an answer to a request, which must have a user."""
+
+    origin: str
+
+
+class Options(AnswerOptions, total=False):
+    """The options of a write that has no times. `DeclaredConfig` explains them."""
+
+    user: object
+
+
+class SetOptions(_Common, total=False):
+    """The options of `config.set`."""
+
+    user: object
+    apply_at: datetime | None
+    expires_at: datetime | None
+
+
+class PlanOptions(SetOptions, total=False):
+    """The options of `ChangePlan.propose`."""
+
+    origin: str
+
+
+class RolloutOptions(Options, total=False):
+    """The options of an action on a roll-out."""
+
+    expected_index: int | None
+
+
+class Loggable(Writable, Protocol):
+    def trial_to_log(self) -> Callable[[], Effects] | None:
+        """What finds its effects; None if it is so plain that it has no consequences."""
+
+
+def answer_of(
+    make_plan: Callable[[], Loggable], author: Author, *, may_wait: bool = True
+) -> Answer:
+    """`write` for a program. Raises AwaitingApprovalError if the change has become a request."""
+    describe = _in_english if author.origin == Origin.PYTHON else lambda _plan: Effects([], [])
+    outcome = write(make_plan, author, describe, may_wait=may_wait)
+    for consequence in outcome.consequences:
+        level = logging.WARNING if consequence.is_warning else logging.INFO
+        logger.log(level, "%s", consequence.text)
+    if outcome.waiting:
+        raise outcome.waiting
+    return Answer(outcome.index)
+
+
+def _in_english(plan: Loggable) -> Effects:
+    refuse_within_atomic(get_node())
+    try:
+        if (trial := plan.trial_to_log()) or is_node_muted():
+            with translation.override(None):
+                return trial() if trial else Effects([], if_muted())
+    except (ValidationError, CommandError):
+        pass  # the write itself raises it, in the caller's language
+    except Exception as error:  # noqa: BLE001 - a line of the log must never stop a change
+        # Log only the type: the message may contain a secret. If the database is down, the write
+        # itself reports that.
+        level = logging.INFO if isinstance(error, DatabaseFailure) else logging.WARNING
+        logger.log(level, "What follows from a change is not known: %s", type(error).__name__)
+    return Effects([], [])

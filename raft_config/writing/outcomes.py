@@ -1,0 +1,150 @@
+"""The one way of every write, and its outcome. The interfaces only format that.
+
+A retry cannot be planned: its first attempt has changed what the plan would be made from. So the
+request id is looked up first. The outcome is read from the history, and is the same each time.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from itertools import pairwise
+from typing import Any, Protocol, TypeVar
+
+from ..exceptions import AwaitingApprovalError
+from ..history import records
+from ..history.forecast import timeline_of
+from ..history.states import current_states
+from ..history.timeline_text import PLAIN, Wording
+from ..live.tracebacks import hides_secrets
+from ..node.node import get_node
+from ..state_machine import Answer, Plan
+from . import delivery, gate
+from .command_builder import Author
+from .consequences import Consequence, Effects
+from .differences import Difference
+
+
+class Writable(Protocol):
+    """A plan of any kind."""
+
+    def effects(self, reader: Any = None, wording: Wording = PLAIN, /) -> Effects: ...
+    def make(self, author: Author) -> Answer: ...
+
+
+AnyPlan = TypeVar("AnyPlan", bound=Writable)
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """What a write has stored: a change that is applied, a scheduled one, or a request."""
+
+    index: int
+    """The entry; 0 if there was nothing to do. It is the number of a schedule or a request too."""
+    consequences: Sequence[Consequence] = ()
+    waiting: AwaitingApprovalError | None = None
+    """If it is a request: the error that says so."""
+    is_retry: bool = False
+
+    @cached_property
+    def planned(self) -> Plan | None:
+        """What it has scheduled or cancelled, or the end that it has given to its values."""
+        found = records.plans(after_index=self.index - 1, before_index=self.index + 1)
+        return min(found, key=lambda plan: plan.is_cancelled, default=None)
+
+    @property
+    def apply_at(self) -> float | None:
+        """The start, if it is scheduled."""
+        return self.planned.apply_at if self.planned and not self.planned.is_cancelled else None
+
+    @property
+    def expires_at(self) -> float | None:
+        """The end, if it is temporary."""
+        return self.planned.expires_at if self.planned and not self.planned.is_cancelled else None
+
+    @property
+    def cancelled(self) -> Plan | None:
+        """The scheduled change or the end that it has cancelled, if it has done nothing else."""
+        is_cancellation = self.planned and self.planned.is_cancelled and not self.differences
+        return self.planned if is_cancellation else None
+
+    @cached_property
+    def differences(self) -> list[Difference]:
+        """Each setting just before and just after the change, which may still be to come."""
+        if self.planned and self.apply_at:
+            return _coming_differences(self.planned)
+        made = records.changes(after_index=self.index - 1, before_index=self.index + 1)
+        old = records.under_present_names({change.name: change.old for change in made})
+        new = records.under_present_names({change.name: change.new for change in made})
+        return [Difference(name, old[name], new[name]) for name in sorted(new)]
+
+    @property
+    def names(self) -> list[str]:
+        """The settings whose value or schedule it has changed."""
+        planned = self.planned.values if self.planned else ()
+        return sorted({*planned, *(difference.name for difference in self.differences)})
+
+    def as_data(self) -> dict[str, Any]:
+        """What the API and --json say of every write."""
+        return {"index": self.index or None, **Effects([], list(self.consequences)).as_data()}
+
+
+@hides_secrets
+def write(
+    make_plan: Callable[[], AnyPlan | None],
+    author: Author,
+    describe: Callable[[AnyPlan], Effects] = lambda plan: plan.effects(),
+    *,
+    may_wait: bool = True,
+) -> Outcome:
+    """Make the plan and carry it out, unless this is a retry. Raises as `config.set`.
+
+    `make_plan` returns None if there is nothing to do, and may raise any error to refuse.
+    `may_wait` is False for a write that never becomes a request.
+    """
+
+    def earlier() -> Outcome | None:
+        return earlier_outcome(author.request_id, may_wait=may_wait)
+
+    if outcome := earlier():
+        return outcome
+    try:
+        plan = make_plan()
+    except Exception:
+        # The first attempt may have been applied just now, as after a double click.
+        if outcome := earlier():
+            return outcome
+        raise
+    if plan is None:
+        return earlier() or Outcome(0)
+    consequences = describe(plan).consequences
+    try:
+        return Outcome(plan.make(author).index, consequences)
+    except AwaitingApprovalError as waiting:
+        return Outcome(waiting.number, consequences, waiting)
+
+
+def earlier_outcome(request_id: object, *, may_wait: bool = True) -> Outcome | None:
+    """What an earlier attempt has stored. Raises StaleRequestError if it is a closed request."""
+    if not request_id:
+        return None
+    delivery.refuse_within_atomic(get_node())
+    if answer := delivery.earlier_answer(request_id):
+        return Outcome(answer.index, is_retry=True)
+    # An emergency goes ahead, although its author has requested the change before.
+    if may_wait and not gate.is_emergency() and (number := gate.filed_as(str(request_id))):
+        return Outcome(number, waiting=AwaitingApprovalError(number), is_retry=True)
+    return None
+
+
+def _coming_differences(plan: Plan) -> list[Difference]:
+    found = []
+    for name, state in current_states(sorted(plan.values)).items():
+        spans = timeline_of(state, get_node().clock()).changes
+        difference = Difference(name, state.text, plan.values[name])  # if it is no longer pending
+        for before, span in pairwise(spans):
+            if span.schedule_id == plan.schedule_id:
+                difference = Difference(name, before.state.text, span.state.text)
+        found.append(difference)
+    return found
