@@ -31,6 +31,8 @@ settings.load_profile("raft_config")
 def pytest_addoption(parser):
     text = "fail a test that would be skipped because a program or a package is not installed"
     parser.addoption("--no-missing", action="store_true", help=text)
+    text = "write what the steps in tests/transcripts give into their files"
+    parser.addoption("--rewrite-transcripts", action="store_true", help=text)
 
 
 @pytest.hookimpl(trylast=True)

@@ -157,7 +157,7 @@ class SavingView:
         except StaleRequestError as error:
             messages.warning(self.request, localized_message(error))
             return HttpResponseRedirect(self.next_url([]))
-        return outcome and self.report(outcome, outcome.names)
+        return self.report(outcome, outcome.names) if outcome else None
 
     def report(self, outcome: Outcome, names: Sequence[str]) -> HttpResponseBase:
         forget(self.request)

@@ -64,7 +64,7 @@ class WritingView(SettingsView):
         return self.read(self.handler.body, content_of(self.request))
 
     @property
-    def _sent(self) -> dict[str, Any]:
+    def _sent(self) -> Mapping[str, Any]:
         return self.query if issubclass(self.handler.query, inputs.CommentSerializer) else self.body
 
     @cached_property

@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import pairwise
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from ..exceptions import AwaitingApprovalError
 from ..history import records
@@ -31,9 +31,6 @@ class Writable(Protocol):
 
     def effects(self, reader: Any = None, wording: Wording = PLAIN, /) -> Effects: ...
     def make(self, author: Author) -> Answer: ...
-
-
-AnyPlan = TypeVar("AnyPlan", bound=Writable)
 
 
 @dataclass(frozen=True)
@@ -92,9 +89,9 @@ class Outcome:
 
 @hides_secrets
 def write(
-    make_plan: Callable[[], AnyPlan | None],
+    make_plan: Callable[[], Writable | None],
     author: Author,
-    describe: Callable[[AnyPlan], Effects] = lambda plan: plan.effects(),
+    describe: Callable[[Writable], Effects] = lambda plan: plan.effects(),
     *,
     may_wait: bool = True,
 ) -> Outcome:

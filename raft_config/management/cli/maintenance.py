@@ -27,7 +27,9 @@ from .write_options import author_of, note_options
 
 
 def _rewrite(options: Namespace, command: Rewrite | None) -> Outcome:
-    return write(lambda: command and Rewriting(command), author_of(options, Origin.MAINTENANCE))
+    return write(
+        lambda: Rewriting(command) if command else None, author_of(options, Origin.MAINTENANCE)
+    )
 
 
 # -- stale

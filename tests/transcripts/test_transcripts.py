@@ -1,0 +1,55 @@
+"""What people and programs are told, step by step. Each text file here is one case.
+
+A line that begins with ">" is a step (`shop.py` lists them), and the indented lines below it are
+what it gave. A step after "=" only prepares the case, and "#" begins a comment.
+
+After a change of wording or behaviour, run this with --rewrite-transcripts, and read the diff as an
+editor would: is each sentence true, and is anything said twice?
+"""
+
+from pathlib import Path
+
+import pytest
+import time_machine
+
+from .shop import SETTINGS, START, Shop, with_days
+
+CASES = sorted(Path(__file__).parent.glob("*.txt"))
+
+
+@pytest.fixture
+def shop(settings, tmp_path, transactional_db):
+    version_file = str(tmp_path / "version")
+    settings.RAFT_CONFIG = {
+        "CLUSTER_ID": "shop",
+        "SETTINGS": SETTINGS,
+        "VERSION_FILE": version_file,
+    }
+    settings.TIME_ZONE = "UTC"
+    with time_machine.travel(START, tick=False) as clock:
+        yield Shop(clock)
+
+
+def played(shop, transcript):
+    for line in transcript.splitlines():
+        if line.startswith(" "):
+            continue
+        yield line
+        if line.startswith("="):
+            before = shop.notified
+            said = shop.take(line[1:], is_quiet=True)
+            assert shop.notified > before or "wait" in line, f"{line} has changed nothing: {said}"
+        elif line.startswith(">"):
+            for heading, lines in shop.take(line[1:]):
+                for number, text in enumerate(lines or ["-"]):
+                    yield f"  {'' if number else heading:9} {with_days(text)}"
+
+
+@pytest.mark.parametrize("path", CASES, ids=lambda path: path.stem)
+def test_everybody_is_told_what_the_transcript_says(path, shop, request):
+    recorded = path.read_text("utf-8")
+    now = "".join(f"{line}\n" for line in played(shop, recorded))
+    if request.config.getoption("--rewrite-transcripts"):
+        path.write_text(now, "utf-8", newline="\n")
+    else:
+        assert now == recorded, "If the change is meant, run this with --rewrite-transcripts."
