@@ -322,12 +322,12 @@ class OutcomeUnknownError(ProposalError):
 
     def __init__(self, request_id: str = "") -> None:
         sentence = noop(
-            "The cluster did not answer in time, so request %(id)s may still take effect. "
+            "There was no answer in time, so request %(id)s may still take effect. "
             "Send it again with the same request id: it is applied only once."
         )
         if not request_id:
             sentence = noop(
-                "The cluster did not answer in time, so the change may still take effect. "
+                "There was no answer in time, so the change may still take effect. "
                 "It is safe to try again."
             )
         super().__init__(sentence, id=request_id)

@@ -128,7 +128,7 @@ def require_of_this_cluster(index: int) -> None:
     except (ProposalError, PeerError):
         return
     if index > newest:
-        raise _gone(_("This cluster has not reached index %d.") % index)
+        raise _gone(_("The settings have not reached index %d.") % index)
 
 
 def _gone(detail: str) -> Problem:

@@ -36,10 +36,14 @@ REJECTED: Mapping[Rejection, str] = {
 }
 
 
-def announce(sender: type, node_id: str, effect: Effect) -> None:
-    """Log an effect and send its signal; `sender` is the class of the node."""
+def announce(sender: type, node_id: str, effect: Effect, *, is_single: bool = False) -> None:
+    """Log an effect and send its signal; `sender` is the class of the node.
+
+    The election of a single site is no news to anybody, so it is logged only for debugging.
+    """
+    usual = logging.DEBUG if is_single else logging.INFO
     if isinstance(effect, RoleChanged):
-        level = logging.INFO if effect.role in ("leader", "follower") else logging.DEBUG
+        level = usual if effect.role in ("leader", "follower") else logging.DEBUG
         facts = {"node": node_id, "term": effect.term}
         logger.log(
             level, "Node %s became %s in term %d", node_id, effect.role, effect.term, extra=facts
@@ -48,7 +52,7 @@ def announce(sender: type, node_id: str, effect: Effect) -> None:
     elif isinstance(effect, LeaderChanged):
         leader = effect.leader_id or "nobody"
         facts = {"node": node_id, "term": effect.term}
-        level = logging.DEBUG if leader == node_id else logging.INFO  # it has just become leader
+        level = logging.DEBUG if leader == node_id else usual  # it has just become leader
         logger.log(level, "Node %s sees %s lead term %d", node_id, leader, effect.term, extra=facts)
         signals.leader_changed.send_robust(sender, leader_id=effect.leader_id, term=effect.term)
     elif isinstance(effect, MembershipChanged):

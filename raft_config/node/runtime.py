@@ -179,7 +179,8 @@ class BaseNode(ABC):
                 self._send(effect.envelope, after, may_wait=may_wait)
         for effect in effects:
             if isinstance(effect, NOTEWORTHY):
-                announce(type(self), self.node_id, effect)
+                is_single = after.is_alone and not self.config.may_have_peers
+                announce(type(self), self.node_id, effect, is_single=is_single)
                 self.journal.note_effect(effect, self.node_id, after.current_term, before)
         self._member_log.note(before, events, effects, after)
         self.latest.notify()

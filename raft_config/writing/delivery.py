@@ -213,8 +213,8 @@ def refuse_within_atomic(node: Node) -> None:
     if connection.in_atomic_block:
         raise InvalidCommandError(
             noop(
-                "A setting cannot be changed within transaction.atomic(): the cluster cannot take "
-                "part in a rollback. Change it before or after the block, or in "
+                "A setting cannot be changed within transaction.atomic(): a rollback could not "
+                "undo it. Change it before or after the block, or in "
                 "transaction.on_commit(). With ATOMIC_REQUESTS each view is such a block, except "
                 "with @transaction.non_atomic_requests; so is each test, except with "
                 "TransactionTestCase and django_db(transaction=True)."
@@ -223,8 +223,8 @@ def refuse_within_atomic(node: Node) -> None:
     if not _has_autocommit(connection):
         raise InvalidCommandError(
             noop(
-                "A setting cannot be changed while autocommit is off: the cluster cannot take part "
-                "in a rollback. Switch it on first: transaction.set_autocommit(True)."
+                "A setting cannot be changed while autocommit is off: a rollback could not undo "
+                "it. Switch it on first: transaction.set_autocommit(True)."
             )
         )
 

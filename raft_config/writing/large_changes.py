@@ -117,7 +117,7 @@ def submit_in_parts(
             raise  # The parts have to stay: they may still be combined.
         _drop_parts(stored, submit)
         raise UnavailableError(
-            noop("The cluster did not answer in time. Nothing was changed; try again.")
+            noop("There was no answer in time. Nothing was changed; try again.")
         ) from error
     except RaftConfigError as error:
         _drop_parts(stored, submit)

@@ -9,6 +9,7 @@ from io import StringIO
 
 import pytest
 from django.core.management import call_command
+from django.test import override_settings
 from django.utils import translation
 
 from raft_config import history
@@ -382,3 +383,14 @@ def test_node_outside_of_any_cluster_cannot_recover(written, peers):
     member_found(peers)
     recover("--join", "http://b.test/raft", "--confirm", "forget a")
     assert "is not a member of a cluster" in recover().error
+
+
+def test_single_site_is_restored_without_a_word_about_clusters(transactional_db, tmp_path, caplog):
+    path = "site.backup"
+    with override_settings(RAFT_CONFIG={"VERSION_FILE": str(tmp_path / "version")}):
+        run(path, command="raft_backup")
+        asked = run(path, "--replace", command="raft_restore")
+        done = run(path, "--replace", "--confirm", "replace node", command="raft_restore")
+    assert "The backup has 0 settings, and was taken at index 2" in asked.error
+    assert done.out == "This site now has the settings of index 2.\n"
+    assert caplog.messages == ["Restored from the backup of node node, index 2."]

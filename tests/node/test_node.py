@@ -952,6 +952,13 @@ def test_news_reach_the_listeners(effect, signal, facts):
     assert heard == [facts]
 
 
+def test_single_site_logs_no_election(transactional_db, tmp_path, caplog):
+    single = override_settings(RAFT_CONFIG={"VERSION_FILE": str(tmp_path / "version")})
+    with single, caplog.at_level(logging.INFO, "raft_config"):
+        assert get_node().lead_if_alone().is_leader
+    assert caplog.messages == []
+
+
 def test_log_tells_once_who_leads_and_who_the_members_are(node, caplog):
     with caplog.at_level(logging.INFO, "raft_config"):
         elect(node)

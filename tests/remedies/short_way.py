@@ -28,7 +28,7 @@ from tests.installed.site import (
 )
 
 (FIVE_LINES,) = blocks("docs/three-servers.md", "The short way", "python")
-SECRET = "the secret of all machines, long enough"
+SECRET = "the-secret-of-all-machines-and-long-enough"
 DEFAULT = 20
 DECLARED = f"""
 from raft_config.schema import Setting

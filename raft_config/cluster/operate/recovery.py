@@ -399,7 +399,10 @@ def _audit(
 
 def _announce(node: Node, state: NodeState, text: str, user: str) -> None:
     facts = {"node": node.node_id, "generation": state.configuration.generation}
-    logger.critical("Node %s is now a new cluster of one. %s", node.node_id, text, extra=facts)
+    if node.config.may_have_peers:
+        logger.critical("Node %s is now a new cluster of one. %s", node.node_id, text, extra=facts)
+    else:
+        logger.warning("%s", text, extra=facts)
     refresher_of(node.config).publish(state.last_applied, state.incarnation)
     node.journal.note("anew", term=state.current_term, detail=text, user=user)
     node.tick()  # it elects itself

@@ -37,7 +37,7 @@ PASTED = {"SETTINGS": "CONFIG", "FIELDS": "ADDITIONAL_FIELDS", "FIELDSETS": "CON
 
 
 class Command(TerminalCommand):
-    help = noop("Copy the stored values of django-constance to this cluster, as one change.")
+    help = noop("Copy the stored values of django-constance to this site, as one change.")
 
     def add_arguments(self, parser: ArgumentParser) -> None:
         copy_options(parser)
