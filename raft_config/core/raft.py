@@ -61,6 +61,9 @@ def step(
     _EVENTS[type(event)](context, event)
     if isinstance(context.state.role, Leader):
         _serve_peers(context)
+    elif (lag := state.lag) not in (None, context.state.role.lag):
+        # The earliest lag counts, and lasts through any change of leader or role.
+        context.set_role(replace(context.state.role, lag=lag))
     if context.state.commit_index > context.state.last_applied and not isinstance(event, Applied):
         most = context.state.last_applied + settings.max_apply_entries
         context.effects.append(effects.Apply(min(context.state.commit_index, most)))

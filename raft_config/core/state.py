@@ -69,6 +69,18 @@ class Transfer:
 
 
 @dataclass(frozen=True, slots=True)
+class Lag:
+    """An entry that a leader has called committed before this node had applied it.
+
+    It is only for reports: no rule depends on it. It may be over; see `NodeState.lag`.
+    """
+
+    index: int
+    since: float | None
+    """When the node heard of it; None if it had applied nothing by then, so it was never level."""
+
+
+@dataclass(frozen=True, slots=True)
 class Follower:
     """Follows a leader, or waits for one. A learner never leaves this role."""
 
@@ -77,6 +89,7 @@ class Follower:
     leader_id: str | None = None
     heard_at: float | None = None
     """When this node last heard from the leader of this term."""
+    lag: Lag | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,6 +99,7 @@ class PreCandidate:
     name: ClassVar[str] = "pre_candidate"
     election_deadline: float
     votes: frozenset[str] = frozenset()
+    lag: Lag | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,6 +109,7 @@ class Candidate:
     name: ClassVar[str] = "candidate"
     election_deadline: float
     votes: frozenset[str] = frozenset()
+    lag: Lag | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,6 +195,32 @@ class NodeState:
     def lineage(self) -> tuple[str, str]:
         """While this stays the same, an index names one entry: a restore uses indexes again."""
         return self.incarnation, self.configuration.generation
+
+    @property
+    def lag(self) -> Lag | None:
+        """The committed entry that this node has been lacking for the longest time."""
+        lag = None if isinstance(self.role, Leader) else self.role.lag
+        return lag if lag is not None and lag.index > self.last_applied else None
+
+    @property
+    def has_caught_up(self) -> bool:
+        """Whether this database has applied all that was committed before it joined.
+
+        The leader writes a node's incarnation into the log when it first hears of that database.
+        So a node that has applied that entry has all that was committed before.
+        """
+        if self.is_only_voter and self.leader_id in (None, self.node_id):
+            return True
+        if (lag := self.lag) is not None and lag.since is None:
+            return False
+        for configuration in (self.configuration, self.previous_configuration):
+            member = configuration.by_id.get(self.node_id)
+            is_named = member is not None and member.incarnation == self.incarnation
+            # With etcd, and after a move from it, the members begin with a snapshot.
+            is_founded_here = member is not None and configuration.index == 0 < self.snapshot_index
+            if is_founded_here or (is_named and configuration.index <= self.last_applied):
+                return True
+        return False
 
     @property
     def is_resting(self) -> bool:

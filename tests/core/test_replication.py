@@ -8,7 +8,7 @@ import pytest
 from raft_config.core.effects import Accepted, Append, Apply, LeaderChanged, Send
 from raft_config.core.events import Propose, Tick
 from raft_config.core.messages import AppendEntries
-from raft_config.core.state import Follower
+from raft_config.core.state import Follower, Lag
 from raft_config.core.step_context import StepContext
 from raft_config.exceptions import InvariantViolatedError
 
@@ -395,3 +395,28 @@ def test_steps_repeat_byte_for_byte():
         node = leader(term=2, log="1 2 2", match={"b": 1})
         results.append((repr(node.step(propose(b"x"))), repr(node.state)))
     assert results[0] == results[1]
+
+
+# -- since when a follower lacks what is committed
+
+
+def test_lag_begins_with_the_first_heartbeat_that_shows_it_and_outlasts_the_leader():
+    node = follower(term=1, log="1", commit=1)
+    node.apply()
+    node.receive("b", AppendEntries(1, 1, 1, (), 1))
+    assert node.state.lag is None
+    node.receive("b", AppendEntries(1, 1, 1, (), 2), now=200.0)
+    node.receive("b", AppendEntries(1, 1, 1, (), 3), now=201.0)
+    node.step(Tick(), now=210.0)
+    assert (node.role.name, node.state.lag) == ("pre_candidate", Lag(2, since=200.0))
+    node.receive("c", AppendEntries(2, 1, 1, entries("1", start=2), 3))
+    node.apply()
+    assert node.state.lag is None
+    node.receive("c", AppendEntries(2, 2, 1, (), 3), now=211.0)
+    assert node.state.lag == Lag(3, since=211.0)
+
+
+def test_node_that_has_applied_nothing_was_never_level():
+    node = follower(term=1)
+    node.receive("b", AppendEntries(1, 0, 0, (), 2))
+    assert node.state.lag == Lag(2, since=None)
