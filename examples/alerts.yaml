@@ -11,14 +11,14 @@ groups:
           summary: "No metrics from {{ or $labels.instance \"any node\" }}."
           description: Check its web server, and that the scrape job is named raft_config.
 
-      # A node whose database fails leaves out the term.
-      - alert: RaftConfigDatabaseFails
-        expr: raft_config_has_leader unless raft_config_term
+      # Each problem of health/ready: see "Health" in docs/monitoring.md.
+      - alert: RaftConfigNotReady
+        expr: raft_config_problem == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} cannot read its database."
-          description: Pages keep the last values. Run manage.py raft_doctor there.
+          summary: "{{ $labels.instance }} may not serve the latest values: {{ $labels.problem }}."
+          description: Run manage.py raft_doctor there. It names the cause and the repair.
 
       - alert: RaftConfigValuesOld
         expr: raft_config_values_age_seconds > 30
@@ -28,22 +28,7 @@ groups:
           summary: "A process of {{ $labels.instance }} serves values that may be out of date."
           description: Run manage.py raft_doctor there, and read the log of its web server.
 
-      # With etcd, the leader that a node knows is etcd itself.
-      - alert: RaftConfigNoLeader
-        expr: raft_config_has_leader == 0 and raft_config_single_site == 0
-        for: 1m
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.instance }} reaches no leader, or cannot follow its etcd."
-          description: It neither makes nor receives changes. Run manage.py raft_doctor there.
-
-      - alert: RaftConfigHalted
-        expr: raft_config_halted == 1
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.instance }} applies no more changes."
-          description: Run manage.py raft_doctor there. It names the entry and the error.
-
+      # From the leader. The node that differs does not know it.
       - alert: RaftConfigDisagreement
         expr: raft_config_disagreement == 1
         labels: {severity: critical}

@@ -2,22 +2,21 @@
 
     live    the web server answers. Nothing else is checked, so trouble in the cluster never makes
             a supervisor restart a node.
-    values  this process can serve visitors: it has values, and its node has caught up. It needs
-            neither a leader nor the database, so a site stays in service without them.
-    ready   the database answers, committed entries are applied, secrets can be decrypted, and
-            there is a leader for writes.
+    values  this process can serve visitors: nothing shows that it is behind. It needs neither a
+            leader nor the database, so a site stays in service without them.
+    ready   its values are current, and its database can be written.
 
-All are cheap, query no peer and show no value, so anybody may call them, often, and without a
-login.
+`live.freshness` makes the judgement. All three are cheap, write nothing and show no value, so
+anybody may call them, often, and without a login.
 """
 
 from __future__ import annotations
 
 import logging
 from dataclasses import dataclass
+from datetime import datetime, timezone
 from http import HTTPStatus
 from typing import Final, TypeVar
-from weakref import WeakKeyDictionary
 
 from django.contrib.auth.decorators import login_not_required
 from django.db import Error as DatabaseFailure
@@ -27,10 +26,8 @@ from django.views.decorators.cache import never_cache
 from django.views.decorators.http import require_safe
 
 from .exceptions import RaftConfigError
-from .live.cache import latest, shows
-from .node.copies import Standing
-from .node.node import Node, get_node
-from .writing.encryption_keys import lacks_key
+from .live.freshness import EVIDENCE, Freshness, Reason, Verdict, freshness
+from .node.node import get_node
 
 logger = logging.getLogger("raft_config")
 
@@ -53,43 +50,49 @@ class Readiness:
         return not self.problems
 
 
+PROBLEMS: Final = tuple(reason.value for reason in Reason if reason is not Reason.NOTHING_APPLIED)
+"""All that `ready` may report. An empty node that hears a leader can forward changes."""
+
+
 def check() -> Readiness:
-    """Check this node's own database, including that it is writable; no other node is queried."""
-    try:
-        node = get_node()
-        # A single node writes only for a change, so a probe must not take its site's write lock.
-        has_fault = node.storage.write_fault(trial=node.config.may_have_peers) is not None
-    except (DatabaseFailure, RaftConfigError):
-        has_fault = True
-    # The fault comes first, because only its queries have a lock timeout.
-    return Readiness(("database",)) if has_fault else check_state()
+    """Check that this node's values are current, and that its database can be written."""
+    return examine()[1]
 
 
 def check_state() -> Readiness:
-    """Like `check`, except for whether the database is writable."""
+    """Like `check`, but without inspecting the database: only failed writes count against it."""
+    return _readiness(_freshness())
+
+
+def examine() -> tuple[Freshness, Readiness]:
+    """`check`, with the answer that it is based on."""
+    found = _freshness()
+    try:
+        # A database that is known to fail may hang. Of the other queries on the site's connection,
+        # the inspection comes first, because only it has a lock timeout.
+        has_fault = Reason.DATABASE in found.reasons or bool(get_node().storage.write_fault())
+    except (DatabaseFailure, RaftConfigError):
+        has_fault = True
+    return found, _readiness(found.with_reasons(Reason.DATABASE) if has_fault else found)
+
+
+def _freshness() -> Freshness:
+    try:
+        return freshness()
+    except RaftConfigError:
+        return Freshness((Reason.DATABASE,), has_values=False)
+
+
+def _readiness(found: Freshness) -> Readiness:
+    problems = tuple(reason.value for reason in found.reasons if reason in PROBLEMS)
+    if Reason.DATABASE in found.reasons:
+        return Readiness(problems)
     try:
         node = get_node()
-        stored, halted = node.storage.load_with_halt()
-        state = stored or node.first_state()
-        is_overdue = any(
-            apply_at < node.clock() - OVERDUE_SECONDS for apply_at, _ in node.storage.due_times(1)
-        )
-        is_copy = node.copies.standing(state, may_query=False) is not Standing.ORIGINAL
-        differs = not state.is_alone and node.journal.rings.disagreement() == node.node_id
-    except (DatabaseFailure, RaftConfigError):
-        return Readiness(("database",))
-    why_behind = node.why_behind(state) if state.last_applied and state.leader_id else ""
-    # A cluster of one elects itself when it is first used.
-    found = {
-        "copy": is_copy,
-        "no leader": not state.is_only_voter and state.leader_id is None,
-        why_behind: bool(why_behind),
-        "no member": why_behind == "no member" or not state.configuration.members,
-        "halted": halted,
-        "disagreement": differs,
-        "key missing": lacks_key(),
-    }
-    problems = tuple(name for name, is_so in found.items() if is_so)
+        due_at = [apply_at for apply_at, _ in node.storage.due_times(1)]
+    except DatabaseFailure:
+        return _readiness(found.with_reasons(Reason.DATABASE))
+    is_overdue = any(apply_at < node.clock() - OVERDUE_SECONDS for apply_at in due_at)
     return Readiness(problems, ("overdue change",) if is_overdue else ())
 
 
@@ -118,43 +121,18 @@ def ready(request: HttpRequest) -> HttpResponse:
 @never_cache
 def values(request: HttpRequest) -> HttpResponse:
     """Answer 200, or 503 while visitors would get defaults, or values of the past."""
-    try:
-        problem, warnings = _fitness_for_visitors()
-    except RaftConfigError:
-        problem, warnings = "database", []
-    more = {"warnings": warnings} if warnings else {}
-    if not problem:
+    found = _freshness()
+    decisive = EVIDENCE if found.has_values else {Reason.DATABASE}
+    problems = [reason.value for reason in found.reasons if reason in decisive]
+    more: dict[str, object] = {}
+    if warnings := [reason.value for reason in found.reasons if reason not in decisive]:
+        more["warnings"] = warnings
+    if found.since is not None:
+        more["since"] = datetime.fromtimestamp(found.since, timezone.utc).isoformat("T", "seconds")
+    if found.verdict is not Verdict.BEHIND:
         return JsonResponse({"status": "has values", **more})
-    content = {"status": "no values", "problems": [problem], **more}
+    content = {"status": "no values", "problems": problems, **more}
     return log_quietly(request, JsonResponse(content, status=HTTPStatus.SERVICE_UNAVAILABLE))
-
-
-_last_problems: Final[WeakKeyDictionary[Node, str]] = WeakKeyDictionary()
-
-
-def _fitness_for_visitors() -> tuple[str, list[str]]:
-    """A problem or "", and warnings.
-
-    A fault that may hit all nodes at once is only a warning, or the whole site would go offline.
-    """
-    node, loaded = get_node(), latest()
-    if not loaded.is_complete:
-        return "database", []
-    try:
-        state, halted_by = loaded.refresher.query(
-            lambda: (node.storage.load() or node.first_state(), node.storage.halted_by())
-        )
-    except (DatabaseFailure, TimeoutError):
-        return _last_problems.get(node, "" if loaded.version else "database"), ["database"]
-    # An empty database cannot know whether the cluster is new, until it hears a leader.
-    is_empty = not (state.last_applied or state.is_only_voter)
-    problem = "nothing applied" if is_empty else node.why_behind(state)
-    # The entries are committed a moment before this process learns of them.
-    if not problem and _last_problems.get(node) != "" and not shows(state.last_applied):
-        problem = "catching up"
-    _last_problems[node] = problem
-    found = {"database": loaded.refresher.problem is not None, "halted": bool(halted_by)}
-    return problem, [name for name, is_so in found.items() if is_so]
 
 
 def log_quietly(request: HttpRequest, response: AnyResponse) -> AnyResponse:

@@ -17,7 +17,7 @@ from .health import check
 
 @dataclass
 class RaftConfigReady(HealthCheck):  # type: ignore[misc]
-    """Whether this node applies changes and knows a leader. Only its own database is queried."""
+    """Whether this node's values are current, and its database can be written."""
 
     async def run(self) -> None:
         # In the thread of the request, whose connection Django closes.

@@ -4,7 +4,7 @@
     counters and histograms   from this process, or from all processes of the node where
                               PROMETHEUS_MULTIPROC_DIR is set
 
-No value of a setting is shown. No other node is queried, so scraping works while they are down.
+No value of a setting is shown. Scraping works while the other nodes are down.
 Without `prometheus_client` the view answers 501.
 """
 
@@ -22,20 +22,19 @@ from django.http import HttpRequest, HttpResponse
 from django.views.decorators.cache import never_cache
 from django.views.decorators.http import require_safe
 
-from . import __version__
+from . import __version__, health
 from .cluster.report import status
 from .cluster.report.notify_check import notification_gauges
 from .cluster.report.status import ClusterStatus
 from .conf import get_config
 from .core.state import Candidate, Follower, Leader, PreCandidate
 from .live.cache import latest
+from .live.freshness import Reason, Verdict
 from .node import instruments
 from .node.node import get_node
 from .storage.write_faults import require_readable
 
 ROLES: Final = tuple(role.name for role in (Follower, PreCandidate, Candidate, Leader))
-
-HAS_LEADER: Final = "1 while this node knows a leader."
 
 GAUGES: Final = {
     "raft_config_term": ("The current term; each election raises it.", "term"),
@@ -106,7 +105,6 @@ class Collector:
 
 
 def _derived(here: ClusterStatus) -> Iterator[tuple[str, str, float]]:
-    yield "raft_config_has_leader", HAS_LEADER, bool(here.leader_id)
     text = "1 on a site without other nodes or an etcd: it needs no leader and no driver."
     yield "raft_config_single_site", text, status.is_single_site()
     yield "raft_config_halted", "1 while this node applies no more entries.", bool(here.halted_by)
@@ -132,21 +130,31 @@ def _derived(here: ClusterStatus) -> Iterator[tuple[str, str, float]]:
         yield "raft_config_voters_up", "On the leader: voters that answer.", up
 
 
-class _AgeOfValues:
-    """The age of this process's values. It needs no database: it matters most during an outage."""
+class _Health:
+    """Whether the values are current. It needs no database: it matters most during an outage."""
 
     def collect(self) -> Iterator[Any]:
         from prometheus_client.core import GaugeMetricFamily  # noqa: PLC0415 - may be missing
 
+        found, readiness = health.examine()
+        text = "1 for each problem that health/ready reports."
+        family = GaugeMetricFamily("raft_config_problem", text, labels=["problem"])
+        for problem in health.PROBLEMS:
+            family.add_metric([problem], float(problem in readiness.problems))
+        yield family
+        text = "1 for what is known about the values: current, unknown or behind."
+        family = GaugeMetricFamily("raft_config_values", text, labels=["verdict"])
+        for verdict in Verdict:
+            family.add_metric([verdict.value], float(verdict is found.verdict))
+        yield family
+        text = "For how long the values have not been known to be current."
+        seconds = 0.0 if found.since is None else max(0.0, get_node().clock() - found.since)
+        yield GaugeMetricFamily("raft_config_values_doubt_seconds", text, value=seconds)
         text = "Time since this process last confirmed its values with the database."
         yield GaugeMetricFamily("raft_config_values_age_seconds", text, value=latest().age_seconds)
-
-
-class _WithoutDatabase:
-    def collect(self) -> Iterator[Any]:
-        from prometheus_client.core import GaugeMetricFamily  # noqa: PLC0415 - may be missing
-
-        yield GaugeMetricFamily("raft_config_has_leader", HAS_LEADER, value=0)
+        text = "1 while this node hears a leader, or needs none, and can store what it is sent."
+        has_leader = {Reason.NO_LEADER, Reason.DATABASE}.isdisjoint(found.reasons)
+        yield GaugeMetricFamily("raft_config_has_leader", text, value=float(has_leader))
 
 
 class _ProcessMetrics:
@@ -171,11 +179,11 @@ def registry() -> Any:
     return _registry_of(Collector())
 
 
-def _registry_of(node: Collector | _WithoutDatabase) -> Any:
+def _registry_of(*of_database: Collector) -> Any:
     from prometheus_client import CollectorRegistry  # noqa: PLC0415 - may be missing
 
     found = CollectorRegistry()
-    for collector in (node, _AgeOfValues(), _ProcessMetrics()):
+    for collector in (*of_database, _Health(), _ProcessMetrics()):
         found.register(collector)
     return found
 
@@ -196,5 +204,5 @@ def view(_request: HttpRequest) -> HttpResponse:
         with suppress(DatabaseFailure):
             require_readable(get_config().database)
             return HttpResponse(generate_latest(registry()), content_type=CONTENT_TYPE_LATEST)
-    content = generate_latest(_registry_of(_WithoutDatabase()))
+    content = generate_latest(_registry_of())
     return HttpResponse(content, content_type=CONTENT_TYPE_LATEST)

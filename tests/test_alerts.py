@@ -56,7 +56,7 @@ def test_late_change_and_notifications_that_do_not_arrive_are_alerts():
     assert_firing("NotificationsFail", samples=changed(notify_failing=1))
     assert_firing("ChangeOverdue", samples=changed(change_overdue_seconds=90))
     get_node().storage.halt("Upgrade this node.")
-    assert_firing("Halted")
+    assert_firing("NotReady")
 
 
 @pytest.mark.usefixtures("site")
@@ -66,7 +66,8 @@ def test_database_that_fails_and_values_that_are_old_are_alerts(monkeypatch):
 
     assert_firing("ValuesOld", samples=changed(values_age_seconds=math.inf))
     monkeypatch.setattr("raft_config.metrics.require_readable", fail)
-    assert_firing("DatabaseFails")
+    monkeypatch.setattr(get_node().storage, "load_with_halt", lambda: fail("default"))
+    assert_firing("NotReady")
 
 
 def test_node_that_is_not_scraped_is_an_alert_and_so_is_a_job_of_another_name():
@@ -75,7 +76,7 @@ def test_node_that_is_not_scraped_is_an_alert_and_so_is_a_job_of_another_name():
 
 
 def test_follower_is_quiet_once_it_has_a_driver_and_a_leader(one_of_three):
-    assert_firing("NoLeader", "NoDriver")
+    assert_firing("NotReady", "NoDriver")
     one_of_three.transport.down = {"b", "c"}
     one_of_three.run_for(0.01)
     one_of_three.receive(from_peer(one_of_three, append(4)))

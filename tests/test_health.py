@@ -13,7 +13,6 @@ from raft_config.core.log import Entry
 from raft_config.core.state import node_with_snapshot
 from raft_config.health_check import RaftConfigReady
 from raft_config.live.cache import latest
-from raft_config.models import Event
 from raft_config.process.refresher import Refresher
 from raft_config.state_machine import Command, encode_command
 
@@ -117,6 +116,7 @@ def test_health_needs_no_database_with_atomic_requests(node, monkeypatch):
     monkeypatch.setitem(connection.settings_dict, "ATOMIC_REQUESTS", True)
     with monkeypatch.context() as broken:
         broken.setattr(connection, "get_autocommit", fail)  # what a transaction begins with
+        broken.setattr(node.storage, "load_with_halt", fail)
         assert Client().get(LIVE).status_code == 200
         assert ready() == (503, ["database"])  # an answer of its own, and no error 500
 
@@ -126,16 +126,16 @@ def test_cluster_of_one_is_ready_before_its_first_use(tmp_path):
         assert ready() == (200, [])
 
 
-def test_ready_is_cheap_and_leaves_nothing_in_the_database(node):
-    """Once a second it also tries whether the database can be written."""
+def test_checks_are_cheap_and_neither_write_nor_call_a_peer(node):
     elect(node)
-    before = Event.objects.count()
     health.check()
+    node.transport.calls.clear()
     with statements() as found:
-        health.check()
-    assert found == ["SELECT node", "SELECT scheduledchange", "SELECT event"]
-    assert Event.objects.count() == before
-    assert not connection.in_atomic_block
+        assert Client().get("/raft/health/values").json() == {"status": "has values"}
+    assert found == ["SELECT node", "SELECT event"]
+    with locked():  # a write would wait, and fail
+        assert ready() == (200, [])
+    assert node.transport.calls == []
 
 
 def test_ready_of_a_single_node_answers_without_the_write_lock(
@@ -242,5 +242,5 @@ def test_first_good_answer_means_that_reads_show_what_was_applied(node, monkeypa
 def test_member_that_has_moved_from_etcd_serves_visitors_before_the_first_election(node):
     members = node.first_state().configuration
     moved = node_with_snapshot("a", members, incarnation="new", index=9, term=2)
-    assert node.why_behind(moved) == ""
-    assert node.why_behind(replace(moved, configuration=members.without_member("a"))) == "no member"
+    assert moved.has_caught_up
+    assert node.is_removed(replace(moved, configuration=members.without_member("a")))

@@ -184,7 +184,8 @@ def names():
     found |= {"raft_config_leader_silence_seconds", "raft_config_voters", "raft_config_voters_up"}
     found |= {"raft_config_change_overdue_seconds", "raft_config_single_site"}
     found |= {"raft_config_notify_muted", "raft_config_notify_failing"}
-    found |= {"raft_config_values_age_seconds"}
+    found |= {"raft_config_values_age_seconds", "raft_config_values_doubt_seconds"}
+    found |= {"raft_config_problem", "raft_config_values"}
     for family in instruments.REGISTRY.collect():
         if family.type == "histogram":
             found |= {f"{family.name}_{end}" for end in ("bucket", "count", "sum")}

@@ -9,6 +9,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from typing import Final
 
 from django.contrib import messages
@@ -68,11 +69,14 @@ def cluster_problem() -> Finding | None:
     here = health.check_state()
     if here.is_ready and not here.warnings:
         return None
-    found = overview.read(trial=False)
+    found = overview.read(trial=False, may_write=False)
     wrong = (
         finding for finding in (found.summary, *found.findings) if finding.level is not Level.OK
     )
-    return next(wrong, None)
+    first = next(wrong, None)
+    if first is None or first.code in overview.DOUBTS:
+        return first
+    return replace(first, text=f"{first.text} {found.doubt}".strip())
 
 
 def show_notices(request: HttpRequest) -> None:

@@ -6,7 +6,8 @@ never writes, and never waits for another node. Without the database, it gives t
 values, or the declared defaults.
 
 A request can keep one version (`pins`), and a setting can have other values for some `visitors`.
-`setting_state` decodes all that is stored for a setting.
+`setting_state` decodes all that is stored for a setting. `freshness` says whether the values are
+current.
 
 `config` also writes, so it is defined in `writing.config_object`. It is offered here because
 programs and generated stubs import it from here.

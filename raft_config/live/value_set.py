@@ -12,7 +12,7 @@ from django.utils.translation import gettext as _
 from .._hooks import hook
 from ..conf.translation import localized_message
 from ..process.refresher import Refresher
-from ..schema import Conditional, SchemaError, Setting, stored_name_of
+from ..schema import Conditional, DecryptionError, SchemaError, Setting, stored_name_of
 from ..schema.resolution import declared_salt
 from ..schema.strict_json import ROLLOUT
 from ..state_machine import Value
@@ -68,6 +68,11 @@ class Loaded:
     def age_seconds(self) -> float:
         """The time since the database last confirmed the values; infinite for the defaults."""
         return self.refresher.age_seconds if self.is_complete else math.inf
+
+    @property
+    def lacks_key(self) -> bool:
+        """Whether a secret has its default because this process cannot decrypt it."""
+        return any(isinstance(error, DecryptionError) for error in self.unreadable.values())
 
     def as_read(self, name: str, conditional: Conditional) -> Conditional:
         """The conditions as requests read them: wrapped for counting, if a roll-out is watched."""

@@ -121,6 +121,11 @@ class Journal:
             self._repeated[key] = now + REPEATED_SECONDS
         self.note(kind, subject=subject, detail=detail)
 
+    def lost_contact_at(self) -> float | None:
+        """When the node last heard the leader that it has lost; None if that is not known."""
+        event = self.rings.latest_of("no leader")
+        return float(event.detail) if event and event.detail else None
+
     # -- samples
 
     @contextmanager

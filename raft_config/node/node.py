@@ -12,7 +12,7 @@ import os
 import threading
 import time
 from abc import abstractmethod
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from typing import Any
@@ -39,6 +39,7 @@ from ..storage import check_command
 from ..storage.local.version_file import version_file_of
 from ..storage.summary import NodeSummary
 from .dispatcher import Transport
+from .following import Following, Source
 from .latest_state import POLL_SECONDS
 from .runtime import BaseNode
 from .upkeep import corrections
@@ -50,6 +51,7 @@ class Node(BaseNode):
     def __init__(self, config: RaftConfig, transport: Transport, **options: Any) -> None:
         super().__init__(config, transport, **options)
         self._scheduled: tuple[tuple[str, str], ScheduledChanges] | None = None
+        self.following = Following(self._sources_of)
 
     def _scheduled_in(self, state: NodeState) -> ScheduledChanges:
         """What this process knows of the scheduled changes. After a restore it knows nothing."""
@@ -121,24 +123,20 @@ class Node(BaseNode):
     def tick(self) -> float:
         """Do what is due; return when something will be due next, by the node's clock."""
 
-    def why_behind(self, state: NodeState) -> str:
-        """Why visitors would get values of the past from this node; "" if they would not.
+    @abstractmethod
+    def _sources_of(self, state: NodeState, /) -> Mapping[str, Source]:
+        """Who can say how far the cluster has got, by name: see `following`."""
 
-        The leader writes a node's incarnation into the log when it first hears of that database.
-        So a node that has applied that entry has all that was committed before.
+    def is_removed(self, state: NodeState) -> bool:
+        """Whether this node knows of its removal: from its log, or from a member.
+
+        The entry that removes a follower is usually not sent to it. A member's word counts until
+        the node hears a leader again.
         """
-        if state.is_only_voter and state.leader_id in (None, state.node_id):
-            return ""
         if state.node_id in state.configuration.removed:
-            return "no member"
-        for configuration in (state.configuration, state.previous_configuration):
-            member = configuration.by_id.get(state.node_id)
-            is_named = member is not None and member.incarnation == state.incarnation
-            # After a move from etcd, the members begin with one snapshot, and without a leader.
-            is_founded_here = member is not None and configuration.index == 0 < state.snapshot_index
-            if is_founded_here or (is_named and configuration.index <= state.last_applied):
-                return ""
-        return "catching up"
+            return state.configuration.index <= state.commit_index
+        event = None if state.leader_id else self.journal.rings.latest_of("removed", "leader")
+        return event is not None and event.kind == "removed"
 
     def does_work_of_leader(self) -> bool:
         """For a driver: whether this is the node for work that one of them should do."""

@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, nullcontext, suppress
+from functools import partial
 from typing import Any, cast
 
 from django.db import Error as DatabaseFailure
@@ -49,11 +50,12 @@ from ..exceptions import (
 from ..process.queries import query_in_thread
 from ..process.refresher import refresher_of
 from ..state_machine import AnyCommand, encode_command, entry_version
-from ..transport.calls import Appended, Keys, Position, read_reply
+from ..transport.calls import Appended, Keys, Position, Reached, read_reply
 from . import instruments
 from .copies import Standing
 from .dispatcher import HELD_SECONDS, PeerDispatcher, Transport
 from .fetching import PATIENCE_SECONDS, Fetcher, answers_fetch
+from .following import Elsewhere, Source
 from .group_commit import Answered, GroupCommit
 from .latest_state import FILE_POLL_SECONDS
 from .node import Node, unsupported_error
@@ -188,6 +190,17 @@ class RaftNode(Node):
         with ThreadPoolExecutor(len(urls) or 1, "raft-keys") as pool:
             answers = zip(urls, pool.map(ask, urls), strict=True)
             return {node_id: keys for node_id, keys in answers if keys is not None}
+
+    def _sources_of(self, state: NodeState) -> dict[str, Source]:
+        def ask(peer: str, agreed_url: str) -> Elsewhere:
+            url, seconds = self.addresses.find(peer, agreed_url), self.config.rpc_timeout_seconds
+            found = read_reply(Reached, peer, self.describe_member(peer, url, seconds))
+            if found.generation != state.configuration.generation:
+                return Elsewhere()  # nothing says which of two clusters has the right values
+            return Elsewhere(found.last_applied, state.node_id not in found.members)
+
+        peers = (peer for peer in state.configuration.members if peer.node_id != state.node_id)
+        return {peer.node_id: partial(ask, peer.node_id, peer.address) for peer in peers}
 
     def apply_commit(self, event: ApplyCommit) -> None:
         """Apply what a leader has committed for us, without waiting for its next message."""
@@ -365,6 +378,7 @@ class RaftNode(Node):
     # -- the driver
 
     def tick(self) -> float:
+        self._step_down_if_disk_fails()  # the write that showed it may be another process's
         state = self.latest.reload(self.storage.load)
         if state and not state.may_lead and not self.reachability.is_checked(state):
             # It was left alone, or PEERS or JOIN was removed, while the URL did not answer.

@@ -38,7 +38,7 @@ from ..storage.durability import is_likely_durable, shows_old_rows
 from ..storage.local.rollback_detection import rollback_detector_of
 from ..storage.local.version_file import version_file_of
 from ..storage.vendors import WriteFault
-from ..storage.write_faults import fault_of
+from ..storage.write_record import WriteRecord
 from . import instruments
 from .copies import CopyCheck
 from .dispatcher import Transport
@@ -78,8 +78,9 @@ class BaseNode(ABC):
         self.monotonic = monotonic
         self.jitter = jitter
         self.transport = transport
+        writes = WriteRecord(lambda: version_file_of(config).current_words(), monotonic)
         self.storage = DatabaseStorage(
-            config.database, self.first_state, rollback_detector_of(config)
+            config.database, self.first_state, rollback_detector_of(config), writes
         )
         self.copies = CopyCheck(config, self.storage, transport, monotonic)
         self.journal = Journal(config.database, clock)
@@ -153,22 +154,29 @@ class BaseNode(ABC):
         self.copies.require_original(self.latest.seen)
         try:
             return self._process(*events)
-        except OperationalError as error:
-            if fault_of(error) is WriteFault.FULL:
-                self._let_another_node_lead()
+        except OperationalError:
+            self._step_down_if_disk_fails()
             raise
 
-    def _let_another_node_lead(self) -> None:
-        """Step down, because this disk is full, and that of another node may have room.
+    def _step_down_if_disk_fails(self) -> None:
+        """Let another node lead if this one's disk is full, or fails.
 
-        PostgreSQL can still update rows in place. So this leader would send heartbeats for ever,
-        and nobody could change a setting.
+        A heartbeat updates a row in place and needs no flush, so it may still succeed. This leader
+        would then send heartbeats for ever, and nobody could change a setting.
         """
+        fault = self.storage.writes.fault()
+        if fault not in (WriteFault.FULL, WriteFault.DISK_FAILS):
+            return
         with suppress(DatabaseFailure):
             state = self.storage.load()
             if state is not None and isinstance(state.role, Leader) and state.role.progress:
-                logger.warning("The disk of this node's database is full, so it no longer leads")
                 self._process(AllowLeadership(allowed=False), AllowLeadership(allowed=True))
+                if fault is WriteFault.FULL:
+                    logger.warning(
+                        "The disk of this node's database is full, so it no longer leads"
+                    )
+                else:
+                    logger.warning("The disk of this node's database fails, so it no longer leads")
 
     def _process(self, *events: Event) -> tuple[NodeState, list[Effect]]:
         before, after, effects = self._run_transaction(events)

@@ -2,6 +2,7 @@
 
 A *poll* reads the node's row. It shows changes by processes that do not share the version file,
 and tables that were replaced by a dump. A *load* reads the values, once the token has changed.
+A process of a cluster keeps the values that it has until the database has newer ones.
 """
 
 from __future__ import annotations
@@ -13,13 +14,14 @@ from typing import NamedTuple
 
 from django.db import connections
 
+from ..conf import ETCD, get_config
 from ..state_machine import Value
 from ..storage import queries
 from ..storage.local.files import is_in_memory, last_write
 from ..storage.local.version_file import TOKEN, VERSION, VersionFile, Words, new_token
 from ..storage.queries import Identity, PollResult
 from ..storage.vendors import vendor_class
-from .site_connection import RunQuery
+from .site_connection import RunQuery, any_result
 
 Keep = Callable[[], None]
 """Stores the result of a query. It is not called if the attempt was abandoned in the meantime."""
@@ -32,6 +34,7 @@ class Stored(NamedTuple):
     token: int
     version: int
     values: Mapping[str, Value]
+    incarnation: str
 
 
 class Loader:
@@ -92,9 +95,35 @@ class Loader:
         token, published = words[TOKEN], words[VERSION]
         query = partial(queries.stored_settings, self._alias)
         identity, values = run(query, lambda found: found[0].version >= published)
+        held = self.stored
+        stored = Stored(words, token, identity.version, values, identity.incarnation)
+        if held is not None and self._is_step_back(held, identity, run):
+            stored = held._replace(words=words, token=token)
 
         def keep() -> None:
-            self.stored = Stored(words, token, identity.version, values)
+            self.stored = stored
             self._seen = identity, token
 
         return keep
+
+    def _is_step_back(self, held: Stored, found: Identity, run: RunQuery) -> bool:
+        """Whether a member's database has values of the past, which its cluster will replace.
+
+        A node that joins again begins empty, and then replays the log. Meanwhile a flag that was
+        switched off would be on.
+        """
+        is_same_log = found.incarnation == held.incarnation
+        if not held.version or (is_same_log and found.version >= held.version):
+            return False
+        from ..storage.node_row import NodeRow, decode_state  # noqa: PLC0415 - it imports models
+
+        row = run(NodeRow(self._alias).read_committed, any_result)
+        if row is None:
+            config = get_config()
+            return config.has_peers or config.engine == ETCD
+        state = decode_state(row)
+        if state.is_only_voter:  # nothing else will come: its operator has restored a backup
+            return False
+        # It may have caught up only after the values were read. Then the token has changed again.
+        then = state.with_changes(last_applied=found.version, incarnation=found.incarnation)
+        return is_same_log or not then.has_caught_up

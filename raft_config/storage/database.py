@@ -63,6 +63,7 @@ from .summary import NodeSummary, read_columns, summarize
 from .transaction import NoSnapshotError, Transaction, mirror_members
 from .vendors import WriteFault
 from .write_faults import find_fault
+from .write_record import WriteRecord
 
 logger = logging.getLogger("raft_config.storage")
 
@@ -71,9 +72,6 @@ MAX_SCHEDULED = MAX_REQUESTS = 1000
 
 RETRY_SNAPSHOT_SECONDS = 60.0
 """After a state machine of the project fails to take a snapshot, the log is kept for this long."""
-
-TRIAL_SECONDS = 1.0
-"""The shortest time between two checks of whether the database can be written."""
 
 COUNTED_COLUMNS = ("node_id", "incarnation", "configuration", "durable_saves")
 
@@ -94,6 +92,7 @@ class DatabaseStorage:
         alias: str,
         node_defaults: Callable[[], NodeState],
         rollback_detector: RollbackDetector | None = None,
+        writes: WriteRecord | None = None,
     ) -> None:
         """`node_defaults` makes the first state of a node without a row."""
         self.alias = alias
@@ -110,7 +109,7 @@ class DatabaseStorage:
         self._rollback_detector = rollback_detector or RollbackDetector()
         self._compact_at = 0.0
         """Until then the log is kept, because no snapshot could be made."""
-        self._write_fault: tuple[float | None, tuple[WriteFault, str] | None] = (None, None)
+        self.writes = writes or WriteRecord()
 
     # -- changing the node
 
@@ -129,7 +128,7 @@ class DatabaseStorage:
         RuntimeError within `atomic` and where autocommit is off.
         """
         try:
-            with one_cursor(self.alias):
+            with self.writes.attempt(), one_cursor(self.alias):
                 require_autocommit(self.alias)
                 self._flushes.rewrite_if_needed()
                 if not likely_durable and must_choose_early(self.alias):
@@ -166,6 +165,7 @@ class DatabaseStorage:
         """Do it in one transaction. Raises DurabilityNeededError if that needs a flush."""
         with node_transaction(self.alias, durable=True, flush=flush):
             stored = self._begin(will_flush=flush)
+            self.writes.note_lock_taken()
             before, effects = stored.state, list[Effect]()
             for event in events:
                 effects += pipeline.perform(
@@ -176,6 +176,8 @@ class DatabaseStorage:
         if flush:
             self._flushes.ensure_flushed()
         state = stored.state
+        if state is not before:
+            self.writes.note_stored(is_durable=state.durable_saves > before.durable_saves)
         self._rollback_detector.record(
             state.incarnation, state.durable_saves, is_alone=state.is_alone
         )
@@ -395,18 +397,15 @@ class DatabaseStorage:
         row, error = self._read_checked(("halted_by", *COUNTED_COLUMNS))
         return str(error or row["halted_by"]) if row is not None else ""
 
-    def write_fault(self, *, trial: bool = True) -> tuple[WriteFault, str] | None:
-        """Why this node cannot write, at most a second old; None if it can.
+    def write_fault(self, *, trial: bool = False) -> WriteFault | None:
+        """Why this node cannot write; None if nothing shows that. Its real writes decide first.
 
-        Without `trial` nothing is written, and fewer faults are found (`write_faults`).
+        Only a command that an operator runs may ask for a `trial`: see `write_faults`.
         """
-        if not trial:
-            return find_fault(self.alias, trial=False)
-        at, found = self._write_fault
-        if at is None or time.monotonic() - at > TRIAL_SECONDS:
-            found = find_fault(self.alias)
-            self._write_fault = time.monotonic(), found
-        return found
+        if fault := self.writes.fault():
+            return fault
+        found = find_fault(self.alias, trial=trial)
+        return found[0] if found else None
 
     def rolled_back(self) -> RolledBackError | None:
         """The error if the database is an older copy of itself; None if it is not known to be."""

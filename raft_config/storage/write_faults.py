@@ -1,8 +1,10 @@
 """Why a node cannot write to its database: from an error, an inspection, or a trial write.
 
-The inspection only reads, so it cannot notice a lock that another program holds, or a server's full
-disk. The trial takes the write lock, writes more than a page and rolls it back. SQLite touches the
-disk only at COMMIT, so the free space of its disk is read as well.
+Real writes are the best evidence (`write_record`), but a node may not have made one lately. The
+inspection only reads, so it cannot notice a lock that another program holds, or a server's full
+disk. The trial takes the write lock, writes more than a page and rolls it back. That it succeeds
+proves little, because nothing reaches the disk, and it delays the site's own writes. So it is for
+commands such as `raft_doctor`, never for a page.
 """
 
 from __future__ import annotations

@@ -116,6 +116,15 @@ class Keys:
 
 
 @dataclass(frozen=True, slots=True)
+class Reached:
+    """The part of the reply to "describe" that shows how far a node has got, and in which log."""
+
+    generation: str
+    last_applied: int
+    members: tuple[NodeId, ...]
+
+
+@dataclass(frozen=True, slots=True)
 class Digest:
     """The digest of a snapshot of all that a node has applied, through `index`."""
 

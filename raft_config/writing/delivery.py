@@ -110,7 +110,11 @@ def send(command: AnyCommand, timeout_seconds: float | None = None) -> Answer:
             index = store_at_leader(node, command, deadline)
             answer = _answer_when_applied(node, command.request_id, index, deadline)
         except DatabaseFailure as error:
-            is_readable = fault_of(error) not in (WriteFault.AWAY, WriteFault.DAMAGED)
+            is_readable = fault_of(error) not in (
+                WriteFault.AWAY,
+                WriteFault.DAMAGED,
+                WriteFault.DISK_FAILS,
+            )
             if is_readable and _is_not_stored(node, command.request_id):
                 raise UnavailableError(
                     noop(

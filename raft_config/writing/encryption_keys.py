@@ -44,7 +44,7 @@ def lacks_key(*, scheduled: bool = False) -> bool:
         loaded = latest()
     except ConfigurationError:  # the checks report it
         return False
-    if any(isinstance(error, DecryptionError) for error in loaded.unreadable.values()):
+    if loaded.lacks_key:
         return True
     looks_ahead = scheduled and any(setting.secret for setting in loaded.declared.values())
     return looks_ahead and bool(undecryptable({}, history.scheduled()))

@@ -23,7 +23,6 @@ from ..exceptions import (
 )
 from ..node.node import Node
 from ..state_machine import AnyCommand
-from ..storage.journal_tables import KEPT_EVENTS
 
 RETRY_SECONDS = 0.05
 """How long to wait before looking up the leader again."""
@@ -63,18 +62,6 @@ def read_index_at_leader(node: Node, deadline: float) -> int:
     return Attempts(node, deadline).run(node.latest_index)
 
 
-def _is_removed(node: Node) -> bool:
-    """Whether this node knows of its removal: from its log, or from a member since its last leader.
-
-    The entry that removes a follower is usually not sent to it.
-    """
-    state = node.state
-    if node.node_id in state.configuration.removed:
-        return state.configuration.index <= state.commit_index
-    kinds = (event.kind for event in node.journal.rings.events(KEPT_EVENTS))
-    return next((kind for kind in kinds if kind in ("removed", "leader")), "") == "removed"
-
-
 class Attempts:
     """Repeats a request to the leader until a deadline, by the monotonic clock."""
 
@@ -98,7 +85,9 @@ class Attempts:
                 if isinstance(error, UnsupportedCommandError):
                     may_help = self._may_be_upgraded(error.nodes)
                 if not may_help or time.monotonic() + RETRY_SECONDS > self._deadline:
-                    if isinstance(error, NotLeaderError) and _is_removed(self._node):
+                    if isinstance(error, NotLeaderError) and self._node.is_removed(
+                        self._node.state
+                    ):
                         raise NotLeaderError(None, error.term, is_removed=True) from error
                     raise
             time.sleep(RETRY_SECONDS)

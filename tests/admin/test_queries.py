@@ -92,8 +92,7 @@ def statements_of(browser, url):
     return [sql for sql in found if not POLL.match(sql)]
 
 
-def test_every_page_takes_few_queries_and_writes_nothing(viewer, monkeypatch):
-    monkeypatch.setattr("raft_config.storage.database.TRIAL_SECONDS", -1.0)
+def test_every_page_takes_few_queries_and_writes_nothing(viewer):
     captured = {"index": config.meta.index - 1, "number": approvals.open_requests()[0].number}
     captured["schedule_id"] = ScheduledChange.objects.latest("schedule_id").schedule_id
     too_many, writes = {}, {}

@@ -27,6 +27,7 @@ from raft_config.cluster.report import overview, survey
 from raft_config.conf import get_config, loader
 from raft_config.core.events import Receive
 from raft_config.exceptions import PeerError
+from raft_config.node import following
 from raft_config.node.raft import RaftNode
 from raft_config.storage import sqlite_database
 from raft_config.transport.client import transport_for
@@ -87,6 +88,8 @@ class Sites:
         monkeypatch.setattr(loader, "_build", self._current_config)
         monkeypatch.setattr(survey, "ThreadPoolExecutor", InlinePool)
         monkeypatch.setattr(survey, "REPEAT_SECONDS", -1)
+        monkeypatch.setattr(following, "run_in_thread", lambda call: call())
+        monkeypatch.setattr(following, "POLL_SECONDS", -1)
 
     def _current_config(self, raw):
         return (self._current.config, []) if self._current else self._build(raw)
@@ -158,7 +161,7 @@ class Sites:
         for node_id in self.running:
             with self.on(node_id) as node:
                 state = node.state
-                has_values = state.last_applied and not node.why_behind(state)
+                has_values = state.last_applied and state.has_caught_up
                 if has_values or health.check().is_ready:
                     stored = node.storage.values(["LIMIT"]).get("LIMIT")
                     found[node_id] = stored and stored.text

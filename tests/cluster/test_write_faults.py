@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 
 import pytest
 from django.db import DatabaseError, OperationalError, ProgrammingError, connection
@@ -12,13 +12,16 @@ from django.urls import reverse
 
 from raft_config.cluster import describe
 from raft_config.cluster.report.findings import DATABASE_FAULTS
+from raft_config.core.events import Propose
 from raft_config.state_machine import Command
+from raft_config.storage.queries import vendor_of
 from raft_config.storage.write_faults import WriteFault, fault_of
 from raft_config.writing.delivery import read_index, submit
 
 from ..cli.conftest import run
 from ..storage.helpers import IS_POSTGRESQL, IS_SQLITE
 from ..storage.write_faults import FAULTS, execute, locked, read_only
+from ..support.peers import put
 
 
 @pytest.mark.parametrize(("damaged", "fault"), FAULTS)
@@ -29,11 +32,17 @@ def test_every_interface_says_why_the_database_cannot_be_written(
     wanted = DATABASE_FAULTS[fault]("node", node="a", problem="", migrate="manage.py migrate")
     url = reverse("admin:raft_config_node_changelist")
     with damaged():  # an interface that waited for a lock would outlast it, and find no fault
+        with suppress(DatabaseError):  # pages and health URLs go by the node's real writes
+            if fault is WriteFault.LOCKED:
+                with leader.storage.writes.attempt(), vendor_of("default").waiting_at_most(1):
+                    execute("UPDATE raft_config_node SET halted_by = ''")
+            elif fault is WriteFault.FULL:
+                leader.process(Propose((put("LIMIT", "9" * 100_000),)))
         doctor, status = (run(command=name) for name in ("raft_doctor", "raft_status"))
         ready = Client().get("/raft/health/ready")
         page = admin_client.get(url)
     assert (doctor.code, status.code, ready.status_code) == (1, 3, 503)
-    assert ready.json()["problems"] == ["database"]
+    assert ready.json()["problems"][0] == "database"  # with a full disk it has stepped down too
     assert wanted.text in doctor.out
     assert wanted.text in status.out
     assert page.context["cluster"].summary == wanted

@@ -12,6 +12,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from datetime import datetime, timedelta, timezone
+from functools import partial
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
@@ -19,7 +20,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
-from django.test import override_settings
+from django.test import Client, override_settings
 
 from benchmarks.nodes import free_ports
 from raft_config import config, history
@@ -31,8 +32,10 @@ from raft_config.exceptions import (
     PeerUnavailableError,
     UnavailableError,
 )
-from raft_config.node.etcd import following
+from raft_config.live import freshness
+from raft_config.node import following
 from raft_config.node.etcd.client import EtcdClient, encoded
+from raft_config.node.etcd.roster import Announcement, Roster
 from raft_config.node.node import get_node
 from raft_config.state_machine import Command, encode_command
 from tests.support.alerts import assert_firing
@@ -62,11 +65,10 @@ def test_node_that_lacks_what_etcd_has_gets_no_visitors_unless_etcd_is_down(
         return client.get("/raft/health/values").json().get("problems", [])
 
     monkeypatch.setattr(following, "POLL_SECONDS", 0.0)
-    monkeypatch.setattr(following, "LATE_SECONDS", 0.0)
+    monkeypatch.setattr(freshness, "LATE_SECONDS", 0.0)
     config.set("LIMIT", 20)
     other = OtherNode(mortal)
     other.write(put("LIMIT", text(5)))
-    eventually(lambda: problems() == ["catching up"])
     mortal.pull()
     assert problems() == []
     mortal.process(Wake())
@@ -76,6 +78,27 @@ def test_node_that_lacks_what_etcd_has_gets_no_visitors_unless_etcd_is_down(
     own_etcd.kill()
     mortal.process(Wake())
     assert (problems(), config.LIMIT) == ([], 6)
+
+
+def test_halted_node_gets_no_visitors_only_if_another_node_goes_on(mortal, client, monkeypatch):
+    def answer():
+        found = client.get("/raft/health/values").json()
+        return found.get("problems", []), "halted" in found["warnings"]
+
+    monkeypatch.setattr(following, "POLL_SECONDS", 0.0)
+    monkeypatch.setattr(following, "WAIT_SECONDS", 20.0)
+    config.set("LIMIT", 20)
+    OtherNode(mortal).write(put("LIMIT", text(5)))
+    mortal.storage.halt("Upgrade this node.")
+    for is_halted, problems in (True, []), (False, ["not following"]):
+        other = Roster(
+            mortal.etcd.client,
+            mortal.config.etcd.prefix,
+            f"other {is_halted}",
+            partial(Announcement, "9", 9, is_halted),
+        )
+        other.announce()
+        assert answer() == (problems, True)
 
 
 def test_without_etcd_reads_go_on_and_writes_say_what_to_look_at(mortal, own_etcd):
@@ -150,7 +173,9 @@ def test_alerts_are_quiet_until_etcd_is_down(mortal, own_etcd):
         return mortal.state.leader_id is None
 
     eventually(driver_has_noticed)
-    assert_firing("NoLeader")
+    assert_firing("NotReady")
+    answer = Client().get("/raft/health/values")
+    assert (answer.status_code, answer.json()["warnings"]) == (200, ["no leader"])
 
 
 class Proxy:

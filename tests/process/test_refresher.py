@@ -88,7 +88,11 @@ def test_silent_database_is_waited_for_once(database, monkeypatch, caplog):
         change_in_another_container(30)
         assert (config.LIMIT, config.meta.leader_id) == (20, None)
         health = Client().get("/raft/health/values").json()
-        assert health == {"status": "has values", "warnings": ["database"]}
+        assert health == {
+            "status": "has values",
+            "warnings": ["database"],
+            "since": health["since"],
+        }
         metrics = Client().get("/raft/metrics/").text
         assert "\nraft_config_has_leader 0" in metrics
         assert "\nraft_config_values_age_seconds " in metrics

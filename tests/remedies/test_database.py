@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import os
 import shutil
+import sqlite3
 import subprocess
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import closing, suppress
 from pathlib import Path
 
 import pytest
 
+from benchmarks.nodes import wait_for
 from tests.e2e.growing import Cluster
 
 from .diagnosis import PatientOperator
@@ -24,6 +26,7 @@ from .machine import (
     page,
     small_disk,
 )
+from .network import type_until_done
 from .operator import REAL_NODES, await_log, change, edit_settings, file_of, refusal, start, stop
 
 pytestmark = REAL_NODES
@@ -74,9 +77,60 @@ def test_node_with_a_full_disk_continues_by_itself_once_there_is_space(
     change(nodes, "a", "new")
     await_log(nodes, "c", "database or disk is full")
     assert "database-full" in refusal(nodes, "c", "raft_doctor")
+    await_out_of_service(nodes, "c")
     (disk / "upload").unlink()
     check_healthy(nodes, "new")
     await_log(nodes, "c", "No longer a problem")
+
+
+def await_out_of_service(nodes: Cluster, node_id: str) -> None:
+    wait_for(lambda: page(nodes, node_id, "raft/health/values").status_code == 503)
+    assert 'raft_config_problem{problem="database"} 1' in page(nodes, node_id, "raft/metrics/").text
+
+
+FAILING_DISK = """
+from django.db.backends.signals import connection_created
+import resource, threading, time
+
+def fail_while_marked():
+    while True:
+        limit = 0 if (DATA_DIR / "broken").exists() else resource.RLIM_INFINITY
+        resource.setrlimit(resource.RLIMIT_FSIZE, (limit, resource.RLIM_INFINITY))
+        time.sleep(0.1)
+
+def watch(**_):
+    if "disk" not in [thread.name for thread in threading.enumerate()]:
+        threading.Thread(target=fail_while_marked, name="disk", daemon=True).start()
+
+connection_created.connect(watch, weak=False)
+"""
+"""Settings with which the kernel refuses each write of the node's processes to a file."""
+
+
+@pytest.mark.follows("database-disk-fails", "behind")
+def test_leader_with_a_failing_disk_is_replaced_and_gets_no_visitors(nodes: Cluster) -> None:
+    deploy(nodes, "c", FAILING_DISK)
+    check_healthy(nodes, "old")
+    if nodes.leader() != "c":
+        type_until_done(nodes, "a", "raft_transfer", "c", "--yes")
+    broken = file_of(nodes, "c").with_name("broken")
+    broken.touch()
+    wait_for(lambda: not page(nodes, "c", "raft/health/ready").ok)
+    change(nodes, "a", "new")
+    await_out_of_service(nodes, "c")
+    said = refusal(nodes, "c", "raft_doctor")
+    assert said.index("database-disk-fails") < said.index("This node serves old values")
+    broken.unlink()
+    check_healthy(nodes, "new")
+
+
+@pytest.mark.follows("database-locked")
+def test_node_with_a_locked_database_gets_no_visitors_until_the_lock_ends(nodes: Cluster) -> None:
+    with closing(sqlite3.connect(file_of(nodes, "c"), timeout=60)) as shell:
+        shell.execute("BEGIN IMMEDIATE")
+        change(nodes, "a", "new")
+        await_out_of_service(nodes, "c")
+    check_healthy(nodes, "new")
 
 
 @pytest.mark.follows("database-away")

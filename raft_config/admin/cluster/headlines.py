@@ -13,9 +13,9 @@ from django.utils.safestring import SafeString
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from ...cluster.report.findings import MAY_BE_BEHIND, NO_SPARE_VOTER, QUORUM
+from ...cluster.report.findings import NO_SPARE_VOTER, QUORUM
 from ...cluster.report.observation import MemberOverview
-from ...cluster.report.overview import ClusterOverview
+from ...cluster.report.overview import DOUBTS, ClusterOverview
 
 HAS_QUORUM: Final = {QUORUM.code, NO_SPARE_VOTER.code}
 
@@ -38,7 +38,7 @@ def headline(found: ClusterOverview) -> str:
 
 def warnings(found: ClusterOverview) -> list[SafeString]:
     """What is wrong and what to do, below the headline. Errors of the system are details."""
-    others = [finding for finding in found.findings if finding.code != MAY_BE_BEHIND.code]
+    others = [finding for finding in found.findings if finding.code not in DOUBTS]
     texts = [
         found.summary.remedy,
         *(f"{finding.plain_text} {finding.remedy}" for finding in others),

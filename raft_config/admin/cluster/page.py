@@ -32,10 +32,10 @@ from . import charts, event_text, headlines
 from .operations import ACTIONS, operate
 
 
-def _overview(*, trial: bool) -> overview.ClusterOverview:
+def _overview(*, may_write: bool) -> overview.ClusterOverview:
     """Raises PageError if the node's own tables cannot be read."""
     try:
-        return overview.read(trial=trial)
+        return overview.read(trial=False, may_write=may_write)
     except DatabaseFailure as error:
         finding = database_finding(get_config(), error)
         problem = PageProblem(finding.text, "", finding.remedy, HTTPStatus.SERVICE_UNAVAILABLE)
@@ -63,18 +63,19 @@ class ClusterPages(PageAdmin):
         return TemplateResponse(request, template, context, headers=headers)
 
     def banner(self, _request: HttpRequest) -> HttpResponseBase:
-        """The banner of the other pages; empty unless a node is down or changes are blocked."""
-        found = _overview(trial=False)
+        """The banner of the other pages; empty unless a node is down or behind, or changes stop."""
+        found = _overview(may_write=False)
         is_well = all(member.is_up for member in found.nodes) and not found.summary.stops_changes
-        return plain_text("" if is_well else f"{headlines.headline(found)} {found.doubt}".strip())
+        headline = "" if is_well else headlines.headline(found)
+        return plain_text(f"{headline} {found.doubt}".strip())
 
     def _context(self, request: HttpRequest) -> dict[str, Any]:
         node = get_node()
         # A member of a cluster writes all the time. A single site's page leaves its database alone.
         is_single = is_single_site()
         may_write = not is_single
-        found = _overview(trial=may_write)
-        if may_write and node.storage.write_fault() is None:  # a flush would wait for a lock
+        found = _overview(may_write=may_write)
+        if may_write and not found.own.write_fault:  # a flush would wait for a lock
             node.journal.flush(force=True)
         rings, now = node.journal.rings, node.clock()
         entries = LogEntry.objects.using(node.config.database).order_by("-index")

@@ -21,6 +21,7 @@ from ...conf import ETCD
 from ...conf.translation import localized_message
 from ...exceptions import PeerRejectedError
 from ...health import OVERDUE_SECONDS
+from ...live.freshness import Reason
 from ...node.copies import Standing
 from ...rollouts.guard import GuardOutcome
 from . import findings
@@ -78,8 +79,7 @@ def _of_cluster(observed: Observation, probes: Probes) -> list[Finding]:
     found += _differences(observed)
     for seen in observed.nodes:
         found += check_member(observed, seen, probes)
-    if observed.is_out_of_contact:
-        found.append(findings.MAY_BE_BEHIND("node", since=local_time(observed.here.contact_at)))
+    found += _freshness(observed)  # last, because the others name the cause
     found.sort(key=lambda finding: WORST_FIRST.index(finding.level))
     summary = check_availability(observed, probes)
     if observed.is_alone and summary.level is Level.OK:
@@ -198,6 +198,17 @@ def _this_node(observed: Observation, probes: Probes) -> Iterator[Finding]:
         kind = _OF_ROLLOUTS.get(progress.verdict.outcome, findings.ROLLOUT_WAITS)
         if problem := progress.waiting_for:
             yield kind("roll-out", name=progress.name, node=here.node_id, problem=problem)
+
+
+def _freshness(observed: Observation) -> Iterator[Finding]:
+    """What `health/values` says. A node that has never caught up has findings about joining."""
+    found = observed.freshness
+    since = local_time(found.since or observed.here.contact_at)
+    has_stopped = not {Reason.NOT_FOLLOWING, Reason.NO_MEMBER}.isdisjoint(found.reasons)
+    if has_stopped and observed.own.last_applied:
+        yield findings.BEHIND("node", since=since)
+    elif observed.is_out_of_contact:  # the survey shows that a moment before the node's row does
+        yield findings.MAY_BE_BEHIND("node", since=since)
 
 
 def _own_url(observed: Observation, probes: Probes) -> Iterator[Finding]:

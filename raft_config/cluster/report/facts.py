@@ -149,7 +149,7 @@ class Facts:
         return self.last_log_term, self.last_log_index
 
 
-def describe(node: Node, here: status.ClusterStatus | None = None, *, trial: bool = True) -> Facts:
+def describe(node: Node, here: status.ClusterStatus | None = None, *, trial: bool = False) -> Facts:
     """The facts of this node: its status, and what only other nodes need to know."""
     summary = node.summary()
     facts = own_facts(node, summary, here or status.from_summary(node, summary), trial=trial)
@@ -205,7 +205,7 @@ def own_facts(
         peers=tuple(node.config.peers),
         members=tuple(configuration.by_id),
         member_incarnations=tuple(member.incarnation for member in configuration.members),
-        write_fault=fault[0].value if (fault := node.storage.write_fault(trial=trial)) else "",
+        write_fault=fault.value if (fault := node.storage.write_fault(trial=trial)) else "",
         up=tuple(member.node_id for member in here.members if member.is_up)
         if state.is_leader
         else (),

@@ -16,6 +16,7 @@ from django.db import DEFAULT_DB_ALIAS
 from ...conf import ETCD, RaftConfig
 from ...core.configuration import Configuration
 from ...exceptions import ConfigurationError
+from ...live.freshness import Freshness, freshness
 from ...node.copies import Standing
 from ...node.node import Node
 from ...rollouts.progress import RolloutStatus, under_way
@@ -71,6 +72,8 @@ class Observation:
     is_out_of_contact: bool
     """Too few voters answer or are heard to know whether there are later changes."""
     rollouts: tuple[RolloutStatus, ...] = field(default=(), kw_only=True)
+    freshness: Freshness = field(default_factory=Freshness, kw_only=True)
+    """Whether this node's values are current, as the health URLs report it."""
     outsiders: Mapping[str, PeerAnswer] = field(default_factory=dict, kw_only=True)
     """The answers of the nodes in PEERS that are not members."""
     namesake: Facts | None = field(default=None, kw_only=True)
@@ -176,8 +179,10 @@ def combine(
         known = {*node.config.peers, *own.members}
         strangers = (node_id for node_id in node.journal.strangers() if node_id not in known)
         found = replace(found, strangers=tuple(strangers))
-    if with_rollouts:
-        with suppress(ConfigurationError):  # of the declarations; the checks report it
+    with suppress(ConfigurationError):  # of the declarations; the checks report it
+        if not found.is_alone:  # no change can pass a single node by
+            found = replace(found, freshness=freshness())
+        if with_rollouts:
             found = replace(found, rollouts=tuple(under_way()))
     return found
 

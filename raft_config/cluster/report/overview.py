@@ -9,6 +9,7 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from enum import Enum
+from typing import Final
 
 from ...conf import ETCD
 from ...conf.peers import new_peers
@@ -19,10 +20,12 @@ from ...storage.summary import NodeSummary
 from ...storage.write_faults import require_readable
 from .diagnosis import diagnose
 from .finding_types import Finding, Level
-from .findings import EXPECTED_DURING_A_DEPLOY, MAY_BE_BEHIND, PEERS_NOT_JOINED
+from .findings import BEHIND, EXPECTED_DURING_A_DEPLOY, MAY_BE_BEHIND, PEERS_NOT_JOINED
 from .notify_check import check_notifications
 from .observation import Observation, combine
 from .survey import recent_survey
+
+DOUBTS: Final = {BEHIND.code, MAY_BE_BEHIND.code}
 
 
 class Health(Enum):
@@ -61,10 +64,8 @@ class ClusterOverview(Observation):
 
     @property
     def doubt(self) -> str:
-        """That this node may lack changes, and since when; "" if it is in contact."""
-        return next(
-            (finding.text for finding in self.findings if finding.code == MAY_BE_BEHIND.code), ""
-        )
+        """That this node lacks changes, or may, and since when; "" if it is in contact."""
+        return next((finding.text for finding in self.findings if finding.code in DOUBTS), "")
 
     @property
     def can_change_members(self) -> bool:
@@ -73,18 +74,19 @@ class ClusterOverview(Observation):
         return has_leader and not self.summary.stops_changes
 
 
-def read(*, trial: bool = True) -> ClusterOverview:
+def read(*, trial: bool = True, may_write: bool = True) -> ClusterOverview:
     """Query all members, and combine the answers with what this node knows.
 
     Without `trial`, this node does not try a write to find out whether its database accepts one.
+    Without `may_write`, it neither elects an unused site nor checks whether it is a copy.
     """
     node = get_node()
     require_readable(node.config.database)
-    summary, answers = _summary_if_alone(node, may_write=trial), {}
+    summary, answers = _summary_if_alone(node, may_write=may_write), {}
     if summary is None:
         with suppress(*CANNOT_TAKE_PART):  # the findings say so
             node.lead_if_alone()
-        if not may_be_a_copy(node, trial=trial):
+        if not may_be_a_copy(node, may_write=may_write, trial=trial):
             answers = recent_survey(node)
     observed = combine(node, answers, trial=trial, summary=summary)
     return overview_of(observed, *check_notifications(node))
@@ -101,10 +103,10 @@ def _summary_if_alone(node: Node, *, may_write: bool) -> NodeSummary | None:
     return summary if summary.state.is_alone and summary.state.is_leader else None
 
 
-def may_be_a_copy(node: Node, *, trial: bool = True) -> bool:
+def may_be_a_copy(node: Node, *, may_write: bool = True, trial: bool = True) -> bool:
     """Whether the database may be a copy: the members are then not its peers."""
     # Finding out writes, and would wait for a database that is locked.
-    may_query = trial and node.storage.write_fault() is None
+    may_query = may_write and node.storage.write_fault(trial=trial) is None
     return node.copies.standing(may_query=may_query) is not Standing.ORIGINAL
 
 

@@ -160,7 +160,8 @@ def recent_survey(node: Node) -> dict[str, PeerAnswer]:
     """The answers of `members_and_peers`, at most a second old; takes less than a second."""
     with _last.lock:  # concurrent callers get the same answers
         if _last.node is not node or time.monotonic() - _last.at > REPEAT_SECONDS:
-            node.wake()
+            if node.storage.writes.fault() is None:  # waking writes, and would wait for a lock
+                node.wake()
             futures = begin_survey(node, PAGE_SECONDS, members_and_peers(node))
             _last.answers = collect(futures, PAGE_SECONDS)
             _last.node, _last.at = node, time.monotonic()

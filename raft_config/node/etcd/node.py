@@ -15,8 +15,12 @@ import logging
 import threading
 import uuid
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import Any, Final, cast
+
+from django.db import Error as DatabaseFailure
 
 from ... import __version__
 from ...conf import ETCD, RaftConfig
@@ -44,6 +48,7 @@ from ...exceptions import (
     UnavailableError,
     noop,
 )
+from ...process.connections import own_connections
 from ...process.queries import query_in_thread
 from ...process.refresher import refresher_of
 from ...schema.encryption import key_ids
@@ -53,10 +58,10 @@ from ...storage.machines.digests import stored_digests
 from ...storage.machines.registry import names_of_machines
 from ...storage.tallies import Tallies
 from ...transport.client import transport_for
+from ..following import Elsewhere, Source
 from ..group_commit import Answered, GroupCommit
 from ..node import Node
 from .consistency import require_same
-from .following import Following
 from .log import LogIdentity, LogPage, etcd_log_of
 from .roster import Announcement, Roster
 from .status import describe_etcd
@@ -72,9 +77,6 @@ MIN_ATTEMPTS: Final = 3
 The first attempt only guesses the tail, and a member of etcd that hangs may use up the timeout.
 """
 
-PULL_SECONDS: Final = 0.3
-"""How long a health check waits for the driver to pull an entry that was just written."""
-
 PUBLISH_HASH_SECONDS: Final = 30.0
 """How often the hash of the values is published; `consistency_check` compares as often."""
 
@@ -88,7 +90,6 @@ class EtcdNode(Node):
         client = self.etcd.client
         self.roster = Roster(client, config.etcd.prefix, config.node_id, self._announcement)
         self.watch = Watch(client, f"{config.etcd.prefix}/tail")
-        self._following_check = Following(config.database, self._tail_if_same_log)
         self._pulling = threading.Lock()
         self._proposals = GroupCommit(self._append)
         self._compared = 0
@@ -169,30 +170,28 @@ class EtcdNode(Node):
             self.pull()
         return self.state
 
-    def why_behind(self, state: NodeState) -> str:
-        timing = self.config.timing
-        silent_seconds = timing.rest_interval_seconds + timing.election_timeout_seconds
-        if self._has_heard_within(state, silent_seconds):  # it rests only when it has everything
-            self._following_check.note_caught_up()
-            return ""
-        self._following_check.poll_if_due()
-        applied = max(state.last_applied, (self.latest.seen or state).last_applied)
-        return self._following_check.problem(applied)
+    def _sources_of(self, state: NodeState) -> dict[str, Source]:
+        return {ETCD: own_connections(self.config.database)(partial(self._ask_etcd, state))}
 
-    def _tail_if_same_log(self) -> int | None:
-        state = self.state
+    def _ask_etcd(self, state: NodeState) -> Elsewhere:
         page = self.etcd.read(max(1, state.last_log_index), limit=2)
         if page is None:
             raise self.etcd.missing_log_error()
         is_same_generation = page.identity.generation == state.configuration.generation
         if is_same_generation and page.tail < state.last_log_index:
-            return page.tail  # etcd has lost entries, so it has nothing newer than this node
-        try:
-            require_same(state, self.storage.log, page, self.etcd)
-        except PeerRejectedError:
-            return None
-        self.latest.wait_for(lambda now: now.last_applied >= page.tail, PULL_SECONDS)
-        return page.tail
+            return Elsewhere()  # etcd has lost entries, so it has nothing newer than this node
+        with suppress(DatabaseFailure):  # then the tail alone decides
+            if self.storage.halted_by() and not self._is_another_node_applying():
+                return Elsewhere()
+            try:
+                require_same(state, self.storage.log, page, self.etcd)
+            except PeerRejectedError:  # etcd goes on with another log
+                return Elsewhere(state.last_applied + 1)
+        return Elsewhere(page.tail)
+
+    def _is_another_node_applying(self) -> bool:
+        nodes = self.roster.read().nodes
+        return any(not nodes[node_id].is_halted for node_id in nodes.keys() - {self.node_id})
 
     # -- the other nodes
 
@@ -276,6 +275,8 @@ class EtcdNode(Node):
             if index >= start
         )
         if start <= page.snapshot.index and (not entries or entries[0].index > start):
+            if page.tail > page.snapshot.index:  # or the snapshot would count as the latest values
+                self._receive(page.identity, AppendEntries(page.identity.term, 0, 0, (), page.tail))
             self._install(page)
             return False
         last = page.identity.term, state.last_log_index, state.last_log_term

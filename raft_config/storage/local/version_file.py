@@ -8,6 +8,7 @@ map (see `files`). The values are loaded again only when it has changed.
     served   when the last web request was answered, in monotonic nanoseconds
     planned  when the driver will tick next, on the same clock
     driven   when the driver last ticked, on the clock of `served`
+    waiting, failed   what became of the latest writes: see `storage.write_record`
 
 The token is not the version itself: two processes that apply one change each may publish them in
 the other order, and after a power cut the version may be lower than before. A change committed
@@ -37,8 +38,9 @@ logger = logging.getLogger("raft_config")
 
 
 TOKEN, VERSION, SERVED, PLANNED, DRIVEN = 0, 1, 2, 3, 5
-"""The words of the file. Processes of an earlier release use word 4, and those after these."""
-WORDS = 6
+WAITING, FAILED = 32, 33
+"""The words of the file. Processes of an earlier release use those in between."""
+WORDS = 34
 
 MOVED = 1
 """The token in a file that the node no longer uses: its processes look for the new one at once."""
@@ -71,6 +73,10 @@ class VersionFile:
         if incarnation != self._incarnation:
             self._incarnation, self._check_at = incarnation, 0.0
         self._check_if_due()
+
+    def current_words(self) -> Words:
+        self._check_if_due()
+        return self.words
 
     def token(self) -> int:
         """Differs from an earlier one if a process of this machine has published anything since."""

@@ -40,6 +40,8 @@ class WriteFault(str, Enum):
     DAMAGED = "damaged"
     AWAY = "away"
     """It does not answer, or its file cannot be opened."""
+    DISK_FAILS = "disk fails"
+    """The operating system reports an error for a write or a flush."""
 
 
 class Vendor:

@@ -48,6 +48,7 @@ class PostgreSQL(Vendor):
         "25006": WriteFault.READ_ONLY,
         "42501": WriteFault.READ_ONLY,
         "53100": WriteFault.FULL,
+        "58030": WriteFault.DISK_FAILS,
         "55P03": WriteFault.LOCKED,
         "42P01": WriteFault.NO_TABLES,
         "42703": WriteFault.NO_TABLES,

@@ -67,6 +67,8 @@ class SQLite(Vendor):
     faults: ClassVar = {
         "readonly database": WriteFault.READ_ONLY,
         "disk is full": WriteFault.FULL,
+        "disk I/O error": WriteFault.DISK_FAILS,
+        "still fails": WriteFault.DISK_FAILS,  # `durability.write_wal_again`
         "is locked": WriteFault.LOCKED,
         "no such table": WriteFault.NO_TABLES,
         "no such column": WriteFault.NO_TABLES,

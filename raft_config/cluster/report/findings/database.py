@@ -37,6 +37,18 @@ DATABASE_FULL: Final = error(
 """SQLite says `database or disk is full`. Another node leads meanwhile, if there is one. Do not
 delete the files beside a SQLite database (`-wal`, `-shm`): they contain the latest changes.
 """
+DATABASE_DISK_FAILS: Final = error(
+    "database-disk-fails",
+    noop("The disk of node %(node)s's database fails, so this node cannot store any change."),
+    noop(
+        "Read the system's log, and repair the disk; a quota or a limit on file sizes has the same "
+        "effect. The node then continues by itself."
+    ),
+    stops_changes=True,
+)
+"""SQLite says `disk I/O error`. Another node leads meanwhile, if there is one. If the disk is lost,
+[replace the node](operations.md#replace-a-dead-node).
+"""
 DATABASE_LOCKED: Final = error(
     "database-locked",
     noop("Another program keeps the database of node %(node)s locked, so the node has to wait."),
@@ -122,6 +134,7 @@ only a third-party pool or your own code gives to the site's connection.
 DATABASE_FAULTS: Final[Mapping[str, FindingType]] = {
     WriteFault.READ_ONLY: DATABASE_READ_ONLY,
     WriteFault.FULL: DATABASE_FULL,
+    WriteFault.DISK_FAILS: DATABASE_DISK_FAILS,
     WriteFault.LOCKED: DATABASE_LOCKED,
     WriteFault.NO_TABLES: DATABASE_WITHOUT_TABLES,
     WriteFault.STATEMENT_LOG: DATABASE_LOGS_STATEMENTS,

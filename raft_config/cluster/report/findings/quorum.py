@@ -76,6 +76,17 @@ MAY_BE_BEHIND: Final = unknown(
 """The other nodes may have changed a setting while this one was down or cut off. Do not take its
 values for the latest ones, for a backup or a recovery.
 """
+BEHIND: Final = error(
+    "behind",
+    noop(
+        "This node serves old values: the cluster has gone on without it. They were last known to "
+        "be current at %(since)s."
+    ),
+    noop("It catches up by itself when the other findings are solved."),
+)
+"""`health/values` answers 503, so that a load balancer sends visitors to the other nodes. Do not
+take its values for a backup or a recovery.
+"""
 RECOVER: Final = noop(
     "The other nodes have lost their databases, or have older copies of them. Node %(survivor)s "
     "has the most complete log; changes that it lacks are lost. On node %(survivor)s: "

@@ -1,0 +1,181 @@
+"""Are this node's values current? The one answer, which every interface only formats.
+
+    current   the node is in contact with a majority, and has applied what it has heard of
+    unknown   something is wrong, but nothing shows that the node lacks a change
+    behind    the node has never caught up, or the cluster has gone on without it
+
+Only *behind* takes a node out of service, so it needs evidence that another node has more. A fault
+that may hit all nodes at once, such as a lost majority, leaves the answer *unknown*.
+
+A healthy node answers from its own row. One that is in doubt asks the others (`node.following`).
+"""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass, replace
+from enum import Enum
+from functools import partial
+from typing import Final
+from weakref import WeakKeyDictionary
+
+from django.db import Error as DatabaseFailure
+
+from ..core.state import NodeState
+from ..core.step_context import allowed_silence
+from ..node.copies import Standing
+from ..node.journal import contact_of
+from ..node.node import Node, get_node
+from .cache import latest, shows
+from .value_set import Loaded
+
+LATE_SECONDS: Final = 5.0
+"""How long a node may lack an entry, or a heartbeat that was due. An election takes less."""
+
+
+class Verdict(str, Enum):
+    CURRENT = "current"
+    UNKNOWN = "unknown"
+    BEHIND = "behind"
+
+
+class Reason(str, Enum):
+    """Why the values may not be current. Programs compare these words; causes come first."""
+
+    DATABASE = "database"
+    """It cannot be read, or the node's writes fail."""
+    COPY = "copy"
+    NO_LEADER = "no leader"
+    NOTHING_APPLIED = "nothing applied"
+    """An empty database cannot know whether the cluster is new, until it hears a leader."""
+    CATCHING_UP = "catching up"
+    NO_MEMBER = "no member"
+    HALTED = "halted"
+    NOT_FOLLOWING = "not following"
+    """The cluster has changes that do not arrive."""
+    DISAGREEMENT = "disagreement"
+    KEY_MISSING = "key missing"
+
+
+EVIDENCE: Final = frozenset(
+    {Reason.NOTHING_APPLIED, Reason.CATCHING_UP, Reason.NO_MEMBER, Reason.NOT_FOLLOWING}
+)
+"""The reasons that show a node to be behind. The others only cast doubt."""
+
+
+@dataclass(frozen=True, slots=True)
+class Freshness:
+    """The default is the answer of a healthy node."""
+
+    reasons: tuple[Reason, ...] = ()
+    since: float | None = None
+    """Until when the values were known to be current; None if they are, or that is not known."""
+    has_values: bool = True
+    """False if this process has loaded none, and serves the defaults."""
+
+    @property
+    def verdict(self) -> Verdict:
+        if not self.has_values or not EVIDENCE.isdisjoint(self.reasons):
+            return Verdict.BEHIND
+        return Verdict.UNKNOWN if self.reasons else Verdict.CURRENT
+
+    def with_reasons(self, *more: Reason) -> Freshness:
+        found = {*self.reasons, *more}
+        return replace(self, reasons=tuple(reason for reason in Reason if reason in found))
+
+
+_last: Final[WeakKeyDictionary[Node, tuple[NodeState, Freshness]]] = WeakKeyDictionary()
+"""What this process found when it could last read the node's row."""
+
+
+def freshness() -> Freshness:
+    """Judge the values of this process. It writes nothing, and does not hang with the database.
+
+    Raises ConfigurationError.
+    """
+    node, loaded = get_node(), latest()
+    if not loaded.is_complete:
+        return Freshness((Reason.DATABASE,), has_values=False)
+    before = _last.get(node)
+    try:
+        state, found = loaded.refresher.query(partial(_judge_row, node))
+    except (DatabaseFailure, TimeoutError):
+        return _without_database(node, loaded)
+    # Entries are committed a moment before this process learns of them.
+    was_in_service = before is not None and before[1].verdict is not Verdict.BEHIND
+    if not (was_in_service or found.verdict is Verdict.BEHIND or shows(state.last_applied)):
+        found = found.with_reasons(Reason.CATCHING_UP)
+    if loaded.refresher.problem is not None:
+        found = found.with_reasons(Reason.DATABASE)
+    if loaded.lacks_key:
+        found = found.with_reasons(Reason.KEY_MISSING)
+    found = _with_evidence(node, state, found)
+    _last[node] = state, found
+    return found
+
+
+def _judge_row(node: Node) -> tuple[NodeState, Freshness]:
+    """What the node's own database shows."""
+    stored, is_halted = node.storage.load_with_halt()
+    state, now = stored or node.first_state(), node.clock()
+    found = {
+        Reason.COPY: node.copies.standing(state, may_query=False) is not Standing.ORIGINAL,
+        Reason.HALTED: is_halted,
+        Reason.DISAGREEMENT: (
+            not state.is_alone and node.journal.rings.disagreement() == state.node_id
+        ),
+    }
+    since = None
+    # No change can pass the only voter by. It elects itself when it is first used.
+    if not (state.is_only_voter and state.leader_id in (None, state.node_id)):
+        contact_at, lag = contact_of(state, now), state.lag
+        silence = allowed_silence(state, node.config.timing, now) + LATE_SECONDS
+        is_member = bool(state.configuration.members) and not node.is_removed(state)
+        is_new = is_member and not state.has_caught_up
+        # A halted node lags too, but perhaps all nodes have halted at the same entry.
+        is_stuck = lag is not None and _is_late(lag.since, now) and not (is_halted or is_new)
+        found |= {
+            Reason.DATABASE: node.storage.writes.fault() is not None,
+            # A node that cannot store, or has no driver, goes on naming its last leader.
+            Reason.NO_LEADER: contact_at is None or abs(now - contact_at) > silence,
+            Reason.NOTHING_APPLIED: not state.last_applied,
+            Reason.CATCHING_UP: is_new and bool(state.last_applied),
+            Reason.NO_MEMBER: not is_member,
+            Reason.NOT_FOLLOWING: is_stuck,
+        }
+        since = lag.since if lag else contact_at or node.journal.lost_contact_at()
+    reasons = [reason for reason, is_so in found.items() if is_so]
+    return state, Freshness(since=since if reasons else None).with_reasons(*reasons)
+
+
+def _without_database(node: Node, loaded: Loaded) -> Freshness:
+    """The process serves the values that it loaded last. What spoke against them still does."""
+    state, before = _last.get(node) or (node.latest.seen, Freshness())
+    age = loaded.age_seconds
+    since = before.since or (node.clock() - age if math.isfinite(age) else None)
+    kept = EVIDENCE.intersection(before.reasons)
+    found = Freshness(since=since, has_values=loaded.version > 0).with_reasons(
+        Reason.DATABASE, *kept
+    )
+    return found if state is None else _with_evidence(node, state, found)
+
+
+def _with_evidence(node: Node, state: NodeState, found: Freshness) -> Freshness:
+    """If the doubt has lasted, ask the others whether they have gone on."""
+    has_lost_contact = not {Reason.DATABASE, Reason.NO_LEADER}.isdisjoint(found.reasons)
+    is_lasting = Reason.HALTED in found.reasons or (
+        has_lost_contact and _is_late(found.since, node.clock())
+    )
+    # The members of a copy are those of another site.
+    if not is_lasting or found.verdict is Verdict.BEHIND or Reason.COPY in found.reasons:
+        return found
+    elsewhere = node.following.furthest(state)
+    # Our own index is read after theirs. So the node that has the most is never behind.
+    if elsewhere.last_applied <= latest().version:
+        return found
+    evidence = Reason.NO_MEMBER if elsewhere.has_removed_us else Reason.NOT_FOLLOWING
+    return found.with_reasons(evidence)
+
+
+def _is_late(since: float | None, now: float) -> bool:
+    return since is None or abs(now - since) >= LATE_SECONDS  # the clock may have been set back

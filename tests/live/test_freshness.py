@@ -1,0 +1,220 @@
+"""Whether a node's values are current. Whole clusters are in `tests/cluster/test_behind.py`."""
+
+import threading
+from contextlib import suppress
+from dataclasses import replace
+from datetime import datetime
+
+import pytest
+from django.db import OperationalError
+from django.test import Client
+
+from raft_config import Setting, config
+from raft_config.cluster.operate.join import forget_all
+from raft_config.cluster.report import overview
+from raft_config.core.events import Receive
+from raft_config.core.log import Entry
+from raft_config.core.messages import PreVoteResponse
+from raft_config.live.freshness import LATE_SECONDS, Freshness, freshness
+from raft_config.models import Node, StoredValue
+from raft_config.node import following
+from raft_config.process.refresher import refresher_of
+
+from ..support.alerts import scrape
+from ..support.peers import GENERATION, append, from_peer, put
+
+pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.usefixtures("raft_settings")]
+
+OFF = '{"type":"bool","value":false}'
+AHEAD = {"last_applied": 4}
+
+
+def log_for(node):
+    """Three entries; the last one names the node's database."""
+    first = node.first_state().configuration
+    named = first.with_member(replace(first.by_id["a"], incarnation=node.state.incarnation))
+    switch_off = Entry(2, 1, put("FLAG", OFF))
+    return Entry(1, 1), switch_off, Entry(3, 1, configuration=replace(named, index=3))
+
+
+@pytest.fixture
+def _flag(raft_settings, settings):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"FLAG": Setting(True)}}
+
+
+@pytest.fixture
+def node(_flag, one_of_three, monkeypatch):
+    """A follower that is current, as its peers are. Its clock stands still."""
+    monkeypatch.setattr(following, "POLL_SECONDS", 0.0)
+    monkeypatch.setattr(following, "WAIT_SECONDS", 20.0)
+    node = one_of_three
+    node.clock.rate = 0.0
+    node.receive(from_peer(node, append(1, *log_for(node), commit=3)))
+    assert freshness() == Freshness()
+    return node
+
+
+def answer():
+    found = freshness()
+    return found.verdict.value, *(reason.value for reason in found.reasons)
+
+
+def fall_silent(node):
+    node.clock.skipped += node.config.timing.election_timeout_seconds + LATE_SECONDS + 0.1
+
+
+def asked(node):
+    return {peer for peer, _url, name, _ in node.transport.calls if name == "describe"}
+
+
+def test_heartbeat_that_is_a_little_late_changes_nothing(node):
+    node.transport.facts["b"] = AHEAD
+    node.clock.skipped += LATE_SECONDS + 0.5
+    assert (answer(), asked(node)) == (("current",), set())
+
+
+def test_election_is_a_warning_and_nobody_is_asked(node):
+    node.clock.skipped += 2
+    node.transport.down = {"b", "c"}
+    node.tick()
+    assert (answer(), asked(node)) == (("unknown", "no leader"), set())
+
+
+@pytest.mark.parametrize(
+    ("peer", "expected"),
+    [
+        ({}, ("unknown", "no leader")),
+        (AHEAD, ("behind", "no leader", "not following")),
+        (AHEAD | {"members": ("b", "c")}, ("behind", "no leader", "no member")),
+        ({"members": ("b", "c")}, ("unknown", "no leader")),
+        (AHEAD | {"generation": "another"}, ("unknown", "no leader")),
+    ],
+)
+def test_silent_node_is_behind_only_if_a_peer_of_its_cluster_has_more(node, peer, expected):
+    node.transport.facts["c"] = peer
+    fall_silent(node)
+    assert (answer(), asked(node)) == (expected, {"b", "c"})
+
+
+def test_every_interface_gives_the_same_answer_and_time(node, admin_client, settings):
+    settings.TIME_ZONE = "UTC"
+    heard_at = node.state.role.heard_at
+    node.transport.facts["b"] = AHEAD
+    fall_silent(node)
+    response = Client().get("/raft/health/values")
+    since = datetime.fromisoformat((said := response.json()).pop("since"))
+    assert since.timestamp() == int(heard_at)
+    assert (response.status_code, said) == (
+        503,
+        {"status": "no values", "problems": ["not following"], "warnings": ["no leader"]},
+    )
+    gauges = {(name[12:], *labels.values()): value for name, labels, value in scrape()}
+    assert {key for key, value in gauges.items() if value and key[0] in ("problem", "values")} == {
+        *(("problem", "no leader"), ("problem", "not following"), ("values", "behind"))
+    }
+    assert gauges["has_leader",] == 0
+    assert gauges["values_doubt_seconds",] == pytest.approx(node.clock() - heard_at, abs=0.01)
+    sentence = overview.read().doubt
+    assert sentence.startswith("This node serves old values")
+    assert sentence.endswith(f"{since:%Y-%m-%d %H:%M:%S} UTC.")
+    for page in ("storedvalue/", "node/", "node/attention/"):
+        assert admin_client.get(f"/admin/raft_config/{page}").text.count(sentence) == 1
+
+
+def test_evidence_outlasts_its_source_but_not_the_repair(node):
+    node.transport.facts["b"] = AHEAD
+    fall_silent(node)
+    assert answer()[0] == "behind"
+    node.transport.down = {"b", "c"}
+    assert answer()[0] == "behind"
+    node.receive(from_peer(node, append(1, Entry(4, 1), previous=(3, 1), commit=4)))
+    fall_silent(node)
+    assert answer() == ("unknown", "no leader")
+
+
+def test_peer_that_hangs_is_asked_once_and_delays_no_answer(node, monkeypatch):
+    may_answer, describe, calls = threading.Event(), node.describe_member, []
+
+    def slowly(peer, *more):
+        calls.append(peer)
+        assert may_answer.wait(20)
+        return describe(peer, *more)
+
+    monkeypatch.setattr(node, "describe_member", slowly)
+    monkeypatch.setattr(following, "WAIT_SECONDS", 0.0)
+    node.transport.facts["b"] = AHEAD
+    fall_silent(node)
+    assert answer() == answer() == ("unknown", "no leader")
+    may_answer.set()
+    monkeypatch.setattr(following, "WAIT_SECONDS", 20.0)
+    monkeypatch.setattr(following, "POLL_SECONDS", 1000.0)
+    assert answer()[0] == answer()[0] == "behind"
+    assert sorted(calls) == ["b", "c"]
+
+
+def test_entries_that_do_not_arrive_show_although_heartbeats_do(node):
+    def heartbeat_after(seconds):
+        node.clock.skipped += seconds
+        node.receive(from_peer(node, append(1, previous=(3, 1), commit=4)))
+        return answer()
+
+    assert heartbeat_after(0) == heartbeat_after(LATE_SECONDS - 0.1) == ("current",)
+    assert heartbeat_after(0.2) == ("behind", "not following")
+    assert asked(node) == set()
+    node.storage.halt("Upgrade this node.")  # as all nodes may have, at the same entry
+    assert answer() == ("unknown", "halted")
+    node.transport.facts["b"] = AHEAD
+    assert answer() == ("behind", "halted", "not following")
+
+
+def test_word_of_a_member_about_a_removal_counts_until_a_leader_is_heard(node):
+    node.clock.skipped += 2
+    node.transport.down = {"b", "c"}
+    node.tick()
+    node.process(Receive(from_peer(node, PreVoteResponse(1, 1, False, removed=True))))
+    assert answer() == ("behind", "no leader", "no member")
+    node.receive(from_peer(node, append(1, previous=(3, 1), commit=3)))
+    assert answer() == ("current",)
+
+
+def test_writes_that_fail_are_a_warning_until_one_succeeds(node):
+    with suppress(OperationalError), node.storage.writes.attempt():
+        raise OperationalError("database or disk is full")
+    assert answer() == ("unknown", "database")
+    node.receive(from_peer(node, append(1, Entry(4, 1), previous=(3, 1), commit=4)))
+    assert answer() == ("current",)
+
+
+def test_process_that_cannot_read_its_database_still_learns_that_it_is_behind(node, monkeypatch):
+    def fail():
+        raise OperationalError("refused")
+
+    monkeypatch.setattr(node.storage, "load_with_halt", fail)
+    node.transport.facts["b"] = AHEAD
+    assert answer() == ("unknown", "database")
+    monkeypatch.setattr(type(refresher_of(node.config)), "age_seconds", LATE_SECONDS + 1)
+    assert answer() == ("behind", "database", "not following")
+
+
+# -- no step back
+
+
+def test_process_keeps_its_values_until_a_node_that_joins_again_has_caught_up(node):
+    forget_all(node, GENERATION)
+    assert (config.FLAG, answer()[0]) == (False, "behind")
+    entries = log_for(node)
+    node.receive(from_peer(node, append(1, entries[0], commit=1)))
+    assert (node.storage.values(), config.FLAG) == ({}, False)
+    resume = Entry(4, 1, put("FLAG", OFF.replace("false", "true")))
+    node.receive(from_peer(node, append(1, *entries, resume, commit=4)))
+    assert (config.FLAG, answer()) == (True, ("current",))
+
+
+@pytest.mark.parametrize("is_wiped", [False, True], ids=["relaxed commits are lost", "wiped"])
+def test_process_keeps_its_values_if_the_database_goes_back(node, is_wiped):
+    StoredValue.objects.all().delete()
+    Node.objects.update(last_applied=1)
+    if is_wiped:
+        Node.objects.all().delete()
+    refresher_of(node.config).publish(0, "")
+    assert (node.storage.values(), config.FLAG) == ({}, False)
