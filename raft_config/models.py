@@ -156,8 +156,7 @@ class Snapshot(models.Model):
 class SnapshotChunk(models.Model):
     """A part of the latest snapshot, or of the one that is being received.
 
-    It has several rows, because databases read and extend one large value slowly. A received
-    snapshot becomes the latest one without being written again.
+    It has several rows, because databases read and extend one large value slowly.
     """
 
     id = models.BigAutoField(primary_key=True)
@@ -171,6 +170,35 @@ class SnapshotChunk(models.Model):
         constraints = (
             models.UniqueConstraint(fields=("incoming", "offset"), name="raft_config_chunk_offset"),
         )
+        default_permissions = ()
+
+    def __str__(self) -> str:
+        return f"from byte {self.offset}"
+
+
+class OutgoingSnapshot(models.Model):
+    """The lease on the snapshot for peers, in one row or none: `storage.outgoing`."""
+
+    id = models.PositiveSmallIntegerField(primary_key=True)
+    holder = models.TextField()
+    renewed_at = models.FloatField()
+    meta = models.TextField(default="")
+    """What identifies the snapshot, as JSON; "" unless all its chunks are stored."""
+
+    class Meta:
+        default_permissions = ()
+
+    def __str__(self) -> str:
+        return f"renewed at {self.renewed_at}"
+
+
+class OutgoingChunk(models.Model):
+    """A part of the snapshot for peers."""
+
+    offset = models.PositiveBigIntegerField(primary_key=True)
+    data = models.BinaryField()
+
+    class Meta:
         default_permissions = ()
 
     def __str__(self) -> str:

@@ -16,6 +16,9 @@ from .configuration import Configuration
 ENTRY_OVERHEAD_BYTES = 64
 """Counted for each entry, in addition to its command, towards the size of a batch."""
 
+ABRIDGED = "abridged:"
+"""How the digest of an abridged snapshot begins."""
+
 
 @dataclass(frozen=True, slots=True)
 class Entry:
@@ -41,6 +44,11 @@ class SnapshotMeta:
     configuration: Configuration
     size_bytes: int
     digest: str
+
+    @property
+    def is_abridged(self) -> bool:
+        """Whether it lacks a part that the storage keeps elsewhere, and so cannot be sent."""
+        return self.digest.startswith(ABRIDGED)
 
 
 class LogView(Protocol):

@@ -14,7 +14,7 @@ from ..exceptions import InvariantViolatedError
 from .commit import agrees_at, follow_commit_index
 from .effects import Compact, Restore, StoreChunk
 from .events import Applied
-from .messages import InstallSnapshot, InstallSnapshotResponse
+from .messages import AppendEntries, InstallSnapshot, InstallSnapshotResponse
 from .roles import accept_leader
 from .state import IncomingSnapshot, Leader, Progress, SnapshotTransfer
 from .step_context import StepContext
@@ -50,7 +50,7 @@ def take_snapshot(context: StepContext) -> None:
     """Compact the log through last_applied, but keep a few entries for followers that lag."""
     state = context.state
     index = state.last_applied
-    configuration, term = context.configuration_at(index), context.term_at(index)
+    configuration, term = state.configuration_at(index), context.term_at(index)
     if index <= state.snapshot_index or configuration is None or term is None:
         return
     keep_from = max(1, index - context.settings.trailing_entries + 1)
@@ -78,8 +78,13 @@ def send_chunk(context: StepContext, peer: str, progress: Progress) -> None:
     transfer = progress.snapshot
     if transfer is None or transfer.meta != meta:
         transfer = SnapshotTransfer(meta)
-    data = context.log.snapshot_chunk(transfer.offset, context.settings.snapshot_chunk_bytes)
-    context.send(peer, InstallSnapshot(context.state.current_term, meta, transfer.offset, data))
+    term = context.state.current_term
+    if meta.is_abridged:
+        # The runtime sees this transfer, and makes a whole snapshot. Until then, only heartbeats.
+        context.send(peer, AppendEntries(term, 0, 0, (), context.state.commit_index))
+    else:
+        data = context.log.snapshot_chunk(transfer.offset, context.settings.snapshot_chunk_bytes)
+        context.send(peer, InstallSnapshot(term, meta, transfer.offset, data))
     deadline = context.now + context.settings.append_retry_seconds
     context.set_progress(peer, replace(progress, snapshot=transfer, awaiting_deadline=deadline))
 

@@ -180,6 +180,13 @@ class NodeState:
             raise TypeError(f"Not all of these are fields of NodeState: {', '.join(changes)}.")
         return changed
 
+    def configuration_at(self, index: int) -> Configuration | None:
+        """The configuration as of `index`, or None if that is older than the two kept."""
+        for configuration in (self.configuration, self.previous_configuration):
+            if configuration.index <= index:
+                return configuration
+        return None
+
     @property
     def leader_id(self) -> str | None:
         """The leader of the current term, as far as this node knows."""

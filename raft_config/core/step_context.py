@@ -12,7 +12,6 @@ from dataclasses import replace
 from typing import Any
 
 from ..exceptions import InvariantViolatedError
-from .configuration import Configuration
 from .effects import Append, Effect, Reply, Send
 from .log import Entry, LogView
 from .messages import Envelope, Message, Request, Response
@@ -176,13 +175,6 @@ class StepContext:
             configuration=configuration,
             previous_configuration=previous,
         )
-
-    def configuration_at(self, index: int) -> Configuration | None:
-        """The configuration as of `index`, or None if that is older than the two kept."""
-        for configuration in (self.state.configuration, self.state.previous_configuration):
-            if configuration.index <= index:
-                return configuration
-        return None
 
     # -- the peers
 

@@ -396,6 +396,7 @@ class RaftNode(Node):
         if state.is_resting and self._is_change_due_soon(state):
             state, _ = self.process(Wake())
         self.propose_due_changes(state)
+        self.snapshots.serve_peers(state, self.clock())
         return next_deadline(state)
 
     def _is_change_due_soon(self, state: NodeState) -> bool:

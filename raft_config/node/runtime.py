@@ -46,6 +46,7 @@ from .journal import Journal
 from .latest_state import LatestState
 from .notifications import MemberLog, announce
 from .peer_addresses import PeerAddresses
+from .snapshot_builder import SnapshotBuilder
 
 logger = logging.getLogger("raft_config")
 
@@ -82,6 +83,7 @@ class BaseNode(ABC):
         self.storage = DatabaseStorage(
             config.database, self.first_state, rollback_detector_of(config), writes
         )
+        self.snapshots = SnapshotBuilder(self.storage)
         self.copies = CopyCheck(config, self.storage, transport, monotonic)
         self.journal = Journal(config.database, clock)
         self._member_log = MemberLog()

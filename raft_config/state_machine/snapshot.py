@@ -2,23 +2,24 @@
 
 Earlier releases kept the history only as long as the answers, and no plans. So how much a node has
 of both depends on when it was upgraded. They are stored under the keys `older_history` and `plans`
-(and `replaced`), which those releases ignore, and which are left out when nodes are
-compared.
+(and `replaced`), which those releases ignore, and which are left out when nodes are compared.
+
+The history, the plans and the files may be too large for memory. So they are written from an
+`Archive` and read into an `ArchiveSink`, piece by piece. The rest is the snapshot's *head*.
 """
 
 from __future__ import annotations
 
 import hashlib
-import json
-import math
-from base64 import b64decode, b64encode
-from collections.abc import Iterable
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import fields
-from itertools import groupby
+from itertools import chain, groupby
 from operator import attrgetter
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from ..exceptions import InvalidCommandError, UnknownCommandError
+from .json_stream import JsonReader, array_of, base64_of, object_of
 from .state import Answer, Note, Plan, Record, Scheduled, State
 from .values import Value
 
@@ -32,46 +33,129 @@ _fields_of = attrgetter(*(field.name for field in fields(Note)))
 """Returns the fields of a note. `dataclasses.astuple` would copy each, and is much slower."""
 
 
+NO_END: Final = 1 << 62
+"""An index beyond every log."""
+
+
+class Archive(NamedTuple):
+    """Where a snapshot gets what grows with the age of a site; each in the order of the log."""
+
+    history: Callable[[int, int], Iterable[Record]]
+    """Returns the records after the first index, through the second."""
+    plans: Callable[[], Iterable[Plan]]
+    machines: Mapping[str, Iterable[bytes]]
+    """The snapshots of more state machines, in pieces."""
+
+
+class ArchiveSink:
+    """Receives the archive of a snapshot, and must read all that it is given. This one drops it."""
+
+    def add_history(self, records: Iterable[Record]) -> None:
+        """Called for each part of the history, in any order."""
+        deque(records, maxlen=0)
+
+    def add_plans(self, plans: Iterable[Plan]) -> None:
+        """A plan replaces an earlier one of the same index."""
+        deque(plans, maxlen=0)
+
+    def add_machine(self, name: str, pieces: Iterable[bytes]) -> bytes | None:  # noqa: ARG002
+        """Return the state machine's snapshot if it belongs into the head."""
+        deque(pieces, maxlen=0)
+        return None
+
+
+class _InMemory(ArchiveSink):
+    def __init__(self) -> None:
+        self.history: list[Record] = []
+        self.plans: dict[int, Plan] = {}
+
+    def add_history(self, records: Iterable[Record]) -> None:
+        self.history += records
+
+    def add_plans(self, plans: Iterable[Plan]) -> None:
+        self.plans |= {plan.index: plan for plan in plans}
+
+    def add_machine(self, name: str, pieces: Iterable[bytes]) -> bytes:  # noqa: ARG002
+        return b"".join(pieces)
+
+
+# -- writing
+
+
 def dump_snapshot(state: State, history: Iterable[Record], *, only_settings: bool = False) -> bytes:
     """The whole state and history as bytes. `history` must be in the order of the log.
 
     `only_settings` gives what is the same on all nodes, of any release: neither the project's own
     state machines, nor the older history and the plans.
     """
-    # All changes of one entry share its note.
-    entries = [
-        (index, _fields_of(note), {record.name: [record.old, record.new] for record in records})
-        for (index, note), records in groupby(history, attrgetter("index", "note"))
-    ]
-    first_answer = min((answer.index for answer in state.answered.values()), default=math.inf)
-    older = [entry for entry in entries if entry[0] < first_answer]
-    content: dict[str, Any] = {
+    records = list(history)
+
+    def between(after: int, through: int) -> Iterator[Record]:
+        return (record for record in records if after < record.index <= through)
+
+    archive = Archive(between, lambda: state.plans, {})
+    return b"".join(stream_snapshot(state, archive, only_settings=only_settings))
+
+
+def stream_snapshot(
+    head: State, archive: Archive, *, only_settings: bool = False
+) -> Iterator[bytes]:
+    """Like `dump_snapshot`, in pieces."""
+    last_older = min((answer.index for answer in head.answered.values()), default=NO_END) - 1
+    content: dict[str, object] = {
         "format": SETTINGS_FORMAT,
-        "values": {name: [value.text, value.index] for name, value in state.values.items()},
+        "values": {name: [value.text, value.index] for name, value in head.values.items()},
         "answered": {
             request_id: [answer.index, list(answer.conflicts)]
-            for request_id, answer in state.answered.items()
+            for request_id, answer in head.answered.items()
         },
-        "scheduled": [dump_scheduled(schedule) for _, schedule in sorted(state.scheduled.items())],
-        "history": entries[len(older) :],
+        "scheduled": [dump_scheduled(schedule) for _, schedule in sorted(head.scheduled.items())],
+        "history": _dump_history(archive.history(last_older, NO_END)),
     }
-    if (older or state.plans) and not only_settings:
-        content |= {"older_history": older, "plans": [_dump_plan(plan) for plan in state.plans]}
-        if replaced := [plan for plan in state.plans if plan.replaced]:
-            content["replaced"] = {
-                str(plan.index): [*map(dump_scheduled, plan.replaced)] for plan in replaced
-            }
-    results = {id_: answer.result for id_, answer in state.answered.items() if answer.result}
-    if (state.machines or results) and not only_settings:
-        machines = {name: b64encode(data).decode() for name, data in state.machines.items()}
-        content |= {"format": MACHINES_FORMAT, "machines": machines, "results": results}
-    if any(schedule.interrupts for schedule in state.scheduled.values()):
+    if not only_settings:
+        content |= _uncompared_parts(archive, last_older) | _machines_part(head, archive)
+    if any(schedule.interrupts for schedule in head.scheduled.values()):
         content["format"] = NESTED_FORMAT
-    return json.dumps(content, sort_keys=True, separators=(",", ":")).encode()
+    return map(str.encode, object_of(content))
+
+
+def _uncompared_parts(archive: Archive, last_older: int) -> dict[str, object]:
+    parts: dict[str, object] = {}
+    if any(chain(archive.history(0, last_older), archive.plans())):
+        parts["older_history"] = _dump_history(archive.history(0, last_older))
+        parts["plans"] = array_of(map(_dump_plan, archive.plans()))
+    if any(plan.replaced for plan in archive.plans()):
+        # These plans again, with one more item, which 0.2.0 would refuse.
+        parts["replaced"] = array_of(
+            [*_dump_plan(plan), [*map(dump_scheduled, plan.replaced)]]
+            for plan in archive.plans()
+            if plan.replaced
+        )
+    return parts
+
+
+def _machines_part(head: State, archive: Archive) -> dict[str, object]:
+    results = {id_: answer.result for id_, answer in head.answered.items() if answer.result}
+    machines = {**{name: [data] for name, data in head.machines.items()}, **archive.machines}
+    if not (machines or results):
+        return {}
+    encoded = object_of({name: base64_of(pieces) for name, pieces in machines.items()})
+    return {"format": MACHINES_FORMAT, "machines": encoded, "results": results}
+
+
+def _dump_history(history: Iterable[Record]) -> Iterator[str]:
+    # All changes of one entry share its note.
+    return array_of(
+        (index, _fields_of(note), {record.name: [record.old, record.new] for record in records})
+        for (index, note), records in groupby(history, attrgetter("index", "note"))
+    )
 
 
 def digest_of(data: bytes) -> str:
     return hashlib.sha256(data).hexdigest()
+
+
+# -- reading
 
 
 def load_snapshot(data: bytes) -> tuple[State, list[Record]]:
@@ -79,31 +163,56 @@ def load_snapshot(data: bytes) -> tuple[State, list[Record]]:
 
     Raises UnknownCommandError for a newer format, InvalidCommandError if it is not a snapshot.
     """
+    archive = _InMemory()
+    state = read_snapshot([data], archive)
+    state.plans = list(archive.plans.values())
+    return state, sorted(archive.history, key=attrgetter("index"))
+
+
+def read_snapshot(pieces: Iterable[bytes], sink: ArchiveSink) -> State:
+    """Pass the archive to `sink`, and return the head. Raises as `load_snapshot`, at any point."""
     try:
-        found = json.loads(data)
-        if found["format"] not in FORMATS:
-            raise UnknownCommandError(f"snapshot format {found['format']}")
-        return _load(found)
+        return _load_head(_read(JsonReader(pieces), sink))
     except (AttributeError, LookupError, RecursionError, TypeError, ValueError) as error:
         raise InvalidCommandError(f"This is not a valid snapshot: {error!r}.") from error
 
 
-def _load(found: Any) -> tuple[State, list[Record]]:
+def _read(reader: JsonReader, sink: ArchiveSink) -> dict[str, Any]:
+    found: dict[str, Any] = {"machines": {}}
+    for key in reader.keys():  # noqa: SIM118 - it is not a dict
+        if key in ("history", "older_history"):
+            sink.add_history(record for entry in reader.items() for record in _load_records(*entry))
+            found[key] = ()
+        elif key in ("plans", "replaced"):
+            sink.add_plans(_load_plan(*plan) for plan in reader.items())
+        elif key == "machines":
+            found[key] = {name: sink.add_machine(name, reader.base64()) for name in reader.keys()}  # noqa: SIM118
+        else:
+            found[key] = reader.value()
+            if key == "format" and found[key] not in FORMATS:
+                raise UnknownCommandError(f"snapshot format {found[key]}")
+    reader.end()
+    if missing := {"format", "history"} - found.keys():
+        raise KeyError(min(missing))
+    return found
+
+
+def _load_head(found: Mapping[str, Any]) -> State:
     results = found.get("results", {})
     answers = {
         request_id: Answer(index, tuple(conflicts), results.get(request_id, ""))
         for request_id, (index, conflicts) in found["answered"].items()
     }
     scheduled = [load_scheduled(schedule) for schedule in found["scheduled"]]
-    state = State(
+    return State(
         {name: Value(text, index) for name, (text, index) in found["values"].items()},
         dict(sorted(answers.items(), key=lambda item: item[1].index)),
         {schedule.schedule_id: schedule for schedule in scheduled},
-        {name: b64decode(text) for name, text in found.get("machines", {}).items()},
-        [_load_plan(found.get("replaced", {}), *plan) for plan in found.get("plans", ())],
+        {name: data for name, data in found["machines"].items() if data is not None},
     )
-    entries = [*found.get("older_history", ()), *found["history"]]
-    return state, [record for entry in entries for record in _load_records(*entry)]
+
+
+# -- the rows
 
 
 def _dump_plan(plan: Plan) -> list[Any]:
@@ -111,9 +220,10 @@ def _dump_plan(plan: Plan) -> list[Any]:
     return [_fields_of(plan.note), *what, plan.apply_at, plan.expires_at, plan.is_cancelled]
 
 
-def _load_plan(replaced: dict[str, list[Any]], note: list[Any], *others: Any) -> Plan:
-    rows = tuple(map(load_scheduled, replaced.get(str(others[0]), ())))
-    return Plan(*(*others, Note(*note), rows))
+def _load_plan(note: list[Any], *row: Any) -> Plan:
+    index, schedule_id, values, apply_at, expires_at, is_cancelled, *replaced = row
+    what = index, schedule_id, values, apply_at, expires_at, is_cancelled
+    return Plan(*what, Note(*note), tuple(map(load_scheduled, chain(*replaced))))
 
 
 def dump_scheduled(scheduled: Scheduled) -> list[Any]:

@@ -12,9 +12,10 @@ from __future__ import annotations
 import logging
 import time
 import uuid
-from collections.abc import Callable, Iterable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from hashlib import sha256
+from pathlib import Path
 from typing import cast
 
 from django.db import OperationalError
@@ -23,9 +24,15 @@ from ..core import pipeline
 from ..core.configuration import Configuration
 from ..core.effects import Effect
 from ..core.events import Event, TakeSnapshot
+from ..core.log import SnapshotMeta
 from ..core.settings import RaftSettings
 from ..core.state import NodeState
-from ..exceptions import InvalidCommandError, RolledBackError, StateMachineError
+from ..exceptions import (
+    InvalidCommandError,
+    InvariantViolatedError,
+    RolledBackError,
+    StateMachineError,
+)
 from ..models import Node
 from ..state_machine import (
     Answer,
@@ -33,8 +40,8 @@ from ..state_machine import (
     Command,
     FileRequest,
     MachineCommand,
+    State,
     Value,
-    digest_of,
 )
 from .command_validation import refuse_own_records
 from .database_identity import place_of
@@ -58,6 +65,8 @@ from .node_row import (
 )
 from .queries import insert_if_missing, one_cursor, vendor_of
 from .recent_applies import RecentApplies
+from .snapshots import digest_of_pieces, whole_snapshot
+from .spool import Spool
 from .state_machine import DatabaseMachine
 from .summary import NodeSummary, read_columns, summarize
 from .transaction import NoSnapshotError, Transaction, mirror_members
@@ -367,20 +376,38 @@ class DatabaseStorage:
             self.answer(command.request_id) is None for command in wanted
         )  # others are retries
 
-    def snapshot(self, *, only_settings: bool = False) -> tuple[NodeState, bytes]:
-        """The state, and a snapshot of the state machine at the same index.
+    @contextmanager
+    def _frozen(self) -> Iterator[NodeState]:
+        with self._row.frozen() as row:
+            yield decode_state(row) if row is not None else self.node_defaults()
 
-        `only_settings` leaves out the project's own state machines.
-        """
-        with node_transaction(self.alias):
-            row = self._row.lock()
-            state = decode_state(row) if row is not None else self.node_defaults()
-            return state, self._machine.snapshot(only_settings=only_settings)
+    def snapshot(self) -> tuple[NodeState, bytes]:
+        """The state, and a whole snapshot at the same index, in memory."""
+        with self._frozen() as state:
+            return state, self._machine.snapshot()
+
+    def spooled_snapshot(self, folder: Path | None = None) -> tuple[NodeState, State, Spool]:
+        """The state, the snapshot's head, and the whole snapshot in a temporary file."""
+        with self._frozen() as state:
+            head = self._machine.head()
+            return state, head, Spool(whole_snapshot(self.alias, head), folder)
+
+    def snapshot_to_send(self) -> tuple[SnapshotMeta, Spool]:
+        """A whole snapshot of all that is applied, with its place in the log."""
+        with self._frozen() as state:
+            index = state.last_applied
+            configuration, term = state.configuration_at(index), self.log.term_at(index)
+            if configuration is None or term is None:
+                raise InvariantViolatedError(f"Entry {index} is older than the members in force.")
+            data = Spool(whole_snapshot(self.alias, self._machine.head()))
+        return SnapshotMeta(index, term, configuration, data.size_bytes, data.digest), data
 
     def digest(self) -> tuple[int, str]:
         """last_applied, and a digest of the settings, which is the same on nodes that agree."""
-        state, data = self.snapshot(only_settings=True)
-        return state.last_applied, digest_of(data)
+        with self._frozen() as state:
+            head = self._machine.head(only_settings=True)
+            pieces = whole_snapshot(self.alias, head, only_settings=True)
+            return state.last_applied, digest_of_pieces(pieces)
 
     def applied_hash(self) -> tuple[int, int]:
         """last_applied, and the hash of the values at that index: the same on every node."""

@@ -7,13 +7,14 @@ from dataclasses import dataclass
 from ..core.configuration import Configuration, Member
 from ..core.log import Entry, SnapshotMeta
 from ..core.state import NodeState
+from ..models import Change
 from ..models import Member as MemberRow
-from .durability import node_transaction
+from ..state_machine import dump_snapshot
+from . import archive
 from .log import DatabaseLog
 from .node_row import NodeRow, decode_state
+from .snapshots import StoredSnapshot
 from .state_machine import HASHES, DatabaseMachine, hash_of
-
-NO_LIMIT = 1 << 60
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,22 +28,29 @@ class Examined:
     snapshot: SnapshotMeta | None
     snapshot_data: bytes
     data: bytes
-    """A snapshot of the settings, as it would be taken now."""
+    """A snapshot of the settings as they are now, without the history that `checksums` covers."""
     values_hash: int
     expected_hash: int
     members: Configuration
     """The members in the table for people."""
+    checksums: archive.Checksums
+    """If the snapshot is abridged: those of the history through its index, as it is now."""
+    history_entries: int
+
+    @property
+    def stored(self) -> StoredSnapshot:
+        return StoredSnapshot(self.snapshot_data, bool(self.snapshot and self.snapshot.is_abridged))
 
 
 def examine(alias: str) -> Examined | None:
-    """Read everything under the node's lock; None if there is no node yet."""
-    with node_transaction(alias):
-        row = NodeRow(alias).lock()
+    """Read everything as of one instant; None if there is no node yet."""
+    with NodeRow(alias).frozen() as row:
         if row is None:
             return None
         log = DatabaseLog(alias)
-        machine = DatabaseMachine(alias)
+        head = DatabaseMachine(alias).head(only_settings=True)
         snapshot = log.snapshot
+        left_out = snapshot.last_included_index if snapshot and snapshot.is_abridged else 0
         rows = MemberRow.objects.using(alias).order_by("node_id")
         names = Member.__dataclass_fields__
         members = (Member(**{name: getattr(row, name) for name in names}) for row in rows)
@@ -51,9 +59,15 @@ def examine(alias: str) -> Examined | None:
             base=(row["base_index"], row["base_term"]),
             entries=log.all_entries(),
             snapshot=snapshot,
-            snapshot_data=log.snapshot_chunk(0, NO_LIMIT) if snapshot else b"",
-            data=machine.snapshot(only_settings=True),
+            snapshot_data=StoredSnapshot.of_log(log).data,
+            data=dump_snapshot(head, archive.history(alias, left_out), only_settings=True),
             values_hash=row["values_hash"],
-            expected_hash=hash_of(machine.values()) % HASHES,
+            expected_hash=hash_of(head.values) % HASHES,
             members=Configuration(tuple(members)),
+            checksums=archive.checksums_of(archive.history(alias, 0, left_out)),
+            history_entries=Change.objects.using(alias)
+            .order_by()
+            .values("index")
+            .distinct()
+            .count(),
         )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import TypeVar
 
 from django.db.models import QuerySet
@@ -11,9 +11,17 @@ from ..core.encoding import dump_json
 from ..core.log import ENTRY_OVERHEAD_BYTES, Entry, LogView, SnapshotMeta
 from ..core.step_context import within_bounds
 from ..exceptions import InvariantViolatedError
-from ..models import NODE_ROW, LogEntry, Node, Snapshot, SnapshotChunk
+from ..models import (
+    NODE_ROW,
+    LogEntry,
+    Node,
+    OutgoingChunk,
+    OutgoingSnapshot,
+    Snapshot,
+    SnapshotChunk,
+)
 from .node_row import decode_configuration
-from .queries import Table, select
+from .queries import Table, execute, name_of, select
 from .vendors import Row
 
 STORED_CHUNK_BYTES = 256 * 1024
@@ -42,6 +50,7 @@ _BEYOND = """
 _ONE = _RANGE.format(table=_TABLE, end="%(end)s")
 _BOUNDED = _RANGE.format(table=_TABLE, end=_BEYOND.format(table=_TABLE))
 _TERM = f'SELECT "term" FROM {_TABLE} WHERE "index" = %(index)s'  # noqa: S608 - our own name
+_DELETE_CHUNKS = f'DELETE FROM {CHUNKS.name} WHERE "incoming" = %s'  # noqa: S608 - likewise
 
 
 class DatabaseLog(LogView):
@@ -106,13 +115,13 @@ class DatabaseLog(LogView):
         )
 
     def snapshot_chunk(self, offset: int, max_bytes: int) -> bytes:
-        rows = self._chunks(incoming=False)
-        begin = rows.filter(offset__lte=offset).order_by("-offset").values("offset")[:1]
-        found = rows.filter(offset__gte=begin, offset__lt=offset + max_bytes).order_by("offset")
-        chunks = list(found.values_list("offset", "data"))
-        data = b"".join(bytes(chunk) for _, chunk in chunks)
-        skipped = offset - chunks[0][0] if chunks else 0
-        return data[skipped : skipped + max_bytes]
+        return read_chunks(self._chunks(incoming=False), offset, max_bytes)
+
+    def pieces(self, *, incoming: bool = False) -> Iterator[bytes]:
+        """The stored snapshot, or the incoming one as far as it was received."""
+        rows = self._chunks(incoming=incoming).order_by("offset")
+        for key in list(rows.values_list("pk", flat=True)):
+            yield bytes(rows.values_list("data", flat=True).get(pk=key))
 
     # -- writing, only with the lock
 
@@ -133,9 +142,7 @@ class DatabaseLog(LogView):
             if term is None:
                 raise InvariantViolatedError(f"Entry {keep_from - 1} is not stored.")
             base_index, base_term = keep_from - 1, term
-        self._chunks(incoming=False).delete()
-        for at in range(0, len(data), STORED_CHUNK_BYTES):
-            CHUNKS.insert(self.alias, [(False, at, data[at : at + STORED_CHUNK_BYTES])])
+        self._store_snapshot(data)
         self._entries().filter(index__lt=keep_from).delete()
         return self._replace_snapshot(meta, (base_index, base_term))
 
@@ -145,26 +152,25 @@ class DatabaseLog(LogView):
         SnapshotChunk.objects.using(self.alias).create(incoming=True, offset=offset, data=data)
 
     def forget_incoming(self) -> None:
-        self._chunks(incoming=True).delete()
-
-    def incoming_bytes(self) -> bytes:
-        """The incoming snapshot, as far as it was received."""
-        rows = self._chunks(incoming=True).order_by("offset").values_list("data", flat=True)
-        return b"".join(bytes(data) for data in rows)
+        execute(self.alias, _DELETE_CHUNKS, [True])
 
     def erase(self) -> None:
-        """Delete the log, the snapshot and the incoming snapshot."""
+        """Delete the log and all snapshots."""
         self.tail = ()
-        self._entries().delete()
-        SnapshotChunk.objects.using(self.alias).all().delete()
-        Snapshot.objects.using(self.alias).all().delete()
+        for model in (LogEntry, SnapshotChunk, Snapshot, OutgoingChunk, OutgoingSnapshot):
+            execute(self.alias, f"DELETE FROM {name_of(model)}")  # noqa: S608 - our own names
 
-    def install(self, meta: SnapshotMeta) -> tuple[int, int]:
-        """Make the incoming snapshot the latest, with an empty log after it; return the base."""
-        self._chunks(incoming=False).delete()
-        self._chunks(incoming=True).update(incoming=False)
+    def install(self, meta: SnapshotMeta, data: bytes) -> tuple[int, int]:
+        """Store a snapshot with an empty log after it, and no incoming one; return the base."""
+        self.forget_incoming()
+        self._store_snapshot(data)
         self._entries().delete()
         return self._replace_snapshot(meta, (meta.last_included_index, meta.last_included_term))
+
+    def _store_snapshot(self, data: bytes) -> None:
+        execute(self.alias, _DELETE_CHUNKS, [False])
+        for at in range(0, len(data), STORED_CHUNK_BYTES):
+            CHUNKS.insert(self.alias, [(False, at, data[at : at + STORED_CHUNK_BYTES])])
 
     def _replace_snapshot(self, meta: SnapshotMeta, base: tuple[int, int]) -> tuple[int, int]:
         last = meta.last_included_index, meta.last_included_term
@@ -178,6 +184,18 @@ class DatabaseLog(LogView):
 
     def _chunks(self, *, incoming: bool) -> QuerySet[SnapshotChunk]:
         return SnapshotChunk.objects.using(self.alias).filter(incoming=incoming)
+
+
+def read_chunks(
+    rows: QuerySet[SnapshotChunk] | QuerySet[OutgoingChunk], offset: int, max_bytes: int
+) -> bytes:
+    """Up to `max_bytes` of the snapshot in these rows, from `offset`."""
+    begin = rows.filter(offset__lte=offset).order_by("-offset").values("offset")[:1]
+    found = rows.filter(offset__gte=begin, offset__lt=offset + max_bytes).order_by("offset")
+    chunks = list(found.values_list("offset", "data"))
+    data = b"".join(bytes(chunk) for _, chunk in chunks)
+    skipped = offset - chunks[0][0] if chunks else 0
+    return data[skipped : skipped + max_bytes]
 
 
 def first_of(

@@ -7,18 +7,21 @@ or of a configuration needs only a default; one of `NodeState` also needs a colu
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from functools import lru_cache
 from itertools import compress
 from operator import attrgetter, is_not
 from typing import Any, Final, get_args
+
+from django.db import transaction
 
 from ..core.configuration import Configuration
 from ..core.encoding import Decoder, dump_json
 from ..core.log import Entry
 from ..core.state import PROTOCOL_VERSION, IncomingSnapshot, NodeState, Role
 from ..models import NODE_ROW, Node
-from .queries import connection_of, execute, name_of, select
+from .queries import connection_of, execute, name_of, select, vendor_of
 
 PLAIN_COLUMNS = (
     "node_id",
@@ -141,6 +144,17 @@ class NodeRow:
         # SQLite has no lock on rows: its transaction has locked the whole database.
         has_locks = connection_of(self.alias).features.has_select_for_update
         return self._read(LOCKED_COLUMNS, "FOR UPDATE" if has_locks else "")
+
+    @contextmanager
+    def frozen(self) -> Iterator[Columns | None]:
+        """The row, in a transaction in which no table seems to change, while writes go on.
+
+        Within another transaction it is too late to choose that, so the lock is taken instead.
+        """
+        vendor = vendor_of(self.alias)
+        is_nested = vendor.connection.in_atomic_block
+        with transaction.atomic(using=self.alias) if is_nested else vendor.frozen():
+            yield self.lock() if is_nested else self._read(LOCKED_COLUMNS)
 
     def read_committed(self, columns: tuple[str, ...] = STATE_COLUMNS) -> Columns | None:
         """These columns as they were committed last; None if there is no row."""

@@ -96,8 +96,8 @@ class Table:
         # long to get that back, while this transaction keeps the node locked.
         if len(rows) == 1:
             vendor_of(alias).execute(f"{self._insert} {self._row} {on_conflict}", rows[0])
-        elif rows:
-            for some in _batches(rows):
+        else:
+            for some in batches(rows):
                 places = ", ".join([self._row] * len(some))
                 execute(alias, f"{self._insert} {places} {on_conflict}", [*chain(*some)])
 
@@ -119,8 +119,8 @@ class Table:
         execute(alias, self._forget, {"index": index})
 
 
-def _batches(rows: Sequence[Row]) -> Iterator[list[Row]]:
-    """Split the rows into batches that fit into one statement. `rows` must not be empty."""
+def batches(rows: Iterable[Row]) -> Iterator[list[Row]]:
+    """Split the rows into batches that fit into one statement."""
     batch: list[Row] = []
     total = 0
     for row in rows:
@@ -130,7 +130,8 @@ def _batches(rows: Sequence[Row]) -> Iterator[list[Row]]:
             batch, total = [], 0
         batch.append(row)
         total += size
-    yield batch
+    if batch:
+        yield batch
 
 
 def insert_if_missing(alias: str, row: Model) -> None:

@@ -7,8 +7,9 @@ incarnation. It also begins another generation of the cluster, unless the node h
 from __future__ import annotations
 
 import uuid
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 from django.apps import apps
@@ -16,15 +17,18 @@ from django.core.management import CommandError
 from django.db import transaction
 
 from ..core.configuration import Configuration
-from ..core.log import Entry, SnapshotMeta
+from ..core.log import Entry
 from ..core.state import NodeState
 from ..exceptions import InvariantViolatedError
 from ..models import NODE_ROW, AnsweredRequest, Change, Member, Node, ScheduledChange, StoredValue
-from ..state_machine import EMPTY_SNAPSHOT, MUTED, Value, digest_of, dump_snapshot, load_snapshot
+from ..state_machine import EMPTY_SNAPSHOT, MUTED, SEAL, State, Value
+from .archive import checksums_of, history
 from .database_identity import place_of
 from .durability import node_transaction
-from .log import STORED_CHUNK_BYTES, DatabaseLog
+from .log import DatabaseLog
 from .node_row import Columns, NodeRow, decode_configuration, decode_state, encode_state
+from .snapshots import StoredSnapshot, whole_snapshot
+from .spool import Spool
 from .state_machine import HASHES, VALUES, DatabaseMachine, hash_of
 from .transaction import mirror_members
 
@@ -79,17 +83,33 @@ def _has_traces(alias: str) -> bool:
 
 
 def begin_from_backup(
-    alias: str, state: NodeState, data: bytes, entries: Sequence[Entry] = (), *, muted: str = ""
+    alias: str,
+    state: NodeState,
+    data: Iterable[bytes],
+    entries: Sequence[Entry] = (),
+    *,
+    muted: str = "",
 ) -> None:
-    """Forget everything, and begin with this state machine, as of the state's snapshot_index.
+    """Forget everything, and begin with this snapshot, as of the state's snapshot_index.
 
     `entries` follow it, and are not committed yet. `muted` is the value of the record MUTED, if
-    any.
+    any. A backup that was taken during a move to another engine loses its seal.
     """
     with node_transaction(alias, durable=True):
         NodeRow(alias).lock()
-        DatabaseMachine(alias).restore(data)
-        _begin(alias, state, data, entries, muted)
+        head, checksums = DatabaseMachine(alias).restore_from(data, lift_seal)
+        _mute(alias, head, muted, state.snapshot_index)
+        _begin(alias, state, StoredSnapshot.of_tables(alias, head, checksums), entries)
+
+
+def lift_seal(head: State) -> None:
+    """Remove the seal, and the refusals that it has caused."""
+    head.values.pop(SEAL, None)
+    head.answered = {
+        request_id: answer
+        for request_id, answer in head.answered.items()
+        if answer.conflicts != (SEAL,)
+    }
 
 
 def begin_as_survivor(
@@ -111,9 +131,11 @@ def begin_as_survivor(
                 f"The log of this node cannot be applied to its end: "
                 f"{row['halted_by'] if row else 'there is none'}. Run `raft_doctor`."
             )
-        before, data = _apply_whole_log(alias, row, on_progress)
+        before, head = _apply_whole_log(alias, row, on_progress)
         state, entries = make_state(before)
-        _begin(alias, state, data, entries, muted)
+        _mute(alias, head, muted, state.snapshot_index)
+        stored = StoredSnapshot.of_tables(alias, head, checksums_of(history(alias)))
+        _begin(alias, state, stored, entries)
     return state
 
 
@@ -144,57 +166,52 @@ def _is_alone(node_id: str, configuration: Any) -> bool:
     return decode_configuration(configuration).is_only_member(node_id)
 
 
-def snapshot_through_end(alias: str) -> tuple[NodeState, bytes]:
-    """The state, and what a snapshot would hold if all of the log were committed. Changes nothing.
+def snapshot_through_end(alias: str, folder: Path | None = None) -> tuple[NodeState, State, Spool]:
+    """Like `DatabaseStorage.spooled_snapshot`, as if all of the log were committed.
 
-    Raises the error of an entry that cannot be applied.
+    It changes nothing. Raises the error of an entry that cannot be applied.
     """
     with node_transaction(alias):
         row = NodeRow(alias).lock()
         if row is None:
             raise InvariantViolatedError("This node has no log.")
-        found = _apply_whole_log(alias, row, ignore_progress)
+        state, head = _apply_whole_log(alias, row, ignore_progress)
+        data = Spool(whole_snapshot(alias, head), folder)
         transaction.set_rollback(True, using=alias)
-    return found
+    return state, head, data
 
 
 def _apply_whole_log(
     alias: str, row: Columns, on_progress: ProgressListener
-) -> tuple[NodeState, bytes]:
-    """The state in the locked row, and a snapshot after the last entry."""
+) -> tuple[NodeState, State]:
+    """The state in the locked row, and the head of a snapshot after the last entry."""
     state, machine = decode_state(row), DatabaseMachine(alias)
     log = DatabaseLog(alias, base=(row["base_index"], row["base_term"]))
     machine.apply_all(log, state.last_applied, state.last_log_index, on_progress=on_progress)
-    return state, machine.snapshot()
+    return state, machine.head()
 
 
-def _begin(alias: str, state: NodeState, data: bytes, entries: Sequence[Entry], muted: str) -> None:
-    index, term = state.snapshot_index, state.last_log_term
+def _mute(alias: str, head: State, muted: str, index: int) -> None:
+    """Store the record MUTED, if there is one, and add it to the snapshot.
+
+    It cannot be an entry of the new log: until that is applied, a running process would take this
+    copy for the original, and register it as a site that sends.
+    """
     if muted:
-        data = _mute(alias, data, Value(muted, index))
-    meta = SnapshotMeta(index, term, state.configuration, len(data), digest_of(data))
+        VALUES.upsert(alias, [(MUTED, muted, index)])
+        head.values[MUTED] = Value(muted, index)
+
+
+def _begin(alias: str, state: NodeState, stored: StoredSnapshot, entries: Sequence[Entry]) -> None:
+    index, term = state.snapshot_index, state.last_log_term
     log = DatabaseLog(alias, base=(index, term))
     log.erase()
-    for offset in range(0, len(data), STORED_CHUNK_BYTES):
-        log.store_chunk(offset, data[offset:][:STORED_CHUNK_BYTES])
-    base = log.install(meta)
+    base = log.install(stored.meta(index, term, state.configuration), stored.data)
     if entries:
         log.append(entries, replacing=False)
         last = entries[-1]
         state = replace(state, last_log_index=last.index, last_log_term=last.term)
     _store(alias, state, base)
-
-
-def _mute(alias: str, data: bytes, mark: Value) -> bytes:
-    """Store the record MUTED, and return the snapshot with it.
-
-    It cannot be an entry of the new log: until that is applied, a running process would take this
-    copy for the original, and register it as a site that sends.
-    """
-    VALUES.upsert(alias, [(MUTED, mark.text, mark.index)])
-    state, history = load_snapshot(data)
-    state.values[MUTED] = mark
-    return dump_snapshot(state, history)
 
 
 def _store(alias: str, state: NodeState, base: tuple[int, int]) -> None:

@@ -68,7 +68,7 @@ def record_row(record: Record) -> Row:
 
 def records_of(rows: QuerySet[Change]) -> Iterator[Record]:
     """The records in these rows, without a model object for each: there may be many."""
-    return map(_record_of, rows.values_list(*RECORD_COLUMNS))
+    return map(record_of, rows.values_list(*RECORD_COLUMNS))
 
 
 def last_records(alias: str, names: Iterable[str], limit: int) -> list[Record]:
@@ -77,10 +77,11 @@ def last_records(alias: str, names: Iterable[str], limit: int) -> list[Record]:
     which = f'WHERE "name" IN {placeholders(wanted)} AND "origin" <> %s'
     statement = f'{CHANGES.select} {which} ORDER BY "index" DESC, "name" LIMIT %s'
     rows = select(alias, statement, [*wanted, Origin.MAINTENANCE, limit])
-    return [_record_of(row) for row in rows]
+    return [record_of(row) for row in rows]
 
 
-def _record_of(row: Row) -> Record:
+def record_of(row: Row) -> Record:
+    """The record in a row with RECORD_COLUMNS."""
     index, name, old, new, *note = row
     return Record(index, name, old, new, Note(*note))
 
@@ -94,11 +95,15 @@ def plan_row(plan: Plan) -> Row:
 
 def plans_of(rows: QuerySet[PlanRecord]) -> Iterator[Plan]:
     """The plans in these rows, each decoded when it is needed."""
-    for row in rows.values_list(*PLAN_COLUMNS, *NOTE_COLUMNS):
-        index, id_, values, apply_at, expires_at, is_cancelled, replaced, *note = row
-        what = index, id_, json.loads(values), apply_at, expires_at, is_cancelled
-        earlier = tuple(map(load_scheduled, json.loads(replaced))) if replaced else ()
-        yield Plan(*what, Note(*note), earlier)
+    return map(plan_of, rows.values_list(*PLAN_COLUMNS, *NOTE_COLUMNS))
+
+
+def plan_of(row: Row) -> Plan:
+    """The plan in a row of PLANS."""
+    index, id_, values, apply_at, expires_at, is_cancelled, replaced, *note = row
+    what = index, id_, json.loads(values), apply_at, expires_at, bool(is_cancelled)
+    earlier = tuple(map(load_scheduled, json.loads(replaced))) if replaced else ()
+    return Plan(*what, Note(*note), earlier)
 
 
 def whole_schedule(alias: str) -> list[Scheduled]:

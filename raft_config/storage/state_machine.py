@@ -19,8 +19,9 @@ from ..conf import get_config
 from ..core.encoding import dump_json
 from ..core.log import Entry, LogView
 from ..exceptions import CommandError, InvariantViolatedError, StateMachineError
-from ..models import AnsweredRequest, Change, FileContent, PlanRecord, ScheduledChange, StoredValue
+from ..models import AnsweredRequest, Change, PlanRecord, ScheduledChange, StoredValue
 from ..state_machine import (
+    EMPTY_SNAPSHOT,
     HISTORY_ENTRIES,
     MACHINES,
     REMEMBERED_ENTRIES,
@@ -44,10 +45,11 @@ from ..state_machine import (
     State,
     Value,
     apply,
-    dump_snapshot,
     has_conditions,
     load_snapshot,
 )
+from ..state_machine.snapshot import read_snapshot
+from . import archive
 from .command_validation import check_command
 from .machines import file_contents, skips
 from .machines.commands import apply_command
@@ -62,12 +64,11 @@ from .rows import (
     answer_row,
     answers_in,
     plan_row,
-    plans_of,
     record_row,
-    records_of,
     scheduled_of,
     scheduled_row,
 )
+from .snapshots import StoredSnapshot, whole_snapshot
 
 Commands = Mapping[int, AnyCommand]
 """Commands by the indexes of their entries, in order."""
@@ -264,34 +265,61 @@ class DatabaseMachine:
         found = self.scheduled(Q(pk__in=sorted(named)) | Q(guard__gt=0))
         return {planned.schedule_id: planned for planned in found}
 
-    def snapshot(self, *, only_settings: bool = False) -> bytes:
-        """The whole state, or with `only_settings` what nodes compare; see `dump_snapshot`.
+    def head(self, *, only_settings: bool = False) -> State:
+        """The state without its `archive`; with `only_settings`, without the project's part.
 
         Raises StateMachineError if this release lacks a state machine of the project.
         """
         state = self.settings()
         state.answered = answers_in(select(self.alias, f'{ANSWERS.select} ORDER BY "index"'))
         if not only_settings:
-            used = state.used_machines
-            state.machines = snapshots_of([*used, *self.unlisted_machines(used)])
-            state.plans = list(plans_of(self._rows(PlanRecord).order_by("index")))
-        # By index alone, because databases sort names differently.
-        history = records_of(self._rows(Change).order_by("index"))
-        return dump_snapshot(state, history, only_settings=only_settings)
+            names = [*state.used_machines, *self.unlisted_machines(state.used_machines)]
+            state.machines = snapshots_of(name for name in names if name != file_contents.MACHINE)
+        return state
+
+    def snapshot(self, *, only_settings: bool = False) -> bytes:
+        """A whole snapshot in memory; see `dump_snapshot`. Raises as `head`."""
+        head = self.head(only_settings=only_settings)
+        return b"".join(whole_snapshot(self.alias, head, only_settings=only_settings))
 
     def restore(self, data: bytes) -> int:
-        """Replace everything by the content of a snapshot; return the hash of its values.
+        """`restore_from` a snapshot in memory; return the hash of its values."""
+        return hash_of(self.restore_from([data])[0].values)
 
-        Raises StateMachineError if this release cannot read it, or lacks a state machine in it.
+    def restore_from(
+        self, pieces: Iterable[bytes], amend: Callable[[State], object] = lambda _head: None
+    ) -> tuple[State, archive.Checksums]:
+        """Replace everything by a whole snapshot; return its head, and its history's checksums.
+
+        `amend` may change the head first. Raises StateMachineError if this release cannot read the
+        snapshot, or lacks a state machine in it: the caller must then roll back.
         """
+        archive.forget_after(self.alias, 0)
+        file_contents.restore(self.alias, ())
+        writer = archive.ArchiveWriter(self.alias)
+        head = read_snapshot(pieces, writer)
+        amend(head)
+        self._restore_head(head)
+        return head, writer.checksums
+
+    def rewind(self, stored: StoredSnapshot, index: int) -> None:
+        """Go back to the stored snapshot, which is of that index, to apply the log again.
+
+        An abridged one leaves the files as they are: their commands can be repeated.
+        """
+        if stored.is_abridged:
+            archive.forget_after(self.alias, index)
+            self._restore_head(load_snapshot(stored.content)[0])
+        else:
+            self.restore(stored.content or EMPTY_SNAPSHOT)
+
+    def _restore_head(self, head: State) -> None:
         self.has_rescheduled = True
-        state, records = load_snapshot(data)
-        present = State(self.values([MACHINES]))
-        restore_all({*present.used_machines, *state.used_machines, *state.machines}, state.machines)
-        for model in (StoredValue, AnsweredRequest, ScheduledChange, Change, PlanRecord):
+        names = {*State(self.values([MACHINES])).used_machines, *head.used_machines, *head.machines}
+        restore_all(names - {file_contents.MACHINE}, head.machines)
+        for model in (StoredValue, AnsweredRequest, ScheduledChange):
             self._rows(model).delete()
-        self._store(state, records)
-        return hash_of(state.values)
+        self._store(head, ())
 
     def settings(self) -> State:
         """All values and scheduled changes."""
@@ -309,7 +337,7 @@ class DatabaseMachine:
         texts = removed.values_list("old_text", flat=True)
         found = {name for text in filter(None, texts) for name in json.loads(text)}
         found &= get_config().state_machines.keys()
-        if self._rows(FileContent).exists():
+        if file_contents.exist(self.alias):
             found.add(file_contents.MACHINE)
         return sorted(found - {*listed})
 

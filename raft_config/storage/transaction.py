@@ -17,13 +17,13 @@ from ..core.log import SnapshotMeta
 from ..core.state import NodeState
 from ..exceptions import InvariantViolatedError, StateMachineError
 from ..models import Member
-from ..state_machine import digest_of
 from .durability import DurabilityNeededError, relax_this_commit
-from .log import DatabaseLog
 from .machines import digests
 from .node_row import Columns, NodeRow, encode_changes
+from .outgoing import SendingLog
 from .queries import Table, vendor_of
-from .state_machine import APPLIED_AT_ONCE_BYTES, HASHES, DatabaseMachine
+from .snapshots import StoredSnapshot, digest_of_pieces
+from .state_machine import APPLIED_AT_ONCE_BYTES, HASHES, DatabaseMachine, hash_of
 
 CHECKED_ENTRIES = 256
 """At each multiple of this index, every node stores the hash of its values. So nodes can also be
@@ -64,7 +64,7 @@ class Transaction:
         """The row as `end` has written it."""
         self._stored, tail = stored.stored_in(row)
         self.state = self._stored
-        self.log = DatabaseLog(alias, (row["base_index"], row["base_term"]), tail)
+        self.log = SendingLog(alias, (row["base_index"], row["base_term"]), tail)
         self.machine = DatabaseMachine(alias)
         self._must_flush = must_flush
         self._will_flush = will_flush
@@ -154,21 +154,21 @@ class Transaction:
 
     def _compact(self, effect: Compact) -> None:
         try:
-            data = self.machine.snapshot()
+            stored = StoredSnapshot.of_tables(self.alias, self.machine.head())
         except StateMachineError as error:
             raise NoSnapshotError from error
-        meta = SnapshotMeta(
-            effect.index, effect.term, effect.configuration, len(data), digest_of(data)
-        )
-        self._set_base(self.log.compact(meta, data, effect.keep_from))
+        meta = stored.meta(effect.index, effect.term, effect.configuration)
+        self._set_base(self.log.compact(meta, stored.data, effect.keep_from))
 
     def _restore(self, meta: SnapshotMeta) -> None:
-        data = self.log.incoming_bytes()
-        if digest_of(data) != meta.digest:
+        if digest_of_pieces(self.log.pieces(incoming=True)) != meta.digest:
             raise InvariantViolatedError("The snapshot received is not the one that was sent.")
-        self._set_hash(self.machine.restore(data))
+        head, checksums = self.machine.restore_from(self.log.pieces(incoming=True))
+        self._set_hash(hash_of(head.values))
         self._note_checked(0, 0)
-        self._set_base(self.log.install(meta))
+        stored = StoredSnapshot.of_tables(self.alias, head, checksums)
+        last = meta.last_included_index, meta.last_included_term
+        self._set_base(self.log.install(stored.meta(*last, meta.configuration), stored.data))
         self.note_halt("")
 
     def _set_hash(self, found: int) -> None:

@@ -212,7 +212,7 @@ def test_records_of_the_package_are_not_settings():
 @pytest.mark.usefixtures("_uploaded")
 def test_node_whose_list_of_machines_was_pruned_repairs_itself(deploy):
     as_an_earlier_release(Command("pruned", reset=(MACHINES,)))
-    assert b"The terms." in load_snapshot(take_backup(get_node()).data)[0].machines[FILES]
+    assert b"The terms." in load_snapshot(b"".join(take_backup(get_node()).data))[0].machines[FILES]
     deploy(TERMS=Setting(None, type="file"))
     get_node().tick()
     assert json.loads(get_node().storage.values()[MACHINES].text) == [FILES]

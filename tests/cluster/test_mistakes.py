@@ -173,7 +173,7 @@ def test_backup_that_lacks_later_changes_needs_force(sites, backup, tmp_path, is
     is_refused = is_old and not options
     former_database.Change.objects.using(former_database.FORMER_ALIAS).update(changed_at=1000)
     path = tmp_path / "old.backup"
-    path.write_bytes(encode_backup(replace(backup, made_at=999 if is_old else 1001)))
+    path.write_bytes(b"".join(encode_backup(replace(backup, made_at=999 if is_old else 1001))))
     sites.start("a")
     with sites.on("a"):
         ended = run(str(path), "--yes", *options, command="raft_restore")

@@ -2,6 +2,7 @@
 
 import errno
 import hashlib
+import io
 import os
 import sys
 from dataclasses import replace
@@ -59,38 +60,47 @@ def backup_to(path):
 # -- the file
 
 
+def encoded(backup):
+    return b"".join(encode_backup(backup))
+
+
+def decoded(content):
+    return decode_backup(io.BytesIO(content))
+
+
 def test_backup_comes_back_as_it_went(written):
     backup = take_backup(written)
-    assert decode_backup(encode_backup(backup)) == backup
+    again = decoded(encoded(backup))
+    assert (again, again.head, list(again.data)) == (backup, backup.head, list(backup.data))
     assert (backup.index, backup.settings) == (written.state.last_applied, 1)
 
 
 def test_backup_that_was_changed_anywhere_is_refused(written):
     for place in [5, 40, -80, -5]:
-        content = bytearray(encode_backup(take_backup(written)))
+        content = bytearray(encoded(take_backup(written)))
         content[place] ^= 1
         with pytest.raises(InvalidBackupError):
-            decode_backup(bytes(content))
+            decoded(bytes(content))
 
 
 @pytest.mark.parametrize("content", [b"", b"{}", b"\n\n\n", b'{"raft_config_backup":1}'])
 def test_what_is_no_backup_is_refused(content):
     with pytest.raises(InvalidBackupError, match="not a backup"):
-        decode_backup(content)
+        decoded(content)
 
 
 def test_backup_that_was_cut_off_is_refused(written):
     with pytest.raises(InvalidBackupError, match="end is missing"):
-        decode_backup(encode_backup(take_backup(written))[:-80])
+        decoded(encoded(take_backup(written))[:-80])
 
 
 def test_backup_of_another_format_is_refused(written):
-    content = encode_backup(take_backup(written)).rsplit(b"sha256", 1)[0]
+    content = encoded(take_backup(written)).rsplit(b"sha256", 1)[0]
     content = content.replace(b'backup":1', b'backup":2')
 
     signed = content + b"sha256 " + hashlib.sha256(content).hexdigest().encode() + b"\n"
     with pytest.raises(InvalidBackupError, match="Upgrade this node"):
-        decode_backup(signed)
+        decoded(signed)
 
 
 def test_backup_is_for_its_owner_only_and_never_overwrites(written, tmp_path):
@@ -118,7 +128,7 @@ def test_backup_is_written_where_a_file_has_one_name_only(written, tmp_path, mon
 
     monkeypatch.setattr(os, "link", fail)
     path = backup_to(tmp_path / "b")
-    assert decode_backup(path.read_bytes()).settings == 1
+    assert decoded(path.read_bytes()).settings == 1
     assert "already exists" in run(path, command="raft_backup").error
     assert not (tmp_path / "b.part").exists()
 

@@ -167,3 +167,20 @@ def test_peer_that_cannot_be_compared_is_unknown_and_why(written, peers):
     ended = run(command="raft_verify")
     assert ended.code == 0
     assert ended.lines[-1].startswith("There is no error, but 2 findings need attention.")
+
+
+def test_peer_is_compared_with_the_history_that_the_snapshot_leaves_out(leader, peers, monkeypatch):
+    monkeypatch.setattr("raft_config.storage.snapshots.max_whole_bytes", lambda: 0)
+    leader.propose([put("LIMIT", "1"), put("LIMIT", "2")], timeout_seconds=10)
+    assert run(command="raft_snapshot").code == 0
+    leader.propose([put("LIMIT", "3")], timeout_seconds=10)
+    index, digest = leader.storage.digest()
+    leader.propose([put("LIMIT", "4")], timeout_seconds=10)
+    peers.answers["digest"] = lambda **_: {"index": index, "digest": digest}
+    assert by_subject(leader)["node b"].level is Level.OK
+
+    digest = "another"
+    assert by_subject(leader)["node b"].level is Level.ERROR
+    # This node may have trimmed entries that the peer still had.
+    monkeypatch.setattr("raft_config.cluster.report.verify.TRIMMED_EVERY", index + 1)
+    assert by_subject(leader)["node b"].level is Level.UNKNOWN

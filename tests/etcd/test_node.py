@@ -20,6 +20,7 @@ from raft_config.node.etcd import log as etcd_log
 from raft_config.node.etcd.client import EtcdClient
 from raft_config.node.etcd.log import EtcdLog
 from raft_config.node.node import get_node
+from raft_config.storage.spool import Spool
 from raft_config.tasks import leader_only
 from raft_config.writing import delivery
 from tests.support.peers import eventually, put
@@ -171,7 +172,7 @@ def test_nothing_is_missed_when_etcd_compacts_its_revisions(etcd_node, other, sh
 
 @pytest.fixture
 def short_log(transactional_db, shared_etcd, tmp_path, monkeypatch):
-    monkeypatch.setattr(etcd_log, "CHUNK_BYTES", 700)
+    monkeypatch.setattr("raft_config.storage.spool.PIECE_BYTES", 700)
     more = {"SNAPSHOT_ENTRIES": 10, "TRAILING_ENTRIES": 3}
     with override_settings(RAFT_CONFIG=settings_for(shared_etcd, tmp_path, **more)):
         node = get_node()
@@ -214,7 +215,7 @@ def test_node_that_was_away_while_the_log_was_trimmed_catches_up(short_log):
     view = short_log.etcd.read(1, limit=1000)
     keep_from = view.tail - 2
     data = snapshot_of(view)
-    assert other.log.trim(view, view.tail - 1, data, keep_from)
+    assert other.log.trim(view, view.tail - 1, Spool([data]), keep_from)
     short_log.pull()
     assert short_log.state.last_applied == view.tail > behind
     assert config.LIMIT == 39
@@ -231,7 +232,7 @@ def snapshot_of(view):
 
 
 def test_unfinished_upload_is_cleared_away_by_the_next_one(short_log, shared_etcd):
-    short_log.etcd._store_chunks(1, b"never finished" * 100)
+    short_log.etcd._store_chunks(1, Spool([b"never finished" * 100]))
     for number in range(25):
         short_log.roster.announce()
         config.set("LIMIT", number)

@@ -27,7 +27,7 @@ def test_log_without_a_snapshot_is_read_with_its_gaps():
 
 
 def test_snapshot_members_and_hash_are_read_with_it():
-    begin_from_backup("default", founder(), EMPTY_SNAPSHOT)
+    begin_from_backup("default", founder(), [EMPTY_SNAPSHOT])
     found = examine("default")
     assert found.snapshot.last_included_index == 9
     assert found.snapshot_data == found.data == EMPTY_SNAPSHOT

@@ -1,6 +1,7 @@
 """A skipped command has no effect, however a node has batched its log, and whatever its code."""
 
 import json
+from base64 import b64encode
 
 import pytest
 from django.db import transaction
@@ -11,6 +12,7 @@ from raft_config.cluster.report.finding_types import Level
 from raft_config.cluster.report.verify import verify
 from raft_config.core.events import TakeSnapshot
 from raft_config.exceptions import CommandFailedError, InvalidCommandError, OutcomeUnknownError
+from raft_config.models import Change, FileContent
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
 from raft_config.state_machine import (
@@ -23,6 +25,7 @@ from raft_config.state_machine import (
 )
 from raft_config.storage import check_command
 from raft_config.storage.machines.callbacks import wait_for_callbacks
+from raft_config.storage.machines.file_contents import MACHINE as FILES
 from raft_config.writing.delivery import submit
 
 from ..cli.conftest import run
@@ -75,6 +78,11 @@ def skip_of(index):
     return SkipCommand("skip", index, "gift", "words", '"gift"')
 
 
+def file_part(offset, data):
+    part = {"digest": "d", "at": 1.0, "offset": offset, "data": b64encode(data).decode()}
+    return MachineCommand(f"part {offset}", FILES, json.dumps(part))
+
+
 def errors(node):
     return [finding.text for finding in verify(node) if finding.level is not Level.OK]
 
@@ -115,22 +123,37 @@ def test_command_is_skipped_within_a_batch(node):
     assert state_of("words").words == ["one"]
 
 
-@pytest.mark.parametrize("has_snapshot", [False, True])
-def test_node_that_has_applied_it_takes_it_back_and_calls_nobody_again(
-    node, monkeypatch, has_snapshot
-):
+@pytest.mark.parametrize("snapshot", [None, "whole", "abridged"])
+def test_node_that_has_applied_it_takes_it_back_and_calls_nobody_again(node, monkeypatch, snapshot):
     monkeypatch.setattr(Words, "is_corrected", True)
-    if has_snapshot:
+    if snapshot == "abridged":
+        monkeypatch.setattr("raft_config.storage.snapshots.max_whole_bytes", lambda: 0)
+    config.LIMIT = 3
+    submit(file_part(0, b"before, "))
+    if snapshot:
         node.process(TakeSnapshot())
     index = node.state.last_applied + 1
     replicate("words", "gift", request_id="gift")
     config.LIMIT = 2
+    submit(file_part(8, b"after"))
     replicate("words", "two")
     submit(skip_of(index))
     replicate("words", "three")
     assert (state_of("words").words, config.LIMIT) == (["one", "two", "three"], 2)
     assert Words.mailed == ["one", "gift", "two", "three"]
-    assert (errors(node), len(skipped(node))) == ([], 1)
+    assert (errors(node), len(skipped(node)), Change.objects.count()) == ([], 1, 2)
+    assert bytes(FileContent.objects.get().content) == b"before, after"
+
+
+def test_a_command_for_files_is_not_taken_back_with_an_abridged_snapshot(node, monkeypatch):
+    monkeypatch.setattr("raft_config.storage.snapshots.max_whole_bytes", lambda: 0)
+    config.LIMIT = 3
+    node.process(TakeSnapshot())
+    submit(part := file_part(0, b"stored"))
+    skip = SkipCommand("skip", node.state.last_applied, part.request_id, FILES, "{}")
+    with pytest.raises(OutcomeUnknownError):
+        submit(skip, timeout_seconds=0)
+    assert "cannot take it back" in node.storage.halted_by()
 
 
 def test_node_stops_if_the_command_is_in_its_snapshot_already(node, monkeypatch):

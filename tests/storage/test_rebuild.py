@@ -13,7 +13,7 @@ from raft_config.exceptions import InvariantViolatedError, UnknownCommandError
 from raft_config.models import LogEntry, SnapshotChunk
 from raft_config.models import Member as MemberRow
 from raft_config.state_machine import EMPTY_SNAPSHOT, MUTED, Value, digest_of, load_snapshot
-from raft_config.storage import DatabaseStorage, rebuild
+from raft_config.storage import DatabaseStorage
 from raft_config.storage.rebuild import (
     begin_as_newcomer,
     begin_as_survivor,
@@ -95,11 +95,11 @@ def test_what_another_process_began_meanwhile_stays():
 
 @pytest.mark.parametrize("chunk_bytes", [10, 1 << 20])
 def test_backup_is_a_snapshot_of_a_cluster_of_one(monkeypatch, chunk_bytes):
-    monkeypatch.setattr(rebuild, "STORED_CHUNK_BYTES", chunk_bytes)
+    monkeypatch.setattr("raft_config.storage.log.STORED_CHUNK_BYTES", chunk_bytes)
     other = settled()
     _, data = other.snapshot()
     storage = storage_of(state_of(current_term=7))
-    begin_from_backup("default", founder(), data, [Entry(10, 5, put("MORE", "1"))])
+    begin_from_backup("default", founder(), [data], [Entry(10, 5, put("MORE", "1"))])
     assert storage.log.snapshot.digest == digest_of(data)
     assert storage.log.snapshot_chunk(0, 1 << 20) == data
     assert storage.log.base == (9, 5)
@@ -110,12 +110,12 @@ def test_backup_is_a_snapshot_of_a_cluster_of_one(monkeypatch, chunk_bytes):
 
 
 def test_backup_without_more_to_add_stands_at_its_founding():
-    begin_from_backup("default", founder(), EMPTY_SNAPSHOT)
+    begin_from_backup("default", founder(), [EMPTY_SNAPSHOT])
     assert DatabaseStorage("default", state_of).load() == founder()
 
 
 def test_muted_copy_has_its_mark_in_the_tables_and_in_the_snapshot():
-    begin_from_backup("default", founder(), EMPTY_SNAPSHOT, muted="true")
+    begin_from_backup("default", founder(), [EMPTY_SNAPSHOT], muted="true")
     storage = DatabaseStorage("default", state_of)
     state, _history = load_snapshot(storage.log.snapshot_chunk(0, 1 << 20))
     assert storage.values() == state.values == {MUTED: Value("true", 9)}
@@ -164,10 +164,11 @@ def test_snapshot_through_the_end_of_the_log_has_what_is_not_committed_and_chang
     with pytest.raises(InvariantViolatedError, match="no log"):
         snapshot_through_end("default")
     storage = settled()
-    state, data = snapshot_through_end("default")
+    state, _head, pieces = snapshot_through_end("default")
+    data = b"".join(pieces)
     assert state == storage.load()
     assert sorted(storage.values()) == ["N1", "N2"]
-    begin_from_backup("default", founder(), data)
+    begin_from_backup("default", founder(), [data])
     assert sorted(storage.values()) == ["N1", "N2", "N3"]
 
 

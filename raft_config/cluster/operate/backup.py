@@ -13,8 +13,12 @@ from __future__ import annotations
 import hashlib
 import json
 import time
+from collections.abc import Iterator
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field, fields
+from itertools import chain
+from pathlib import Path
+from typing import BinaryIO
 
 from ... import __version__
 from ...core.state import NodeState
@@ -26,9 +30,12 @@ from ...exceptions import (
     noop,
 )
 from ...node.node import Node
-from ...state_machine import is_internal, load_snapshot
+from ...state_machine import State, is_internal
+from ...state_machine.snapshot import ArchiveSink, read_snapshot
 from ...storage.former_database import LeftBehind, last_change_left_behind, left_behind
 from ...storage.rebuild import snapshot_through_end
+from ...storage.snapshots import digest_of_pieces
+from ...storage.spool import PIECE_BYTES, Spool
 from ..report.facts import has_stored_changes
 
 FORMAT = 1
@@ -46,7 +53,9 @@ class Backup:
     release: str
     settings: int
     """How many settings have a stored value."""
-    data: bytes
+    head: State = field(compare=False, repr=False)
+    """The snapshot without its history, plans and files."""
+    data: Spool = field(compare=False, repr=False)
 
 
 def refuse_empty_backup(node: Node, *, is_local: bool) -> None:
@@ -76,22 +85,21 @@ def _are_left_behind(node: Node) -> bool:
     return not has_stored_changes(node) and left_behind(alias) is LeftBehind.SETTINGS
 
 
-def take_backup(node: Node) -> Backup:
-    """All that is applied on this node now."""
-    state, data = node.storage.snapshot()
-    return _backup(node, state, state.last_applied, data)
+def take_backup(node: Node, folder: Path | None = None) -> Backup:
+    """All that is applied on this node now, in a temporary file in `folder`. Raises OSError."""
+    state, head, data = node.storage.spooled_snapshot(folder)
+    return _backup(node, state, state.last_applied, head, data)
 
 
-def take_last_backup(node: Node) -> Backup:
+def take_last_backup(node: Node, folder: Path | None = None) -> Backup:
     """Back up a node before it is wiped, including entries not known to be committed."""
     with suppress(RaftConfigError):  # of a newer release, or damaged
-        state, data = snapshot_through_end(node.config.database)
-        return _backup(node, state, state.last_log_index, data)
-    return take_backup(node)
+        state, head, data = snapshot_through_end(node.config.database, folder)
+        return _backup(node, state, state.last_log_index, head, data)
+    return take_backup(node, folder)
 
 
-def _backup(node: Node, state: NodeState, index: int, data: bytes) -> Backup:
-    values, _ = load_snapshot(data)
+def _backup(node: Node, state: NodeState, index: int, head: State, data: Spool) -> Backup:
     return Backup(
         cluster_id=node.config.cluster_id,
         node_id=node.node_id,
@@ -99,40 +107,58 @@ def _backup(node: Node, state: NodeState, index: int, data: bytes) -> Backup:
         term=state.current_term,
         made_at=time.time(),
         release=__version__,
-        settings=sum(not is_internal(name) for name in values.values),
+        settings=sum(not is_internal(name) for name in head.values),
+        head=head,
         data=data,
     )
 
 
-def encode_backup(backup: Backup) -> bytes:
-    names = [name for name in Backup.__dataclass_fields__ if name != "data"]
-    header = {_KEY: FORMAT, **{name: getattr(backup, name) for name in names}}
-    text = json.dumps(header, separators=(",", ":")).encode() + b"\n" + backup.data + b"\n"
-    return text + b"sha256 " + hashlib.sha256(text).hexdigest().encode() + b"\n"
+def encode_backup(backup: Backup) -> Iterator[bytes]:
+    """The content of the file, in pieces."""
+    facts = {fact.name: getattr(backup, fact.name) for fact in fields(Backup) if fact.compare}
+    header = json.dumps({_KEY: FORMAT, **facts}, separators=(",", ":")).encode()
+    checksum = hashlib.sha256()
+    for piece in chain([header + b"\n"], backup.data, [b"\n"]):
+        checksum.update(piece)
+        yield piece
+    yield _last_line(checksum.hexdigest())
 
 
-def decode_backup(content: bytes) -> Backup:
-    """The backup in a file. Raises InvalidBackupError."""
-    lines = content.split(b"\n")
-    if len(lines) != 4 or not lines[0].startswith(b'{"' + _KEY.encode()):  # noqa: PLR2004
+def decode_backup(file: BinaryIO) -> Backup:
+    """Check a backup, and copy it to a temporary file. Raises InvalidBackupError, OSError."""
+    first_line = file.readline(PIECE_BYTES)
+    is_backup = first_line.startswith(b'{"' + _KEY.encode())
+    data = Spool(_line_of(file) if is_backup else ())
+    last_line = file.read(PIECE_BYTES)
+    if not (is_backup and last_line.endswith(b"\n") and last_line.count(b"\n") == 1):
         raise InvalidBackupError(
             noop("This is not a backup of raft_config, or its end is missing. Nothing was changed.")
         )
-    text = lines[0] + b"\n" + lines[1] + b"\n"
-    if lines[2] != b"sha256 " + hashlib.sha256(text).hexdigest().encode():
+    if last_line != _last_line(digest_of_pieces(chain([first_line], data, [b"\n"]))):
         raise InvalidBackupError(
             noop("The backup was modified or damaged: its checksum is wrong. Nothing was changed.")
         )
-    header = json.loads(lines[0])
+    header = json.loads(first_line)
     found = header.pop(_KEY)
     if found != FORMAT:
         raise InvalidBackupError(
             noop("The backup has format %(format)s. Upgrade this node first."), format=found
         )
     try:
-        load_snapshot(lines[1])
+        head = read_snapshot(data, ArchiveSink())
     except UnknownCommandError as error:
         raise InvalidBackupError(
             noop("The backup was made by a newer release. %(problem)s"), problem=error
         ) from error
-    return Backup(**header, data=lines[1])
+    return Backup(**header, head=head, data=data)
+
+
+def _line_of(file: BinaryIO) -> Iterator[bytes]:
+    """The next line without its end, in pieces."""
+    while (piece := file.readline(PIECE_BYTES)) and not piece.endswith(b"\n"):
+        yield piece
+    yield piece[:-1]
+
+
+def _last_line(checksum: str) -> bytes:
+    return f"sha256 {checksum}\n".encode()

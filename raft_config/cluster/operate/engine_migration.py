@@ -30,7 +30,7 @@ from ...node.node import Node
 from ...process.refresher import refresher_of
 from ...state_machine import SEAL, Command, Note, digest_of, dump_snapshot, load_snapshot
 from ...storage import stored_settings
-from ...storage.rebuild import begin_from_backup
+from ...storage.rebuild import begin_from_backup, lift_seal
 from ...writing.delivery import catch_up, submit
 
 MoveStep = Literal["move", "follow", "bring back", "done"]
@@ -273,12 +273,7 @@ def _keep_engine(engine: str) -> str:
 def without_seal(data: bytes) -> bytes:
     """The snapshot without the seal, and without the refusals that it has caused."""
     state, history = load_snapshot(data)
-    state.values.pop(SEAL, None)
-    state.answered = {
-        request_id: answer
-        for request_id, answer in state.answered.items()
-        if answer.conflicts != (SEAL,)
-    }
+    lift_seal(state)
     return dump_snapshot(state, history)
 
 
@@ -288,7 +283,7 @@ def _begin(node: Node, members: Configuration, index: int, term: int, data: byte
     state = node_with_snapshot(
         node.node_id, members, incarnation=incarnation, index=index, term=term
     )
-    begin_from_backup(node.config.database, state, data)
+    begin_from_backup(node.config.database, state, [data])
     refresher_of(node.config).publish(state.last_applied, state.incarnation)
     node.journal.note("moved", term=state.current_term, detail=", ".join(state.configuration.by_id))
     # A state machine of the project need not write equal states as equal bytes.

@@ -47,7 +47,6 @@ from ...storage.rebuild import (
 from ..report.facts import Facts, survivors
 from ..report.survey import query_all, query_facts
 from .backup import Backup
-from .engine_migration import without_seal
 from .join import ask_to_be_added, forget_all, require_same_id
 
 logger = logging.getLogger("raft_config")
@@ -70,8 +69,7 @@ def restore_backup(node: Node, backup: Backup, *, user: str = "") -> NodeState:
     facts = {"event": "restored", "cluster": backup.cluster_id, "index": backup.index}
     entries, muted = _audit(node, state, facts, comment, user), _mark_after_restore(node)
     watcher.listen()  # before the change, so that the listeners of this process hear it too
-    # A backup taken during a move to another engine would otherwise refuse every change.
-    begin_from_backup(node.config.database, state, without_seal(backup.data), entries, muted=muted)
+    begin_from_backup(node.config.database, state, backup.data, entries, muted=muted)
     _announce(node, state, comment, user)
     watcher.announce()
     return state

@@ -1,8 +1,9 @@
 """Whether a node's tables match its own log, and those of its peers.
 
-Everything is read under the node's lock and checked afterwards. The state machine in memory derives
-the values, schedules, history and answers again from the snapshot and the log after it. Nothing is
-repaired here: a node with wrong tables has to join again.
+Everything is read as of one instant and checked afterwards. The state machine in memory derives the
+values, schedules, history and answers again from the snapshot and the log after it. An abridged
+snapshot has no history, but checksums of it. Nothing is repaired here: a node with wrong tables has
+to join again.
 """
 
 from __future__ import annotations
@@ -26,11 +27,15 @@ from ...exceptions import (
 )
 from ...memory import MemoryStateMachine
 from ...node.node import Node
-from ...state_machine import decode_command, digest_of
+from ...state_machine import HISTORY_ENTRIES, TRIMMED_EVERY, Record, decode_command
+from ...state_machine.snapshot import NO_END, Archive, stream_snapshot
+from ...storage import archive
 from ...storage.inspection import Examined, examine
 from ...storage.machines.digests import take_digests
 from ...storage.machines.registry import names_of_machines
+from ...storage.node_row import NodeRow
 from ...storage.rebuild import ProgressListener, ignore_progress
+from ...storage.snapshots import digest_of_pieces
 from ...transport.calls import Digest, read_reply
 from .facts import describe
 from .finding_types import Finding, Level
@@ -46,6 +51,9 @@ RESTORE = noop(
     "`raft_restore FILE --replace`."
 )
 MAX_SHOWN = 5
+
+READING_SECONDS = 60.0
+"""How long a peer may take to read a large history."""
 
 
 def ok(subject: str, text: str) -> Finding:
@@ -84,6 +92,7 @@ def check(found: Examined, on_progress: ProgressListener = ignore_progress) -> l
         ("snapshot", _wrong_snapshot(found), _("matches its digest")),
         ("members", _wrong_members(found), _("match the log")),
         ("tables", tables, _("match a replay of the log")),
+        *_history_check(found),
     )
     remedy = _(RESTORE if found.state.is_alone else REJOIN)
     findings: list[Finding] = []
@@ -148,8 +157,31 @@ def _wrong_snapshot(found: Examined) -> Iterator[str]:
     if meta.last_included_index != state.snapshot_index:
         facts = {"found": meta.last_included_index, "wanted": state.snapshot_index}
         yield _("it is at index %(found)d instead of %(wanted)d") % facts
-    if (len(found.snapshot_data), digest_of(found.snapshot_data)) != (meta.size_bytes, meta.digest):
+    if (len(found.snapshot_data), found.stored.digest) != (meta.size_bytes, meta.digest):
         yield _("its content does not match its checksum")
+
+
+def _history_check(found: Examined) -> Iterator[tuple[str, list[str], str]]:
+    """Compare the history that an abridged snapshot leaves out with the checksums in it."""
+    if not found.stored.is_abridged or any(_wrong_snapshot(found)):
+        return
+    expected, actual = found.stored.checksums, found.checksums
+    # Only a full history loses its oldest entries. The newest may not have a checksum yet.
+    first = min(actual, default=NO_END) if found.history_entries >= HISTORY_ENTRIES else 0
+    last = max(expected, default=0)
+    compared = sorted(index for index in {*expected, *actual} if first <= index <= last)
+    wrong = [str(index) for index in compared if expected.get(index) != actual.get(index)]
+    problem = _("entries do not match their checksums (%(count)d in all: %(indexes)s)")
+    text = _("%(count)d entries match their checksums; %(others)d have none yet")
+    yield (
+        "history",
+        [problem % {"count": len(wrong), "indexes": _first_of(wrong)}] if wrong else [],
+        text % {"count": len(compared), "others": sum(index > last for index in actual)},
+    )
+
+
+def _first_of(names: list[str]) -> str:
+    return ", ".join(names[:MAX_SHOWN]) + (", …" if len(names) > MAX_SHOWN else "")
 
 
 def _wrong_members(found: Examined) -> Iterator[str]:
@@ -166,26 +198,28 @@ def _wrong_members(found: Examined) -> Iterator[str]:
 
 def _wrong_tables(found: Examined, on_progress: ProgressListener) -> Iterator[str]:
     try:
-        expected = replay(found, found.state.last_applied, on_progress)
+        machine = replay(found, found.state.last_applied, on_progress)
     except RaftConfigError as problem:
         yield _("the log cannot be replayed: %s") % localized_message(problem)
         return
     except ValueError:
         yield _("the log cannot be replayed: %s") % _("the snapshot is not valid")
         return
-    if expected != found.data:
+    if (expected := machine.snapshot(only_settings=True)) != found.data:
         yield from _differences(json.loads(expected), json.loads(found.data))
     if found.values_hash != found.expected_hash:
         yield _("the stored hash does not match the values")
 
 
-def replay(found: Examined, through: int, on_progress: ProgressListener = ignore_progress) -> bytes:
-    """What the state machine holds at that index, from the snapshot and the log after it.
+def replay(
+    found: Examined, through: int, on_progress: ProgressListener = ignore_progress
+) -> MemoryStateMachine:
+    """The state machine at that index, from the snapshot and the log after it.
 
     Raises InvariantViolatedError if the log does not contain that index, and as the machine does.
     """
     machine = MemoryStateMachine()
-    machine.restore(found.snapshot_data)
+    machine.restore(found.stored.content)
     first = index = found.state.snapshot_index
     for entry in found.entries:
         if not index < entry.index <= through:
@@ -198,7 +232,7 @@ def replay(found: Examined, through: int, on_progress: ProgressListener = ignore
             machine.apply(entry.index, entry.command)
     if index != through:
         raise InvariantViolatedError(f"Entry {index + 1} is missing, or older than the snapshot.")
-    return machine.snapshot(only_settings=True)
+    return machine
 
 
 def _differences(expected: dict[str, Any], actual: dict[str, Any]) -> Iterator[str]:
@@ -207,8 +241,7 @@ def _differences(expected: dict[str, Any], actual: dict[str, Any]) -> Iterator[s
         should, is_now = _keyed(wanted), _keyed(actual.get(section))
         names = sorted(name for name in {*should, *is_now} if should.get(name) != is_now.get(name))
         if names:
-            shown = ", ".join(names[:MAX_SHOWN]) + (", …" if len(names) > MAX_SHOWN else "")
-            facts = {"section": section, "count": len(names), "names": shown}
+            facts = {"section": section, "count": len(names), "names": _first_of(names)}
             yield (
                 _("%(section)s: rows differ from a replay of the log (%(count)d in all: %(names)s)")
                 % facts
@@ -228,11 +261,11 @@ def check_peers(node: Node, found: Examined) -> list[Finding]:
     """Compare with each peer, at the index that it has applied."""
     # An etcd applies nothing, and nodes that follow it do not speak to each other.
     peers = found.state.configuration.by_id.keys() - {node.node_id, ETCD}
-    return [_check_peer(node, peer) for peer in sorted(peers)]
+    seconds = node.config.rpc_timeout_seconds + (READING_SECONDS if found.stored.is_abridged else 0)
+    return [_check_peer(node, peer, seconds) for peer in sorted(peers)]
 
 
-def _check_peer(node: Node, peer: str) -> Finding:
-    seconds = node.config.rpc_timeout_seconds
+def _check_peer(node: Node, peer: str, seconds: float) -> Finding:
     subject = _("node %(node)s") % {"node": peer}
     try:
         answer = node.transport.call(peer, node.address_of(peer), "digest", {}, seconds)
@@ -244,18 +277,34 @@ def _check_peer(node: Node, peer: str) -> Finding:
         why = _("it has applied index %d, which this node has not yet") % index
         return unknown(subject, _not_compared(why))
     own = examine(node.config.database)
+    too_late = _not_compared(_("this node no longer has the log of index %d") % index)
     if own is None or index < own.state.snapshot_index:
-        why = _("this node no longer has the log of index %d") % index
-        return unknown(subject, _not_compared(why))
+        return unknown(subject, too_late)
     try:
-        expected = digest_of(replay(own, index))
+        expected = _digest_at(node.config.database, own, index)
     except (RaftConfigError, ValueError) as problem:
         return unknown(subject, _not_compared(localized_message(problem)))
-    if digest != expected:
-        text = _("its values, history or schedules at index %d differ from this node's log")
-        remedy = _("Run `raft_verify` there as well, to see which node is wrong.")
-        return error(subject, text % index, remedy)
-    return ok(subject, _("equal at index %d") % index)
+    if digest == expected:
+        return ok(subject, _("equal at index %d") % index)
+    is_trimmed_since = node.storage.version() // TRIMMED_EVERY > index // TRIMMED_EVERY
+    text = _("its values, history or schedules at index %d differ from this node's log")
+    remedy = _("Run `raft_verify` there as well, to see which node is wrong.")
+    is_in_doubt = own.stored.is_abridged and is_trimmed_since
+    return unknown(subject, too_late) if is_in_doubt else error(subject, text % index, remedy)
+
+
+def _digest_at(alias: str, own: Examined, index: int) -> str:
+    """The digest that a peer must have. The history before an abridged snapshot is in the table."""
+    machine = replay(own, index)
+    left_out = own.state.snapshot_index if own.stored.is_abridged else 0
+
+    def history(after: int, _through: int) -> Iterator[Record]:
+        yield from archive.history(alias, after, left_out)
+        yield from (record for record in machine.history if record.index > after)
+
+    with NodeRow(alias).frozen():
+        pieces = stream_snapshot(machine.state, Archive(history, tuple, {}), only_settings=True)
+        return digest_of_pieces(pieces)
 
 
 def check_machines(node: Node) -> Iterator[Finding]:

@@ -12,11 +12,10 @@ from pathlib import Path
 from django.core.management.base import CommandError
 from django.utils.translation import gettext as _
 
-from ...cluster.operate.backup import encode_backup, take_last_backup
+from ...cluster.operate.backup import Backup, encode_backup, take_last_backup
 from ...exchange.file_formats import MAX_IMPORT_BYTES, too_large
 from ...node.node import Node
-
-WRITTEN_AT_ONCE_BYTES = 1024 * 1024
+from ...storage.rebuild import ProgressListener, ignore_progress
 
 
 def read_input(path: str) -> bytes:
@@ -59,19 +58,25 @@ def write_text(path: str, text: str, *, for_owner_only: bool = False) -> None:
 def write_last_backup(node: Node) -> Path:
     """Write all that this node has to a new file in the current folder, before it forgets it."""
     path = Path.cwd() / f"{node.node_id}-{time.strftime('%Y%m%d-%H%M%S')}.backup"
-    write_new(path, encode_backup(take_last_backup(node)), on_progress=lambda _done, _total: None)
+    write_backup(path, lambda folder: take_last_backup(node, folder))
     return path
 
 
-def write_new(path: Path, content: bytes, *, on_progress: Callable[[int, int], None]) -> None:
-    """Write a file for its owner only: complete or not at all, and never over another one."""
+def write_backup(
+    path: Path, take: Callable[[Path], Backup], on_progress: ProgressListener = ignore_progress
+) -> Backup:
+    """Write a file for its owner only: complete or not at all, and never over another one.
+
+    `take` gets the folder for its temporary file: that of the system may be in memory.
+    """
     part = path.with_name(f"{path.name}.part")
     try:
         part.unlink(missing_ok=True)
         with open(part, "xb", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
-            for offset in range(0, len(content), WRITTEN_AT_ONCE_BYTES):
-                file.write(content[offset:][:WRITTEN_AT_ONCE_BYTES])
-                on_progress(offset, len(content))
+            backup = take(path.parent)
+            for piece in encode_backup(backup):
+                on_progress(min(file.tell(), backup.data.size_bytes), backup.data.size_bytes)
+                file.write(piece)
             file.flush()
             os.fsync(file.fileno())
         _rename(part, path)
@@ -83,6 +88,7 @@ def write_new(path: Path, content: bytes, *, on_progress: Callable[[int, int], N
     finally:
         with suppress(OSError):
             part.unlink()
+    return backup
 
 
 def _rename(part: Path, path: Path) -> None:

@@ -9,13 +9,13 @@ from django.core.management.base import CommandError
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from ...cluster.operate.backup import encode_backup, refuse_empty_backup, take_backup
+from ...cluster.operate.backup import Backup, refuse_empty_backup, take_backup
 from ...conf.translation import localized_message
 from ...exceptions import NotLeaderError, PeerError, UnavailableError, noop
 from ...node.node import get_node
 from ...writing.delivery import catch_up
 from ..cli.command import TerminalCommand
-from ..cli.files import write_new
+from ..cli.files import write_backup
 from ..cli.terminal import Exit, Terminal
 
 
@@ -42,10 +42,13 @@ class Command(TerminalCommand):
             if not options.local:
                 catch_up_or_hint()
             progress.step(_("Reading the settings ..."))
-            backup = take_backup(node)
-            content = encode_backup(backup)
-            progress.step(_("Writing the file ..."))
-            write_new(Path(options.file), content, on_progress=progress.part)
+
+            def take(folder: Path) -> Backup:
+                backup = take_backup(node, folder)
+                progress.step(_("Writing the file ..."))
+                return backup
+
+            backup = write_backup(Path(options.file), take, progress.part)
         text = ngettext(
             "%(file)s: %(count)d setting as of index %(index)d, %(size)d bytes.",
             "%(file)s: %(count)d settings as of index %(index)d, %(size)d bytes.",
@@ -54,7 +57,7 @@ class Command(TerminalCommand):
             "file": options.file,
             "count": backup.settings,
             "index": backup.index,
-            "size": len(content),
+            "size": Path(options.file).stat().st_size,
         }
         data = {"file": options.file, "index": backup.index, "settings": backup.settings}
         return terminal.answer(data, [text])

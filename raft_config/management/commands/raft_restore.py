@@ -17,7 +17,6 @@ from ...cluster.report.notify_check import check_notifications
 from ...conf import RaftConfig
 from ...exceptions import noop
 from ...node.node import get_node
-from ...state_machine import load_snapshot
 from ...writing.encryption_keys import undecryptable
 from ..cli.command import TerminalCommand
 from ..cli.files import write_last_backup
@@ -49,7 +48,8 @@ class Command(TerminalCommand):
 
     def run(self, terminal: Terminal, options: Namespace) -> Exit:
         try:
-            backup = decode_backup(Path(options.file).read_bytes())
+            with Path(options.file).open("rb") as file:
+                backup = decode_backup(file)
         except OSError as error:
             facts = {"path": options.file, "error": error}
             raise CommandError(_("%(path)s cannot be read: %(error)s") % facts) from error
@@ -92,7 +92,7 @@ class Command(TerminalCommand):
 
 
 def _check_keys(terminal: Terminal, backup: Backup, *, force: bool) -> None:
-    state, _history = load_snapshot(backup.data)
+    state = backup.head
     # Ignore the end of a temporary value that has since been replaced: it restores nothing, and
     # `reencrypt` leaves it with its old key.
     coming = [

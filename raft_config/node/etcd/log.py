@@ -28,11 +28,9 @@ from typing import Any, Final
 from ...conf import RaftConfig
 from ...exceptions import PeerRejectedError, UnavailableError, noop
 from ...state_machine import digest_of
+from ...storage.spool import Spool
 from ...transport.sessions import make_session
 from .client import Answer, EtcdClient, OutOfSpaceError, decoded, encoded
-
-CHUNK_BYTES: Final = 256 * 1024
-"""It grows by a third in JSON; etcd accepts requests of 1.5 MB."""
 
 FORMAT: Final = 1
 
@@ -202,7 +200,7 @@ class EtcdLog:
 
     def create(self, identity: LogIdentity, data: bytes) -> bool:
         """Create the log with a first snapshot; return False if there is a log already."""
-        snapshot = self._store_chunks(identity.index, data)
+        snapshot = self._store_chunks(identity.index, Spool([data]))
         is_new = {**self._compare("life"), "target": "VERSION", "version": "0"}
         puts = [
             self._put("life", _dumped(asdict(identity))),
@@ -214,7 +212,7 @@ class EtcdLog:
         ]
         return bool(self._txn([is_new], puts).get("succeeded"))
 
-    def trim(self, page: LogPage, index: int, data: bytes, keep_from: int) -> bool:
+    def trim(self, page: LogPage, index: int, data: Spool, keep_from: int) -> bool:
         """Replace the snapshot of `page` by a newer one, and delete the entries before `keep_from`.
 
         Returns False if another node has replaced it already.
@@ -236,7 +234,7 @@ class EtcdLog:
         self, generation: str, index: int, data: bytes, new_generation: str, members: Iterable[str]
     ) -> bool:
         """End this log with a snapshot of all of it; False if entries were appended meanwhile."""
-        snapshot = self._store_chunks(index, data, "moved/")
+        snapshot = self._store_chunks(index, Spool([data]), "moved/")
         content = {
             "snapshot": asdict(snapshot),
             "generation": new_generation,
@@ -247,13 +245,11 @@ class EtcdLog:
         ends = [self._put("moved", _dumped(content)), self._put("generation", MOVED)]
         return bool(self._txn(conditions, ends).get("succeeded"))
 
-    def _store_chunks(self, index: int, data: bytes, place: str = "chunk/") -> EtcdSnapshot:
-        digest = digest_of(data)
-        for offset in range(0, len(data), CHUNK_BYTES):
-            value = data[offset:][:CHUNK_BYTES]
-            key = self._encoded(place + _chunk_key(digest, offset))
+    def _store_chunks(self, index: int, data: Spool, place: str = "chunk/") -> EtcdSnapshot:
+        for offset, value in data.with_offsets():
+            key = self._encoded(place + _chunk_key(data.digest, offset))
             self.client.request("kv/put", {"key": key, "value": encoded(value)})
-        return EtcdSnapshot(index, len(data), digest)
+        return EtcdSnapshot(index, data.size_bytes, data.digest)
 
     def _require(self, found: Sequence[tuple[str, bytes]], generation: str) -> None:
         if not found:

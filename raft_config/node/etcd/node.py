@@ -56,6 +56,7 @@ from ...state_machine import EMPTY_SNAPSHOT, AnyCommand, digest_of, encode_comma
 from ...storage.buckets import Tally
 from ...storage.machines.digests import stored_digests
 from ...storage.machines.registry import names_of_machines
+from ...storage.spool import Spool
 from ...storage.tallies import Tallies
 from ...transport.client import transport_for
 from ..following import Elsewhere, Source
@@ -96,6 +97,8 @@ class EtcdNode(Node):
         self._problems = OngoingProblems()
         self._next_pull_at = 0.0
         """By the monotonic clock: setting the machine's clock must not let the lease run out."""
+        self._untrimmed: LogPage | None = None
+        """The log as it was last read, if it waits for a whole snapshot."""
         self._published_index = 0
         self._publish_hash_at = 0.0
         self._tallies: tuple[Tally, ...] = ()
@@ -352,15 +355,21 @@ class EtcdNode(Node):
 
     def _trim_if_due(self, state: NodeState, page: LogPage) -> None:
         """If this node leads, and has a newer snapshot, upload that to etcd."""
+        self._untrimmed = None
         if not self.roster.leads or state.snapshot_index <= page.snapshot.index:
             return
         meta = self.storage.log.snapshot
+        if meta and meta.is_abridged:
+            self._untrimmed = page  # for the driver: a writer may be calling, and exit soon
+            return
         content = self.storage.log.snapshot_chunk(0, meta.size_bytes) if meta else b""
-        if meta is None or digest_of(content) != meta.digest:
-            return  # another process is taking the next one now
+        if meta and digest_of(content) == meta.digest:  # or another process is taking the next one
+            self._trim(page, meta, Spool([content]))
+
+    def _trim(self, page: LogPage, meta: SnapshotMeta, data: Spool) -> None:
         index = meta.last_included_index
         keep_from = max(1, index - self.config.timing.trailing_entries + 1)
-        self.etcd.trim(page, index, content, keep_from)
+        self.etcd.trim(page, index, data, keep_from)
 
     # -- the driver
 
@@ -387,6 +396,8 @@ class EtcdNode(Node):
     def _drive(self) -> None:
         self.pull()  # first, because a full etcd can be read but grants no lease
         self.roster.announce()
+        if page := self._untrimmed:
+            self.snapshots.upload(partial(self._trim, page))
         if self.monotonic() < self._publish_hash_at:
             return
         self._publish_hash_at = self.monotonic() + PUBLISH_HASH_SECONDS

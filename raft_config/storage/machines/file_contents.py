@@ -8,10 +8,15 @@ from __future__ import annotations
 
 import json
 from base64 import b64decode
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final
+
+from django.db.models import Func, IntegerField
 
 from ...conf import get_config
 from ...models import FileContent
+from ..queries import execute, name_of
 
 MACHINE: Final = "raft_config:files"
 
@@ -38,17 +43,44 @@ class FileContents:
         stored.save(using=files.db)
 
     def snapshot(self) -> bytes:
-        """A line that names the files, then their contents."""
-        found = list(FileContent.objects.using(get_config().database).order_by("digest"))
-        names = [[file.digest, file.stored_at, len(file.content)] for file in found]
-        return b"\n".join([json.dumps(names).encode(), b"".join(file.content for file in found)])
+        return b"".join(stream(get_config().database))
 
     def restore(self, data: bytes) -> None:
-        files = FileContent.objects.using(get_config().database)
-        files.all().delete()
-        names, _, contents = data.partition(b"\n")
-        offset = 0
-        for digest, stored_at, size in json.loads(names or "[]"):
-            content = contents[offset : offset + size]
-            files.create(digest=digest, stored_at=stored_at, content=content)
-            offset += size
+        restore(get_config().database, [data])
+
+
+def exist(alias: str) -> bool:
+    return FileContent.objects.using(alias).exists()
+
+
+def stream(alias: str) -> Iterator[bytes]:
+    """The snapshot: a line that names the files, and then their contents, one by one."""
+    files = FileContent.objects.using(alias).order_by("digest")
+    names = list(
+        files.values_list(
+            "digest", "stored_at", Func("content", function="LENGTH", output_field=IntegerField())
+        )
+    )
+    yield json.dumps(names).encode() + b"\n"
+    for digest, _stored_at, _size in names:
+        yield bytes(files.values_list("content", flat=True).get(pk=digest))
+
+
+def restore(alias: str, pieces: Iterable[bytes]) -> None:
+    """Replace all files by those of a snapshot, which may be cut anywhere."""
+    execute(alias, f"DELETE FROM {name_of(FileContent)}")  # noqa: S608 - our own name
+    unread, source = bytearray(), iter(pieces)
+
+    def read(is_enough: Callable[[], bool]) -> None:
+        while not is_enough() and (piece := next(source, None)) is not None:
+            unread.extend(piece)
+
+    read(lambda: b"\n" in unread)
+    names = unread.partition(b"\n")[0]
+    del unread[: len(names) + 1]
+    for digest, stored_at, size in json.loads(names or "[]"):
+        read(lambda: len(unread) >= size)  # noqa: B023 - it is called at once
+        content = bytes(unread[:size])
+        del unread[:size]
+        FileContent.objects.using(alias).create(digest=digest, stored_at=stored_at, content=content)
+    deque(source, maxlen=0)  # an `ArchiveSink` reads to the end

@@ -16,7 +16,6 @@ from django.db import transaction
 from ...exceptions import StateMachineError, noop
 from ...models import LogEntry
 from ...state_machine import (
-    EMPTY_SNAPSHOT,
     SKIP_PREFIX,
     Answer,
     AnyCommand,
@@ -26,6 +25,8 @@ from ...state_machine import (
 )
 from ..log import DatabaseLog
 from ..queries import name_of, select
+from ..snapshots import StoredSnapshot
+from . import file_contents
 
 if TYPE_CHECKING:
     from ..state_machine import DatabaseMachine
@@ -73,9 +74,12 @@ def take_back(machine: DatabaseMachine, skip: SkipCommand, skip_index: int) -> b
     log = DatabaseLog(machine.alias)
     meta = log.snapshot
     applied = meta.last_included_index if meta else 0
+    stored = StoredSnapshot.of_log(log)
+    if stored.is_abridged and skip.machine == file_contents.MACHINE:
+        return False  # it does not have the files as they were
     try:
         with transaction.atomic(using=machine.alias):
-            machine.restore(log.snapshot_chunk(0, meta.size_bytes) if meta else EMPTY_SNAPSHOT)
+            machine.rewind(stored, applied)
             machine.apply_all(log, applied, skip_index - 1, committed=skip_index)
             require_skipped(skip, machine.answer(skip.skipped_request_id))
     except StateMachineError:

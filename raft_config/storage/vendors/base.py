@@ -48,6 +48,8 @@ class Vendor:
     """One connection to a database. With a `cursor`, all statements share it."""
 
     read_only_query: ClassVar = "SELECT 0"
+    size_of: ClassVar = 'OCTET_LENGTH("{}")'
+    """The size in bytes of a column of text."""
     is_file: ClassVar = False
     """Whether it is a file on this machine, which this process flushes itself."""
     errors_end_transaction: ClassVar = False
@@ -108,6 +110,13 @@ class Vendor:
         A server ends it after ABANDONED_SECONDS without a word from this process.
         """
         return transaction.atomic(using=self.connection.alias, durable=durable)
+
+    @contextmanager
+    def frozen(self) -> Iterator[None]:
+        """An outermost `atomic` that shows the database of one instant, and locks nothing."""
+        with transaction.atomic(using=self.connection.alias):
+            self.execute("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ")
+            yield
 
     def relax_this_commit(self) -> None:
         """Commit the current transaction without a flush, if that can still be chosen."""

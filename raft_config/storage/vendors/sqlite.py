@@ -63,6 +63,7 @@ class SQLite(Vendor):
     """Its errors are recognised by their messages, which are never translated."""
 
     read_only_query: ClassVar = "PRAGMA query_only"
+    size_of: ClassVar = 'LENGTH(CAST("{}" AS BLOB))'
     is_file = True
     faults: ClassVar = {
         "readonly database": WriteFault.READ_ONLY,
@@ -101,6 +102,13 @@ class SQLite(Vendor):
             if self.site_waits_for_lock or not self._begin_in_gap(stack, atomic):
                 with locking_at_begin(self.connection):
                     stack.enter_context(atomic())
+            yield
+
+    @contextmanager
+    def frozen(self) -> Iterator[None]:
+        """Without WAL, writers cannot commit until it ends."""
+        atomic = super().transaction(durable=False, flush=False)
+        with locking_at_begin(self.connection, "DEFERRED"), atomic:
             yield
 
     @property

@@ -1,0 +1,104 @@
+"""Makes a whole snapshot when a peer or etcd needs one, and the stored one is abridged.
+
+That takes about as long as a backup, so the driver leaves it to a thread, which reads without the
+node's lock. Meanwhile the peer gets heartbeats, and writes go on.
+"""
+
+from __future__ import annotations
+
+import logging
+import math
+import threading
+import time
+from collections.abc import Callable
+from typing import Final, TypeVar
+
+from ..core.log import SnapshotMeta
+from ..core.state import Leader, NodeState
+from ..process.connections import own_connections
+from ..process.threads import Call, start_thread
+from ..storage.database import DatabaseStorage
+from ..storage.outgoing import LEASE_SECONDS, Lease, LeaseLostError, SendingLog, has_outgoing
+from ..storage.spool import Spool
+
+logger = logging.getLogger("raft_config")
+
+SILENCE_SECONDS: Final = 120.0
+"""The snapshot is kept this long for a silent peer: it does not answer while it installs one."""
+
+RETRY_SECONDS: Final = 1.0
+RETRY_AFTER_ERROR_SECONDS: Final = 30.0
+
+Found = TypeVar("Found")
+
+
+class SnapshotBuilder:
+    """One for each process. Only the driver calls it, and no call waits for the work."""
+
+    def __init__(self, storage: DatabaseStorage) -> None:
+        self._storage, self._alias = storage, storage.alias
+        self._next_at = 0.0
+        self._may_have_outgoing = True
+        self.thread: threading.Thread | None = None
+
+    def serve_peers(self, state: NodeState, now: float) -> None:
+        """Make the outgoing snapshot if a peer waits for it; delete it when none needs it."""
+        progress = state.role.progress.values() if isinstance(state.role, Leader) else ()
+        wanted = [
+            peer.snapshot.meta
+            for peer in progress
+            if peer.snapshot and abs(now - peer.contact_at) < SILENCE_SECONDS
+        ]
+        self._may_have_outgoing |= bool(wanted)
+        if time.monotonic() < self._next_at:
+            return
+        if any(meta.is_abridged for meta in wanted):
+            self._start(self._publish)
+        elif self._may_have_outgoing and state.snapshot_index and not wanted:
+            self._may_have_outgoing = has_outgoing(self._alias)
+            if self._may_have_outgoing:
+                self._start(lambda: Lease(self._alias).end())
+
+    def upload(self, deliver: Callable[[SnapshotMeta, Spool], object]) -> None:
+        """Make a whole snapshot and pass it to `deliver`, unless a process is doing so now."""
+
+        def work() -> None:
+            lease = Lease(self._alias)
+            self._renewing(lease, lambda: deliver(*self._storage.snapshot_to_send()))
+            lease.end()
+
+        if time.monotonic() >= self._next_at:
+            self._start(work)
+
+    def _publish(self) -> None:
+        meta = SendingLog(self._alias).snapshot
+        if meta and meta.is_abridged:  # otherwise the next message to the peer begins the transfer
+            lease = Lease(self._alias)
+            lease.publish(*self._renewing(lease, self._storage.snapshot_to_send))
+
+    def _renewing(self, lease: Lease, work: Callable[[], Found]) -> Found:
+        """Do the work in another thread, because its transaction only reads."""
+        call = Call(own_connections(self._alias)(work))
+        start_thread("raft-query", call)
+        while not call.done.wait(LEASE_SECONDS / 5):
+            lease.renew()
+        return call.result()
+
+    def _start(self, work: Callable[[], object]) -> None:
+        def run() -> None:
+            seconds = RETRY_SECONDS
+            try:
+                with own_connections(self._alias):
+                    work()
+            except LeaseLostError:
+                pass  # another process does the work
+            except Exception as error:  # noqa: BLE001 - it is tried again
+                logger.error("Cannot make a snapshot to send: %s", error)  # noqa: TRY400
+                seconds = RETRY_AFTER_ERROR_SECONDS
+            self._next_at = time.monotonic() + seconds
+
+        self._next_at = math.inf
+        try:
+            self.thread = start_thread("raft-snapshot", run)
+        except RuntimeError:  # the process is ending, or has reached its limit of threads
+            self._next_at = time.monotonic() + RETRY_SECONDS

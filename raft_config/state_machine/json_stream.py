@@ -1,0 +1,124 @@
+"""JSON that is too large for memory, written and read in pieces.
+
+The libraries for this pass each string on as a whole, and a snapshot has all files in one.
+"""
+
+from __future__ import annotations
+
+import codecs
+import json
+import re
+from base64 import b64decode, b64encode
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any, Final
+
+_encode: Final = json.JSONEncoder(sort_keys=True, separators=(",", ":")).encode
+_decode: Final = json.JSONDecoder().raw_decode
+_NOT_SPACE: Final = re.compile(r"\S")
+_END_OF_VALUE: Final = re.compile(r"\s*[,:\]}]")
+
+
+def object_of(content: Mapping[str, object]) -> Iterator[str]:
+    """An object with sorted keys. A value that is an iterator gives its own JSON."""
+    yield "{"
+    for place, (key, value) in enumerate(sorted(content.items())):
+        yield f"{',' if place else ''}{_encode(key)}:"
+        yield from value if isinstance(value, Iterator) else (_encode(value),)
+    yield "}"
+
+
+def array_of(items: Iterable[object]) -> Iterator[str]:
+    yield "["
+    for place, item in enumerate(items):
+        yield f"{',' if place else ''}{_encode(item)}"
+    yield "]"
+
+
+def base64_of(pieces: Iterable[bytes]) -> Iterator[str]:
+    """One string with all these bytes."""
+    yield '"'
+    rest = b""
+    for piece in pieces:
+        data = rest + piece
+        end = len(data) - len(data) % 3  # without padding
+        yield b64encode(data[:end]).decode()
+        rest = data[end:]
+    yield f'{b64encode(rest).decode()}"'
+
+
+class JsonReader:
+    """Reads one object from its beginning to its end. Every method may raise ValueError."""
+
+    def __init__(self, pieces: Iterable[bytes]) -> None:
+        self._pieces = codecs.iterdecode(pieces, "utf-8")
+        self._text, self._at = "", 0
+
+    def keys(self) -> Iterator[str]:
+        """The keys of the object that follows. The caller reads the value of each."""
+        for _ in self._members("{", "}"):
+            key = self.value()
+            self._expect(":")
+            yield key
+
+    def items(self) -> Iterator[Any]:
+        """The items of the array that follows."""
+        return (self.value() for _ in self._members("[", "]"))
+
+    def value(self) -> Any:
+        """The value that follows, as a whole."""
+        self._peek()
+        while True:
+            try:
+                found, end = _decode(self._text, self._at)
+            except json.JSONDecodeError:
+                pass  # it may continue in the next piece
+            else:
+                if _END_OF_VALUE.match(self._text, end):  # so may a number
+                    self._at = end
+                    return found
+            self._read_more()
+
+    def base64(self) -> Iterator[bytes]:
+        """The bytes of the string that follows."""
+        self._expect('"')
+        while (end := self._text.find('"', self._at)) < 0:
+            end = len(self._text) - (len(self._text) - self._at) % 4
+            yield b64decode(self._text[self._at : end])
+            self._at = end
+            self._read_more()
+        yield b64decode(self._text[self._at : end])
+        self._at = end + 1
+
+    def end(self) -> None:
+        if self._text[self._at :].strip() or any(piece.strip() for piece in self._pieces):
+            raise ValueError("something follows its end")
+
+    def _members(self, opening: str, closing: str) -> Iterator[None]:
+        self._expect(opening)
+        if self._peek() != closing:
+            yield
+            while self._peek() != closing:
+                self._expect(",")
+                yield
+        self._expect(closing)
+
+    def _expect(self, character: str) -> None:
+        if self._peek() != character:
+            raise ValueError(f"{character} is missing")
+        self._at += 1
+
+    def _peek(self) -> str:
+        while not (found := _NOT_SPACE.search(self._text, self._at)):
+            self._read_more()
+        self._at = found.start()
+        return found[0]
+
+    def _read_more(self) -> None:
+        """Read as much again as is unread, so that a long value is not parsed too often."""
+        parts, size = [self._text[self._at :]], 0
+        while size <= len(parts[0]) and (piece := next(self._pieces, "")):
+            parts.append(piece)
+            size += len(piece)
+        if not size:
+            raise ValueError("it is malformed, or its end is missing")
+        self._text, self._at = "".join(parts), 0

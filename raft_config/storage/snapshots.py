@@ -1,0 +1,113 @@
+"""Snapshots of the tables, at a cost that does not grow with the age of a site.
+
+A *whole* snapshot is the state with its `archive`. Backups, peers and etcd get that. It is never in
+memory at once, and a large one is never made under the node's lock.
+
+A write that compacts the log stores a whole snapshot only while the archive is small. Otherwise it
+stores an *abridged* one, and the tables stand for the rest (thesis §5.2):
+
+    {"17":2790218342,...}          a checksum for each entry of the history, for `raft_verify`
+    {"answered":...,"values":...}  a snapshot without history, plans and files
+
+That never leaves the node: `outgoing` has a whole one for a peer that needs it. Its digest has a
+prefix, so a process of an earlier release finds it wrong, and neither installs nor uploads it.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections.abc import Iterable, Iterator
+from functools import partial
+from typing import Final, NamedTuple
+
+from ..conf import get_config
+from ..core.configuration import Configuration
+from ..core.encoding import dump_json
+from ..core.log import ABRIDGED, SnapshotMeta
+from ..state_machine import HISTORY_ENTRIES, TRIMMED_EVERY, State, digest_of, dump_snapshot
+from ..state_machine.snapshot import Archive, stream_snapshot
+from . import archive
+from .archive import Checksums
+from .log import DatabaseLog
+from .machines import file_contents
+
+CHECKSUMMED_BYTES: Final = 48 * 1024 * 1024
+"""The most history that one compaction reads. The usual 16 MiB of changes make 32 MiB of it."""
+
+
+def whole_snapshot(alias: str, head: State, *, only_settings: bool = False) -> Iterator[bytes]:
+    """A snapshot of `head` with the archive in the tables, which must not change meanwhile."""
+    files = {}
+    if file_contents.MACHINE in head.used_machines or file_contents.exist(alias):
+        files[file_contents.MACHINE] = file_contents.stream(alias)
+    tables = Archive(partial(archive.history, alias), partial(archive.plans, alias), files)
+    return stream_snapshot(head, tables, only_settings=only_settings)
+
+
+def max_whole_bytes() -> int:
+    """With a larger archive, the stored snapshot is abridged."""
+    return get_config().timing.snapshot_bytes // 4
+
+
+class StoredSnapshot(NamedTuple):
+    """What a node keeps in place of the entries that it has compacted away."""
+
+    data: bytes
+    is_abridged: bool = False
+
+    @classmethod
+    def of_log(cls, log: DatabaseLog) -> StoredSnapshot:
+        """What is stored now; empty if nothing is."""
+        meta = log.snapshot
+        return cls(b"".join(log.pieces()), meta.is_abridged) if meta else cls(b"")
+
+    @classmethod
+    def of_tables(
+        cls, alias: str, head: State, checksums: Checksums | None = None
+    ) -> StoredSnapshot:
+        """What to store for `head`. Without `checksums`, those of the last snapshot are kept."""
+        if not archive.is_larger_than(alias, max_whole_bytes()):
+            return cls(b"".join(whole_snapshot(alias, head)))
+        found = _continued_checksums(alias) if checksums is None else checksums
+        latest = dict(sorted(found.items())[-(HISTORY_ENTRIES + TRIMMED_EVERY) :])
+        return cls(dump_json(latest).encode() + b"\n" + dump_snapshot(head, ()), is_abridged=True)
+
+    @property
+    def digest(self) -> str:
+        return (ABRIDGED if self.is_abridged else "") + digest_of(self.data)
+
+    @property
+    def content(self) -> bytes:
+        """The snapshot that it contains."""
+        return self.data.partition(b"\n")[2] if self.is_abridged else self.data
+
+    @property
+    def checksums(self) -> Checksums:
+        """Those of an abridged snapshot. Raises ValueError if it is damaged."""
+        return {int(index): found for index, found in json.loads(self._first_line).items()}
+
+    @property
+    def _first_line(self) -> bytes:
+        return self.data.partition(b"\n")[0]
+
+    def meta(self, index: int, term: int, configuration: Configuration) -> SnapshotMeta:
+        return SnapshotMeta(index, term, configuration, len(self.data), self.digest)
+
+
+def _continued_checksums(alias: str) -> Checksums:
+    """The checksums of the stored snapshot, and those of the history that follows them."""
+    log, known = DatabaseLog(alias), Checksums()
+    if (meta := log.snapshot) and meta.is_abridged:
+        stored = StoredSnapshot.of_log(log)
+        if stored.digest == meta.digest:  # a damaged one must not stop all writes
+            known = stored.checksums
+    later = archive.history(alias, max(known, default=0))
+    return known | archive.checksums_of(later, CHECKSUMMED_BYTES)
+
+
+def digest_of_pieces(pieces: Iterable[bytes]) -> str:
+    digest = hashlib.sha256()
+    for piece in pieces:
+        digest.update(piece)
+    return digest.hexdigest()
