@@ -1,7 +1,6 @@
-"""A program written for 0.1.0 (5bdf925): it uses all that README and docs of that version offered.
+"""A program written for 5bdf925, a release before 0.1.0: it uses all that its docs offered.
 
-It passes on that version as well. So never adapt it to a change of the code: if it fails, correct
-the code. Only `_project`, which cleans up after each test, knows a module of today.
+Never adapt it to a change of the code: if it fails, correct the code.
 """
 
 from __future__ import annotations
@@ -67,8 +66,7 @@ from raft_config.memory import (
 )
 from raft_config.middleware import pinned_settings, read_your_writes
 from raft_config.permissions import create_group_permissions
-from raft_config.schema import Kind, declared, register_kind, registry
-from raft_config.schema.declarative import registry as classes
+from raft_config.schema import Kind, declared, register_kind
 from raft_config.signals import config_changed, leader_changed, membership_changed, role_changed
 from raft_config.state_machine import Command, encode_command
 from raft_config.storage import RaftRouter, sqlite_database
@@ -107,14 +105,9 @@ RAFT_CONFIG = {
 @pytest.fixture(autouse=True)
 def _project(tmp_path):
     """The project, and nothing of it afterwards."""
-    known, kinds, types = classes.classes, dict(registry._kinds), dict(registry._types)
     with override_settings(RAFT_CONFIG={**RAFT_CONFIG, "VERSION_FILE": str(tmp_path / "version")}):
         yield
     HEARD.clear()
-    classes.classes = known
-    for table, before in ((registry._kinds, kinds), (registry._types, types)):
-        table.clear()
-        table.update(before)
 
 
 writes = pytest.mark.django_db(transaction=True)
