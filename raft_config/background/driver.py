@@ -36,7 +36,7 @@ from ..process.refresher import refresher_of
 from ..process.threads import start_thread
 from ..storage.local.version_file import version_file_of
 from ..storage.write_faults import is_fault_of_database
-from .jobs import send_notifications, supervise_rollouts
+from .jobs import send_notifications, supervise_rollouts, unused_files
 
 logger = logging.getLogger("raft_config")
 
@@ -93,6 +93,8 @@ def drive_or_raise(node: Node, seconds: float, *, as_standby: bool = False) -> N
     comparison.run_if_due()
     if node.config.notify and node.does_work_of_leader():
         send_notifications()
+    if unused_files.is_due and node.does_work_of_leader():
+        unused_files.drop()
     if refresher_of(node.config).poll_result(waits=False).has_rollout:
         supervise_rollouts()
     node.run_for(seconds, as_standby=as_standby)

@@ -1,4 +1,4 @@
-"""Starts the threads for notifications and roll-outs, in a driver or a web process.
+"""Starts the threads for notifications, roll-outs and unused files, in a driver or a web process.
 
 Every web process imports this module, so it imports their code only when there is such work.
 """
@@ -6,12 +6,19 @@ Every web process imports this module, so it imports their code only when there 
 from __future__ import annotations
 
 import atexit
+import logging
 import os
+import time
 from functools import cache
 from typing import Final
 
 from ..compat import is_under_test
-from ..process.threads import start_thread
+from ..conf import get_config
+from ..models import FileContent
+from ..process.connections import own_connections
+from ..process.threads import start_thread, try_spawn
+
+logger = logging.getLogger("raft_config")
 
 
 def send_notifications(delay_seconds: float = 0.0) -> None:
@@ -62,3 +69,36 @@ def _store_counts_at_exit() -> None:
         from ..rollouts.batch import batch  # noqa: PLC0415 - only during a roll-out
 
         batch.store_at_exit()
+
+
+class UnusedFiles:
+    """Has a thread drop the files that nothing refers to, once a day."""
+
+    FIRST_SECONDS: Final = 300.0
+    """Not at once, when all processes of a site may be starting."""
+    INTERVAL_SECONDS: Final = 24 * 3600.0
+
+    def __init__(self) -> None:
+        self._next_at = time.monotonic() + self.FIRST_SECONDS
+
+    @property
+    def is_due(self) -> bool:
+        return time.monotonic() >= self._next_at and not is_under_test()
+
+    def drop(self) -> None:
+        self._next_at = time.monotonic() + self.INTERVAL_SECONDS
+        try_spawn("raft-files", self._drop)
+
+    def _drop(self) -> None:
+        alias = get_config().database
+        try:
+            with own_connections(alias):
+                if FileContent.objects.using(alias).exists():
+                    from ..writing import delivery, files  # noqa: PLC0415 - only with files
+
+                    files.drop_unused(delivery.submit)
+        except Exception as error:  # noqa: BLE001 - it is tried again
+            logger.warning("Cannot remove unused files until tomorrow: %s", error)
+
+
+unused_files: Final = UnusedFiles()

@@ -26,7 +26,7 @@ from ..process.forks import on_fork, warn_without_threads
 from ..process.refresher import POLL_SECONDS, refresher_of
 from ..process.worker import TURN_SECONDS, Worker
 from ..schema import present_names
-from .jobs import send_notifications, supervise_rollouts
+from .jobs import send_notifications, supervise_rollouts, unused_files
 
 DELAYS_SECONDS: Final = (0.0, 0.6, 0.8, 1.0)
 """Each process delays its work by one of these, at random, so that most find it already done."""
@@ -93,6 +93,8 @@ class TimedWork:
         version = refresher.file.version()
         if config.notify and version:  # not before `migrate`
             send_notifications(self._delay_seconds)
+        if version and unused_files.is_due:
+            unused_files.drop()
         if poll_result.has_rollout:
             supervise_rollouts()
         if time.monotonic() < self._retry_at:

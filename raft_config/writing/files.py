@@ -8,14 +8,16 @@ import time
 import uuid
 from base64 import b64encode
 from collections.abc import Callable, Iterable
-from contextlib import suppress
+from functools import reduce
+from operator import or_
 from typing import Any, Final
 
 from django.db.models import Q, QuerySet
 
 from ..conf import get_config
-from ..exceptions import InvalidCommandError, RaftConfigError, noop
-from ..models import Change, FileContent, ScheduledChange, StoredValue
+from ..exceptions import InvalidCommandError, noop
+from ..models import Change, FileContent, PlanRecord, ScheduledChange, StoredValue
+from ..schema import declared
 from ..schema.files import forget_content, given_content, load_file
 from ..schema.strict_json import parse_typed
 from ..state_machine import MachineCommand
@@ -25,6 +27,11 @@ _FILE: Final = re.compile(r'"digest":"([0-9a-f]{64})","name":"((?:[^"\\]|\\.)*)"
 """A file in a stored text, also where it is one of several values."""
 
 _WHOLE_FILE: Final = re.compile(r'\{"content_type":"[^"]*",' + _FILE.pattern + r"\}")
+
+_DIGEST: Final = re.compile(r"\b[0-9a-f]{64}\b")
+
+MAX_DROPPED: Final = 50
+"""The most files in one command, whose transaction must be short."""
 
 UNUSED_SECONDS: Final = 24 * 3600.0
 """An unused file is kept this long, because the change that refers to it may still come."""
@@ -59,8 +66,6 @@ def store_contents(texts: Iterable[str], submit: Callable[[MachineCommand], Any]
             submit(_part(digest, offset, content[offset : offset + size]))
     for digest in files:
         forget_content(digest)
-    if missing:
-        _drop_unused(submit)
 
 
 def _renew(digests: Iterable[str], submit: Callable[[MachineCommand], Any]) -> None:
@@ -98,20 +103,33 @@ def _stored_size(digest: str) -> int:
     return len(_contents().filter(pk=digest).values_list("content", flat=True).first() or b"")
 
 
-def _drop_unused(submit: Callable[[MachineCommand], Any]) -> None:
-    """Drop files that no value, no history and no scheduled change refers to."""
-    alias = get_config().database
+def drop_unused(submit: Callable[[MachineCommand], Any]) -> None:
+    """Drop the old files that nothing refers to. Raises like `propose`."""
     before = time.time() - UNUSED_SECONDS
-    old = _contents().filter(stored_at__lt=before)
-    unused = [
-        digest
-        for digest in old.values_list("pk", flat=True)
-        if not StoredValue.objects.using(alias).filter(text__contains=digest).exists()
-        and not ScheduledChange.objects.using(alias).filter(values__contains=digest).exists()
-        and not Change.objects.using(alias)
-        .filter(Q(old_text__contains=digest) | Q(new_text__contains=digest))
-        .exists()
+    unused = set(_contents().filter(stored_at__lt=before).values_list("pk", flat=True))
+    for rows, columns in _places_of_files():
+        if not unused:
+            return
+        # The schedule escapes the quotes around this key, so they are not searched for.
+        with_files = reduce(or_, (Q(**{f"{name}__contains": "content_type"}) for name in columns))
+        found = rows.using(get_config().database).filter(with_files).order_by()
+        for texts in found.values_list(*columns).iterator(100):
+            unused.difference_update(_DIGEST.findall(" ".join(filter(None, texts))))
+    digests = sorted(unused)
+    for start in range(0, len(digests), MAX_DROPPED):
+        submit(_command(drop=digests[start : start + MAX_DROPPED], before=before))
+
+
+def _places_of_files() -> list[tuple[QuerySet[Any], tuple[str, ...]]]:
+    """In the order in which a value passes through them, so that none is missed on its way.
+
+    The whole history may be large. It comes last, and is rarely needed.
+    """
+    names = [name for name, setting in declared().items() if setting.kind.stored == "file"]
+    return [
+        (ScheduledChange.objects.all(), ("values", "interrupts")),
+        (StoredValue.objects.all(), ("text",)),
+        (Change.objects.filter(name__in=names), ("old_text", "new_text")),
+        (PlanRecord.objects.all(), ("values", "replaced")),
+        (Change.objects.all(), ("old_text", "new_text")),
     ]
-    if unused:
-        with suppress(RaftConfigError):  # the next upload tries again
-            submit(_command(drop=unused, before=before))

@@ -283,7 +283,7 @@ def test_request_survives_a_rename_a_new_key_and_the_cleaning_of_files(bob, depl
     assert [run("stale", "--prune").code, run("reencrypt").code] == [0, 0]
     deploy({"PRICE": None, "COST": cost}, ENCRYPTION_KEYS=[new_key])
     monkeypatch.setattr(files, "UNUSED_SECONDS", -1.0)
-    files._drop_unused(proposals.submit)
+    files.drop_unused(proposals.submit)
     approvals.approve(number, user=bob)
     assert (config.COST, config.TOKEN, config.TERMS.read()) == (12, "hunter2", b"Pay first.")
 

@@ -6,7 +6,7 @@ import json
 import struct
 import sys
 import time
-from base64 import b64decode, b64encode
+from base64 import b64decode
 from io import BytesIO
 from random import Random
 
@@ -288,17 +288,6 @@ def test_snapshot_carries_each_content_once():
     forget_given()
     assert (config.LOGO.read(), config.TERMS.read()) == (PNG, GIF)
     assert snapshot.count(PNG) == 1
-
-
-def test_content_that_nothing_names_is_dropped_after_a_day(monkeypatch):
-    config.TERMS = ContentFile(GIF, name="old.gif")
-    FileContents().apply(
-        1, {"digest": "f" * 64, "at": 0.0, "offset": 0, "data": b64encode(b"x").decode()}
-    )
-    later = time.time() + 100_000
-    monkeypatch.setattr(time, "time", lambda: later)
-    config.TERMS = ContentFile(PNG, name="new.png")
-    assert FileContent.objects.count() == 2  # the history still shows the old one
 
 
 def test_old_file_that_is_set_again_cannot_be_dropped_meanwhile(monkeypatch):
