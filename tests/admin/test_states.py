@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import html
 import re
+from datetime import timedelta
 
 import pytest
+from django.utils import timezone
 
-from raft_config import approvals
+from raft_config import approvals, config
+from raft_config.schema import Setting
 
 from ..browser import every_state
 from .conftest import HISTORY, LIST, TIME, markup_of
@@ -64,3 +67,18 @@ def test_each_state_is_one_line_with_one_action_and_has_its_filter(editor, setti
     assert "The new rate" in editor.text("/admin/raft_config/request/")
     request = editor.text(f"{LIST}requests/{approvals.open_requests()[0].number}/")
     assert re.search(rf"In force from [^(]*\({settings.TIME_ZONE}\)", request)
+
+
+def test_filter_for_scheduled_changes_finds_a_running_temporary_value_too(editor):
+    tomorrow = timezone.now() + timedelta(days=1)
+    config.set("LIMIT", 20, expires_at=tomorrow)
+    config.set("LOOSE", 2, apply_at=tomorrow)
+    config.set("OPEN", False)
+    assert list(rows(editor, "?state=scheduled")) == ["LIMIT", "LOOSE"]
+
+
+def test_value_that_the_code_can_no_longer_read_needs_attention(editor, settings):
+    config.LIMIT = 20
+    declared = {"LOOSE": Setting(1), "LIMIT": Setting("text")}
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    assert re.search("Needs attention LIMIT .* LOOSE", editor.text(LIST))

@@ -12,13 +12,18 @@ from django.core.exceptions import ValidationError
 from django.utils import timezone
 
 from raft_config import Conditional, approvals, config, history, proposals, rollouts
-from raft_config.exceptions import AwaitingApprovalError, InvalidCommandError, NotPendingError
+from raft_config.exceptions import (
+    AwaitingApprovalError,
+    ConflictError,
+    InvalidCommandError,
+    NotPendingError,
+)
 from raft_config.history.timeline_text import Wording, changes_in_words, timeline_in_words
 from raft_config.node.node import get_node
 from raft_config.schema import Setting
 from raft_config.state_machine import Command, Note
 from raft_config.writing.plan import ChangePlan
-from raft_config.writing.schedule_changes import plan_edit
+from raft_config.writing.schedule_changes import plan_edit, plan_end
 from tests.cli.conftest import run
 
 START = timezone.now().replace(microsecond=0) + timedelta(days=1)
@@ -111,6 +116,29 @@ def test_the_row_names_the_value_that_visitors_get():
     assert changes_in_words(history.timeline("FEE"), HOURS) == "35 from 1h until 9h"
 
 
+def test_a_sale_that_returns_to_a_planned_value_names_that_value():
+    make(7, 1)
+    make(20, 2, 3)
+
+    assert changes_in_words(history.timeline("FEE"), HOURS) == "7 from 1h; 20 from 2h; 7 from 3h"
+
+
+def test_a_sale_that_passed_while_the_site_was_down_is_not_in_the_timeline():
+    make(20, 1, 2)
+
+    with time_machine.travel(at(3)):
+        found = history.timeline("FEE")
+
+    assert (found.plans, timeline_in_words(found, HOURS)) == ([], "FEE stays 5.")
+
+
+def test_a_plan_ends_a_rollout_even_with_the_same_conditions():
+    rollouts.start("FEE", 7, [("10 %", "30d")])
+    config.set("FEE", Conditional(5, {"10 %": 7}), apply_at=at(1))
+
+    assert [span.end for span in history.timeline("FEE").spans] == [at(1).timestamp(), None]
+
+
 def test_the_timeline_has_rollouts_and_switch_offs_and_no_secret():
     rollouts.start("FEE", 3, [("50 %", "1d")])
     make(9, 2)
@@ -148,6 +176,15 @@ def test_an_edit_of_a_running_value_keeps_what_returns():
     edit.propose()
 
     assert timeline() == "FEE is 1 until 3h, then 6."
+
+
+def test_ending_a_sale_does_not_overwrite_a_change_made_meanwhile():
+    end = plan_end(make(20, None, 2))
+    config.FEE = 9
+
+    with pytest.raises(ConflictError):
+        end.propose()
+    assert config.FEE == 9
 
 
 def test_an_edit_of_a_plan_that_was_cancelled_meanwhile_changes_nothing():

@@ -113,6 +113,28 @@ def test_attempts_that_hang_are_given_up_and_do_not_pile_up(database, monkeypatc
     eventually(lambda: len({*database.used}) > poller.MAX_HUNG)
 
 
+def test_attempts_that_still_hang_are_forgiven_once_another_has_an_answer():
+    pool = poller.Poller("default", on_change=int)
+    may_end, has_answered = threading.Event(), threading.Event()
+
+    def hang(_run):
+        assert may_end.wait(PATIENCE_SECONDS)
+
+    def answer_and_hang(_run):
+        pool.submit(lambda run: (has_answered.set(), hang(run)))
+
+    try:
+        for task in [hang] * (poller.MAX_HUNG - 1) + [answer_and_hang]:
+            pool.stop()
+            assert pool.submit(task)
+        assert has_answered.wait(PATIENCE_SECONDS)
+        pool.stop()
+        assert pool.submit(hang)
+    finally:
+        may_end.set()
+    eventually(lambda: not pollers())
+
+
 def test_silence_from_before_a_freeze_does_not_keep_a_read_from_waiting(database, monkeypatch):
     monkeypatch.setattr(refresher().worker, "start", lambda: None)
     refresher().worker.stop()

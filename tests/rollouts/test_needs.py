@@ -62,6 +62,13 @@ def test_visitors_that_still_come_are_waited_for():
     assert estimate(both(1, requests=99), both(2, requests=99)) == (sentence, False)
 
 
+def test_old_group_grows_by_its_own_share_of_the_visitors():
+    tally = Tally(new=group(range(4), requests=99), old=old(1, requests=99))
+    points = [needs.point_of(counts, day * DAY) for day, counts in enumerate((Tally(), tally))]
+    sentence = "At the present rate, there will be enough visitors in about 2 days."
+    assert needs.estimate(tally, ROLLOUT, 0.1, points).sentence == sentence
+
+
 def uneven(requests):
     """Six tenants, of which one is refused half of the time with either value."""
     counts = {"requests": requests, "refused": requests // 2}
