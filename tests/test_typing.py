@@ -31,6 +31,7 @@ from typing import Any
 from django import forms
 from typing_extensions import assert_type
 
+from raft_config import approvals, config, exchange, proposals, rollouts
 from raft_config.schema import Setting, Settings
 from raft_config.schema.files import StoredFile
 
@@ -82,6 +83,11 @@ assert_type(Shop.MODE, Mode)
 assert_type(Shop.NEXT_MODE, Mode | None)
 assert_type(Setting(20), Setting[int])
 assert_type(Setting(20).clean("5"), int)
+assert_type(config.set("A", 1, user="eve", expires_at=dt.datetime.max, expected_index=3), int)
+assert_type(config.reset("A", comment="Why", apply_at=None), int)
+assert_type(proposals.end_now(3, user="eve", timeout_seconds=2).index, int)
+assert_type(rollouts.pause("A", request_id="r", expected_index=3), int)
+assert_type(approvals.approve(3, user="eve", comment="Fine"), int)
 """
 
 WRONG = """\
@@ -91,6 +97,17 @@ Shop.MAX_ITEMS = 3
 Shop.MIN_ITEMS
 Setting(20, hepl="x")
 Setting(20, secret="yes")
+config.set("A", 1, usr="eve")
+config.set("A", 1, expires_at="tomorrow")
+config.reset("A", usr="eve")
+config.compare_and_set("A", 1, 2, usr="eve")
+config.switch_off("A", usr="eve")
+proposals.edit_schedule(3, usr="eve")
+proposals.end_now(3, apply_at=None)
+rollouts.start("A", 1, [], usr="eve")
+rollouts.take_back("A", usr="eve")
+approvals.approve(3, user="eve", coment="Fine")
+exchange.plan_import({}).propose(usr="eve")
 """
 
 

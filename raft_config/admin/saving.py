@@ -174,6 +174,9 @@ class SavingView:
 
     def say_saved(self, outcome: Outcome) -> None:
         """Say what has changed, with a link to undo it."""
+        if not outcome.names:
+            messages.info(self.request, _("The settings already have these values."))
+            return
         if cancelled := outcome.cancelled:
             text = _("The value of %s is no longer temporary.")
             text = _("Cancelled the scheduled change of %s.") if cancelled.apply_at else text

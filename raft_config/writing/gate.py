@@ -38,7 +38,6 @@ from ..state_machine import (
     Command,
     FileRequest,
     MachineCommand,
-    Note,
     Origin,
     Rewrite,
     SkipCommand,
@@ -161,11 +160,6 @@ def admitted(command: AnyCommand, summary: str = "") -> AnyCommand:
 def with_summary(command: Command, summary: str) -> Command:
     comment = f"{summary} {command.note.comment}".strip()
     return replace(command, note=replace(command.note, comment=comment))
-
-
-def was_emergency(note: Note) -> bool:
-    """Whether this change of the history says that it was made without an approval."""
-    return note.comment.startswith(WITHOUT_APPROVAL)
 
 
 def filing_id(request_id: str) -> str:
