@@ -1,6 +1,7 @@
 """What a write and a heartbeat cost a leader as its log and its settings grow; one process, SQLite.
 
 The processor time of the steps that a node takes through its database, without any message.
+Then what old sites need, on real nodes (`age`); that takes half an hour.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from itertools import count
 from pathlib import Path
 from typing import Any
 
+from .age import SITES, show_sites
 from .both import set_up
 
 WRITES = 200
@@ -28,6 +30,9 @@ def main() -> None:
     parser.add_argument("--settings", type=int, nargs="*", default=[100, 1000, 10_000, 100_000])
     parser.add_argument("--voters", type=int, nargs="*", default=[1, 3, 5, 7])
     parser.add_argument("--learners", type=int, nargs="*", default=[0, 1, 10, 50])
+    parser.add_argument("--sites", nargs="*", choices=SITES, default=list(SITES))
+    parser.add_argument("--nodes", type=int, nargs="*", default=[1, 3])
+    parser.add_argument("--changes", type=int, default=10_600, help="past the history's limit")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
         set_up(Path(folder), {})
@@ -35,6 +40,7 @@ def main() -> None:
         for kind, text in KINDS.items():
             for size in vars(options)[kind]:
                 show(text.format(size), **{kind: size})
+    show_sites(options.sites, options.nodes, options.changes)
 
 
 KINDS = {

@@ -33,6 +33,7 @@ RAFT_CONFIG = {
     # So that snapshots are taken, and sent, within a run.
     "SNAPSHOT_ENTRIES": 100,
     "TRAILING_ENTRIES": 20,
+    "SNAPSHOT_BYTES": 200_000,  # the later ones are abridged
     "SNAPSHOT_CHUNK_BYTES": 50_000,
     "MAX_CLOCK_SKEW_SECONDS": float(os.environ.get("MAX_CLOCK_SKEW_SECONDS", "30")),
     "ELECTION_TIMEOUT_SECONDS": float(os.environ.get("ELECTION_TIMEOUT_SECONDS", "0.8")),

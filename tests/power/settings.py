@@ -16,4 +16,5 @@ RAFT_CONFIG = {
     # So that snapshots are taken, and the log is compacted, within a short run.
     "SNAPSHOT_ENTRIES": 20,
     "TRAILING_ENTRIES": 5,
+    "SNAPSHOT_BYTES": 16_000,  # the later ones are abridged
 }
