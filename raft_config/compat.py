@@ -11,15 +11,18 @@ import sys
 import threading
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
+from contextvars import copy_context
 from functools import cache
 from importlib import import_module
 from traceback import walk_stack
 from types import FrameType, SimpleNamespace
 from typing import TYPE_CHECKING, Any, Final
 
+from asgiref.current_thread_executor import CurrentThreadExecutor
 from django.apps import apps
 from django.conf import settings  # noqa: TID251 - before tests change them
 from django.db import connections
+from django.utils.functional import empty
 
 if TYPE_CHECKING:
     from django.core.mail import EmailMessage
@@ -168,6 +171,44 @@ def is_mariadb(connection: Any) -> bool:
 def has_receivers(sent: Signal) -> bool:
     """Whether anything was connected to the signal. Unlike `has_listeners`, it takes no lock."""
     return bool(sent.receivers)
+
+
+def lazy_target(lazy: Any, *, evaluates: bool) -> Any:
+    """What a `LazyObject` stands for. Unless it `evaluates`, None for one that nobody has used."""
+    if lazy._wrapped is empty and evaluates:  # noqa: SLF001
+        lazy._setup()  # noqa: SLF001
+    return None if lazy._wrapped is empty else lazy._wrapped  # noqa: SLF001
+
+
+def loaded_session(attributes: Mapping[str, Any]) -> Mapping[str, Any] | None:
+    """The data of the session with these attributes; None until it is loaded, or if it is none."""
+    return attributes.get("_session_cache")
+
+
+def loaded_relations(instance: Any) -> list[object]:
+    """The related objects that a model instance has loaded."""
+    return list(instance._state.fields_cache.values())  # noqa: SLF001
+
+
+def project_context_values() -> list[object]:
+    """The values of the context variables, also in asgiref's `Local`; not ours or asgiref's own.
+
+    Asgiref replaces its variables whenever work moves between a thread and the event loop.
+    """
+    found: list[object] = []
+    for variable, value in copy_context().items():
+        if variable.name == "asgiref.local":
+            data = getattr(value, "data", value)  # earlier releases have a plain dict
+            found += [item for item in data.values() if not isinstance(item, CurrentThreadExecutor)]
+        elif not variable.name.startswith(("raft_config", "deadlock_context")):
+            found.append(value)
+    return found
+
+
+def is_api_request(request: object) -> bool:
+    """Whether it is a request of Django REST framework."""
+    module = sys.modules.get("rest_framework.request")
+    return module is not None and isinstance(request, module.Request)
 
 
 def django_request(request: Request) -> HttpRequest:

@@ -30,7 +30,7 @@ from django.utils.decorators import sync_and_async_middleware
 from .background.timed_work import timed_work
 from .conf import get_config
 from .conf.loader import cookie_options
-from .exceptions import RaftConfigError
+from .exceptions import ConfigurationError, RaftConfigError
 from .live import wait_until_applied
 from .live.cache import latest
 from .live.pins import Pin, pin, written
@@ -104,9 +104,14 @@ def _per_request(
     return cast("Middleware", middleware)
 
 
-def _keep_time() -> None:
-    """A web server has loaded the site. Scheduled changes must not wait for its first visitor."""
-    timed_work.start()
+def _prepare() -> None:
+    """A web server has loaded the site."""
+    timed_work.start()  # scheduled changes must not wait for the first visitor
+    with suppress(ConfigurationError):  # the checks report it
+        if get_config().context:
+            from .live.api_requests import notice_api_requests  # noqa: PLC0415 - only then
+
+            notice_api_requests()
 
 
 def _end_visit(visitor: RequestVisitor, request: HttpRequest, response: HttpResponseBase) -> None:
@@ -173,7 +178,7 @@ pinned_settings: Final = _per_request(pin, lambda _request: Pin())
 """Lets a whole request see one version of all settings, the one that its first read finds."""
 
 settings_for_visitor: Final = _per_request(
-    current_visitor, RequestVisitor, on_load=_keep_time, after=_end_visit, on_error=_abort_visit
+    current_visitor, RequestVisitor, on_load=_prepare, after=_end_visit, on_error=_abort_visit
 )
 """Lets settings with conditions have the value for the visitor who sent the request."""
 

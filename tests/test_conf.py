@@ -196,7 +196,12 @@ def test_an_unknown_key_is_refused_with_the_nearest_one(key, nearest):
 
 
 def test_a_key_like_no_other_is_refused_with_all_that_there_are():
-    assert "Choose from: " in refusal(ZZZZZZ=1)
+    assert "The keys are " in refusal(ZZZZZZ=1)
+
+
+@pytest.mark.parametrize(("key", "value"), [("MAX_ITEMS", 20), ("SITE_URLS", ("", "Help"))])
+def test_a_setting_among_the_keys_is_shown_its_place(key, value):
+    assert f'write RAFT_CONFIG = {{"SETTINGS": {{"{key}": Setting(' in refusal(**{key: value})
 
 
 def test_raft_config_must_be_a_dict(settings):

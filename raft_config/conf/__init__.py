@@ -10,7 +10,7 @@ on as they are: `schema.declared()` turns them into `Setting` objects.
 
 from .loader import apps_of_tenants, get_config, given_keys, notice_tests, problems
 from .options import ENGINES, ETCD, KEYS, EtcdOptions, FieldSpec, PeersProvider, RaftConfig, name_of
-from .parsers import MAKE_KEY, did_you_mean, url_problem
+from .parsers import MAKE_KEY, close_match, did_you_mean, url_problem
 
 __all__ = [
     "ENGINES",
@@ -22,6 +22,7 @@ __all__ = [
     "PeersProvider",
     "RaftConfig",
     "apps_of_tenants",
+    "close_match",
     "did_you_mean",
     "get_config",
     "given_keys",

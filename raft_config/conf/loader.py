@@ -173,7 +173,7 @@ def _build(raw: object) -> tuple[RaftConfig, list[ConfigurationError]]:
     if not isinstance(raw, Mapping):
         problem = f"must be a dict, not {parsers.short_repr(raw)}."
         return RaftConfig(), [ConfigurationError("RAFT_CONFIG", problem)]
-    errors = [_unknown_key(key) for key in raw if key not in KEYS]
+    errors = [_unknown_key(key, raw[key]) for key in raw if key not in KEYS]
     timing = DEFAULT_TIMING
     try:
         chosen = {name: raw[key] for key, name in TIMING_KEYS.items() if key in raw}
@@ -215,10 +215,15 @@ def _timeouts_for(heartbeat: object) -> dict[str, Any]:
     return derived
 
 
-def _unknown_key(key: object) -> ConfigurationError:
+def _unknown_key(key: object, value: object) -> ConfigurationError:
     # The quotes reveal a trailing space, and their absence a key that is not a string.
     name = name_of(key) if isinstance(key, str) else f"RAFT_CONFIG[{key!r}]"
-    hint = parsers.did_you_mean(str(key), KEYS)
+    is_declaration = isinstance(value, tuple) or hasattr(value, "default")
+    hint = "" if is_declaration else parsers.close_match(str(key), KEYS, similarity=0.7)
+    hint = hint or (
+        f'To declare a setting, write RAFT_CONFIG = {{"SETTINGS": {{"{key}": Setting(...)}}}}. '
+        f"The keys are {', '.join(sorted(KEYS))}."
+    )
     return ConfigurationError(name, f"is not a key of raft_config. {hint}")
 
 

@@ -44,12 +44,17 @@ class WrongValueError(Exception):
     """What is wrong with a value. The caller adds the key that has it."""
 
 
+def close_match(name: str, known: Iterable[str], similarity: float = 0.8) -> str:
+    """A question that suggests the known name of which this one may be a typo, or ""."""
+    spellings = {candidate.upper(): candidate for candidate in known}
+    found = difflib.get_close_matches(name.upper(), spellings, n=1, cutoff=similarity)
+    return f"Did you mean {spellings[found[0]]!r}?" if found else ""
+
+
 def did_you_mean(name: str, known: Mapping[str, object] | tuple[str, ...]) -> str:
     """A hint for an unknown name: the closest known one, or all if there are only a few."""
-    found = difflib.get_close_matches(name.upper(), [candidate.upper() for candidate in known], n=1)
-    near = next((candidate for candidate in known if found and candidate.upper() == found[0]), None)
-    if near:
-        return f"Did you mean {near!r}?"
+    if hint := close_match(name, known, similarity=0.6):
+        return hint
     if not known:
         return "None is known yet."
     if len(known) > MAX_LISTED:

@@ -17,9 +17,10 @@ from ..exceptions import InvalidCommandError, noop
 from ..schema import Conditional, Setting, declared, display
 from ..schema.conditions.conditional import ALL, NODE, Clause, Condition, parse_condition
 from ..schema.conditions.localized import clause_phrase, phrase
+from .attributes import USER_ATTRIBUTES
 from .pins import pinned
 from .reader import Reader
-from .visitors import USER_ATTRIBUTES, Visitor, for_everybody
+from .visitors import Visitor, for_everybody
 
 logger = logging.getLogger("raft_config")
 

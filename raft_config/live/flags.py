@@ -6,11 +6,11 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from ..schema import Conditional, declared, own
-from ..schema.conditions import parse_condition
+from .attributes import lower_names
 from .cache import state
 from .pins import current
 from .reader import Reader
-from .visitors import Visitor, lower_names
+from .visitors import Visitor
 
 FOR_EVERYBODY: Final = "everybody"
 """The variant if no condition holds."""
@@ -32,6 +32,11 @@ class FlagVisitor(Visitor):
         if self._targeting_key:
             return self._targeting_key
         return super().visitor_id or ("" if self._around is None else self._around.visitor_id)
+
+    def refresh(self) -> None:
+        super().refresh()
+        if self._around is not None:
+            self._around.refresh()
 
     def attribute(self, name: str) -> Any:
         if name in self._known or self._around is None:
@@ -71,5 +76,7 @@ def evaluate(config: Reader, name: str, visitor: Visitor) -> Evaluation:
         return Evaluation(error_code="GENERAL", error=problem)
     if not condition:
         return Evaluation(own(value), "DEFAULT")
-    is_share = parse_condition(condition).share is not None
+    is_share = any(
+        rule.share is not None for text, rule, _ in conditional.rules if text is condition
+    )
     return Evaluation(own(value), "SPLIT" if is_share else "TARGETING_MATCH", condition)

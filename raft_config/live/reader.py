@@ -19,13 +19,13 @@ from django.core.signals import setting_changed
 from django.dispatch import receiver
 from django.http import HttpRequest
 
-from ..conf import did_you_mean
+from ..conf import close_match, did_you_mean
 from ..schema import MASK, Conditional, Setting, declared, own
 from ..storage.local.version_file import TOKEN
 from .cache import ProcessValues, latest, state
 from .pins import Pin, current, pin, pinned
 from .value_set import Loaded
-from .visitors import Visitor, value_for_visitor, visiting
+from .visitors import Visitor, value_for_visitor, visiting, visitor_of
 
 T = TypeVar("T")
 
@@ -93,7 +93,7 @@ class Reader:
         """
         if not (request is None or hasattr(request, "META") or hasattr(request, "user")):
             raise TypeError(f"{request!r} is not a request. To name a user, write user=...")
-        return ContextReader(self, Visitor(request, **known))
+        return ContextReader(self, Visitor(request, **known) if known else visitor_of(request))
 
     def _is_switched_off(self, name: str) -> bool:
         """Whether the setting is switched off for everybody. Raises KeyError."""
@@ -277,6 +277,12 @@ def _getter(name: str, *, copies: bool) -> Callable[[Reader], Any]:
 def unknown_attribute(name: str) -> AttributeError:
     """The error for `config.NAME` where no such setting is declared."""
     # name=None keeps Python 3.12 from adding a hint of its own.
+    if name.islower() and name.upper() not in declared():  # such as `is_enabled`, of other apps
+        problem = (
+            f"config has no method or setting {name}. Read a setting or a flag as config.NAME or "
+            f'config["NAME"], and for a given user as config.context(user=user).NAME.'
+        )
+        return AttributeError(f"{problem} {close_match(name, declared())}".strip(), name=None)
     return AttributeError(_unknown(name), name=None)
 
 

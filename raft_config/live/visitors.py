@@ -2,42 +2,50 @@
 
     middleware  -->  visiting(Visitor(request))  -->  config.NAME uses it, if NAME has conditions
 
-Each attribute is found when a condition first needs it, and kept for the request. So only a page
-with a condition on groups makes the query for them.
+Each attribute is found when a condition first needs it. So only a page with a condition on groups
+makes the query for them. Attributes and values are kept until `change_detection` finds that the
+project has assigned something that they may depend on; groups, until the user is another one.
 """
 
 from __future__ import annotations
 
 import logging
 import secrets
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, suppress
-from contextvars import ContextVar, copy_context
-from functools import cache, partial
-from typing import Any, Final, Protocol, TypeVar
+from contextvars import ContextVar
+from functools import cache
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from django.apps import apps
-from django.core.exceptions import ImproperlyConfigured, SynchronousOnlyOperation, ValidationError
-from django.db import DEFAULT_DB_ALIAS
-from django.db.models import QuerySet
+from django.core.exceptions import ImproperlyConfigured, ValidationError
 from django.http import HttpRequest, HttpResponseBase
 from django.http.request import split_domain_port
 from django.utils.functional import LazyObject, cached_property
 from django.utils.translation import get_language
 from django.utils.translation import gettext_lazy as _
 
+from ..compat import django_request, is_api_request
 from ..conf import did_you_mean, get_config, name_of
 from ..conf.problem_log import OngoingProblems
 from ..exceptions import ConfigurationError
-from ..process.queries import query_in_thread
 from ..schema import Conditional, SchemaError
-from ..schema.callables import load_callable
 from ..schema.conditions.conditional import NODE, SHARE, WAFFLE_COOKIE
 from ..schema.resolution import declared_salt
+from .attributes import (
+    ATTRIBUTES,
+    USER_ATTRIBUTES,
+    attributes_from,
+    evaluated,
+    language_spellings,
+    lower_names,
+    query,
+)
+
+if TYPE_CHECKING:
+    from .change_detection import Fingerprint
 
 logger = logging.getLogger("raft_config")
-
-Found = TypeVar("Found")
 
 VISITOR_COOKIE: Final = "raft_config_visitor"
 """Holds the id of an anonymous visitor; set when a condition on a share first needs it."""
@@ -62,7 +70,11 @@ class Visitor:
     has_failed = False
     """Whether a decision has ended with an error, which is in the log."""
     _found_user: Any = None
+    _groups: list[str] | None = None
     _of_project: dict[str, Any] | None = None
+    _uses_project = False
+    """Whether an attribute in `_attributes` or `_values` needed a function of the project."""
+    _fingerprint: Fingerprint | None = None
 
     def __init__(
         self, request: HttpRequest | None = None, *, user: Any = None, **known: Any
@@ -78,26 +90,36 @@ class Visitor:
         self._known = lower_names(known) if known else known
         self._attributes: dict[str, Any] = {}
         """The attributes that were looked up for `_found_user`."""
-        self._values: dict[str, tuple[Conditional, Any, str | None, Any]] = {}
+        self._values: dict[str, tuple[Conditional, str | None, Any]] = {}
 
     def value_of(self, name: str, conditional: Conditional) -> Any:
-        """The value of a setting for this visitor; kept until the user or language changes."""
-        user = self._given_user
-        if user is None:  # inlined for speed: a page may call this a hundred times
-            user = getattr(self._request, "user", None)
+        """The value of a setting for this visitor; kept until an attribute may have changed."""
+        self.refresh()
         known = self._values.get(name)
-        if known is not None and known[0] is conditional and known[1] is user:
-            language = known[2]
+        if known is not None and known[0] is conditional:
+            language = known[1]
             if language is None or language == get_language():
-                return known[3]
+                return known[2]
         language = get_language() if "language" in conditional.attributes else None
-        _condition, value = self.decide(name, conditional)
-        self._values[name] = (conditional, user, language, value)
+        _condition, value = self._decide(name, conditional)
+        self._values[name] = (conditional, language, value)
         if self.unavailable and self.attribute("user"):
             self._log_unavailable(
                 name, ", ".join(sorted(self.unavailable & conditional.attributes))
             )
         return value
+
+    def refresh(self) -> None:
+        """Forget what was looked up, if the project has changed something since."""
+        fingerprint = self._fingerprint
+        if self._found_user is not self._user or (fingerprint and fingerprint.has_changed()):
+            self._forget()
+
+    def _forget(self) -> None:
+        if self._found_user is not (user := self._user):  # as after a login in this request
+            self._found_user, self._groups = user, None
+        self._attributes, self._values, self._of_project = {}, {}, None
+        self._fingerprint, self._uses_project = None, False
 
     def served(self) -> RequestVisitor | None:
         """The visitor of the request that a roll-out's guard counts this read for."""
@@ -113,6 +135,10 @@ class Visitor:
 
     def decide(self, name: str, conditional: Conditional, salt: str = "") -> tuple[str, Any]:
         """The condition that decides for this visitor, "" if none does, and the value."""
+        self.refresh()
+        return self._decide(name, conditional, salt)
+
+    def _decide(self, name: str, conditional: Conditional, salt: str = "") -> tuple[str, Any]:
         # The code that finds an attribute may read settings itself, and must not come back here.
         token = current_visitor.set(None)
         try:
@@ -128,17 +154,31 @@ class Visitor:
     def attribute(self, name: str) -> Any:
         """An attribute of the visitor: a value, a list of several, or None if it is unknown."""
         if name == "language":
-            return _languages(str(self._known.get(name) or get_language() or ""))
+            return language_spellings(str(self._known.get(name) or get_language() or ""))
         if name in self._known:
-            return self._known[name]
+            found = self._known[name] = query(evaluated, self._known[name])
+            return found
         if name == "site":
             return self.site
-        user = self._user
-        if self._found_user is not user:  # as after a login in this request
-            self._found_user, self._attributes, self._of_project = user, {}, None
+        if self._found_user is not self._user:
+            self._forget()
         if name not in self._attributes:
-            self._attributes[name] = self._find(name)
+            try:
+                self._attributes[name] = self._find(name)
+            finally:
+                # Afterwards, because a lookup fills caches. Also after an error: CONTEXT may have
+                # missed an attribute of the request that is set later.
+                self._take_fingerprint(name)
         return self._attributes[name]
+
+    def _take_fingerprint(self, found: str) -> None:
+        from . import change_detection  # noqa: PLC0415 - a site without conditions needs none
+
+        user = self._found_user
+        if self._uses_project:
+            self._fingerprint = change_detection.DeepFingerprint(user, self._request)
+        elif self._fingerprint is None and found in USER_ATTRIBUTES:
+            self._fingerprint = change_detection.Fingerprint(user)
 
     def is_given(self, name: str) -> bool:
         """Whether the caller gave the attribute, so that it is not looked up."""
@@ -149,7 +189,11 @@ class Visitor:
         if name in USER_ATTRIBUTES:
             if is_only_named:
                 self.unavailable |= {name}
-            return USER_ATTRIBUTES[name](self._logged_in)
+            if name != "group":
+                return USER_ATTRIBUTES[name](self._logged_in)
+            if self._groups is None:
+                self._groups = USER_ATTRIBUTES[name](self._logged_in)
+            return self._groups
         if name == WAFFLE_COOKIE:
             self.was_identified = True
             cookies = {} if self._request is None else self._request.COOKIES
@@ -158,10 +202,11 @@ class Visitor:
             ]
         if name == NODE and is_node_built_in():
             return get_config().node_id
-        found = _query(self._project_attributes)
+        self._uses_project = True
+        found = query(self._project_attributes)
         if name not in found and self._request is None and (get_config().context or is_only_named):
             self.unavailable |= {name}
-        return _query(lambda: _evaluated(found.get(name)))
+        return query(evaluated, found.get(name))
 
     @property
     def _user(self) -> Any:
@@ -174,7 +219,7 @@ class Visitor:
     def _logged_in(self) -> Any:
         """The user; None for an anonymous one."""
         user = self._user
-        return user if _query(getattr, user, "is_authenticated", False) else None  # noqa: FBT003
+        return user if query(getattr, user, "is_authenticated", False) else None  # noqa: FBT003
 
     @property
     def visitor_id(self) -> str:
@@ -198,7 +243,7 @@ class Visitor:
 
             # Without SITE_ID, a site is only found for a request, and for a host that has one.
             with suppress(ImproperlyConfigured, Site.DoesNotExist):
-                return [_query(lambda: Site.objects.get_current(self._request)).domain]
+                return [query(lambda: Site.objects.get_current(self._request)).domain]
         if self._request is None:
             return []
         host = self._request.get_host()
@@ -207,10 +252,12 @@ class Visitor:
     def _project_attributes(self) -> Mapping[str, Any]:
         """What CONTEXT finds in the request, and USER_CONTEXT in the user; the latter wins."""
         if self._of_project is None:
+            from .api_requests import with_api_attributes  # noqa: PLC0415 - few sites need it
+
             config = get_config()
-            found = _attributes_from(config.context, "CONTEXT", self._request)
+            found = attributes_from(config.context, "CONTEXT", with_api_attributes(self._request))
             if config.user_context is not None:
-                found |= _attributes_from(config.user_context, "USER_CONTEXT", self._logged_in)
+                found |= attributes_from(config.user_context, "USER_CONTEXT", self._logged_in)
             self._of_project = found
         return self._of_project
 
@@ -236,6 +283,10 @@ class RequestVisitor(Visitor):
     def request(self) -> HttpRequest | None:
         return self._request
 
+    def has_sent(self, request: Any) -> bool:
+        """Whether this is the visitor's request, or one of DRF around it."""
+        return self._request is (django_request(request) if is_api_request(request) else request)
+
     def served(self) -> RequestVisitor:
         return self
 
@@ -245,46 +296,6 @@ class _Everybody(Visitor):
 
     def value_of(self, name: str, conditional: Conditional) -> Any:  # noqa: ARG002
         return conditional.value
-
-
-def _attributes_from(function: object, key: str, about: object) -> dict[str, Any]:
-    if function is None or about is None:
-        return {}
-    return lower_names(load_callable(function, name_of(key))(about))
-
-
-def lower_names(attributes: Mapping[str, Any]) -> dict[str, Any]:
-    """The attributes with lower-case names, as conditions spell them."""
-    return {name.lower(): value for name, value in attributes.items()}
-
-
-def _evaluated(attribute: Any) -> Any:
-    """The value of an attribute that the project gave as a function, or as a query."""
-    found = attribute() if callable(attribute) else attribute
-    return list(found) if isinstance(found, QuerySet) else found
-
-
-def _languages(language: str) -> list[str]:
-    """A language in both spellings, and the one it is a variant of: de-ch, de_ch and de."""
-    code = language.replace("_", "-")
-    return [code, code.replace("-", "_"), code.partition("-")[0]] if "-" in code else [code]
-
-
-def _groups(user: Any) -> list[str]:
-    if getattr(user, "pk", None) is None or not hasattr(user, "groups"):
-        return []
-    return _query(lambda: list(user.groups.values_list("name", flat=True)))
-
-
-USER_ATTRIBUTES: Final[Mapping[str, Callable[[Any], Any]]] = {
-    "user": lambda user: None if user is None else user.get_username(),
-    "group": _groups,
-    "authenticated": lambda user: user is not None,
-    "staff": lambda user: getattr(user, "is_staff", False),
-    "superuser": lambda user: getattr(user, "is_superuser", False),
-}
-ATTRIBUTES: Final = (*USER_ATTRIBUTES, "language", "site", NODE)
-"""The attributes that every project has."""
 
 
 def attribute_names() -> frozenset[str] | None:
@@ -313,7 +324,7 @@ def _any_request() -> HttpRequest:
 def _names_from(function: object, key: str, example: object) -> frozenset[str] | None:
     try:
         with for_everybody():
-            return frozenset(_query(_attributes_from, function, key, example))
+            return frozenset(query(attributes_from, function, key, example))
     except ConfigurationError:
         raise
     except Exception:
@@ -339,14 +350,6 @@ def has_new_forms(value: Conditional) -> bool:
     return is_ours or any(clause.is_new for clause in clauses)
 
 
-def _query(query: Callable[..., Found], *arguments: Any) -> Found:
-    """Run a query. In a coroutine, where Django refuses that, use a thread."""
-    try:
-        return query(*arguments)
-    except SynchronousOnlyOperation:
-        return query_in_thread(DEFAULT_DB_ALIAS, partial(copy_context().run, query, *arguments))
-
-
 current_visitor: Final[ContextVar[Visitor | None]] = ContextVar("raft_config_visitor", default=None)
 
 
@@ -356,10 +359,16 @@ def served_visitor() -> RequestVisitor | None:
     return None if visitor is None else visitor.served()
 
 
+def visitor_of(request: Any) -> Visitor:
+    """The visitor of a request. That of the one being answered has its cookie, and its lookups."""
+    served = served_visitor()
+    return served if served and served.has_sent(request) else Visitor(request)
+
+
 @contextmanager
 def visiting(visitor: Visitor | None) -> Iterator[None]:
     """Let every read in the block have the values for this visitor."""
-    if visitor is not None:
+    if visitor is not None and visitor.served() is not visitor:
         visitor.within = served_visitor()
     token = current_visitor.set(visitor)
     try:

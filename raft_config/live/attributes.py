@@ -1,0 +1,77 @@
+"""Where the attributes of a visitor come from: the user, and the functions of the project."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, KeysView, Mapping, ValuesView
+from contextvars import copy_context
+from functools import partial
+from typing import Any, Final, TypeVar
+
+from django.core.exceptions import SynchronousOnlyOperation
+from django.db import DEFAULT_DB_ALIAS
+from django.db.models import Manager, QuerySet
+from django.utils.functional import LazyObject, Promise
+
+from ..compat import lazy_target
+from ..conf import name_of
+from ..process.queries import query_in_thread
+from ..schema.callables import load_callable
+from ..schema.conditions.conditional import NODE
+
+Found = TypeVar("Found")
+
+
+def query(function: Callable[..., Found], *arguments: Any) -> Found:
+    """Call a function that may query. In a coroutine, where Django refuses that, use a thread."""
+    try:
+        return function(*arguments)
+    except SynchronousOnlyOperation:
+        return query_in_thread(DEFAULT_DB_ALIAS, partial(copy_context().run, function, *arguments))
+
+
+def attributes_from(function: object, key: str, about: object) -> dict[str, Any]:
+    """What the project's function in RAFT_CONFIG[key] says about a request or a user."""
+    if function is None or about is None:
+        return {}
+    return lower_names(load_callable(function, name_of(key))(about))
+
+
+def lower_names(attributes: Mapping[str, Any]) -> dict[str, Any]:
+    """The attributes with lower-case names, as conditions spell them."""
+    return {name.lower(): value for name, value in attributes.items()}
+
+
+def evaluated(attribute: Any) -> Any:
+    """The value of an attribute that the project gave as a function, a query or a lazy object."""
+    if callable(attribute) and not isinstance(attribute, Manager):
+        attribute = attribute()
+    if isinstance(attribute, LazyObject):
+        attribute = lazy_target(attribute, evaluates=True)
+    if isinstance(attribute, Manager):
+        attribute = attribute.all()
+    if isinstance(attribute, (QuerySet, Iterator, KeysView, ValuesView, range)):
+        return list(attribute)
+    return str(attribute) if isinstance(attribute, Promise) else attribute
+
+
+def language_spellings(language: str) -> list[str]:
+    """A language in both spellings, and the one it is a variant of: de-ch, de_ch and de."""
+    code = language.replace("_", "-")
+    return [code, code.replace("-", "_"), code.partition("-")[0]] if "-" in code else [code]
+
+
+def _groups(user: Any) -> list[str]:
+    if getattr(user, "pk", None) is None or not hasattr(user, "groups"):
+        return []
+    return query(lambda: list(user.groups.values_list("name", flat=True)))
+
+
+USER_ATTRIBUTES: Final[Mapping[str, Callable[[Any], Any]]] = {
+    "user": lambda user: None if user is None else user.get_username(),
+    "group": _groups,
+    "authenticated": lambda user: user is not None,
+    "staff": lambda user: getattr(user, "is_staff", False),
+    "superuser": lambda user: getattr(user, "is_superuser", False),
+}
+ATTRIBUTES: Final = (*USER_ATTRIBUTES, "language", "site", NODE)
+"""The attributes that every project has."""

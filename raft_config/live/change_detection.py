@@ -1,0 +1,89 @@
+"""Tells whether a visitor's attributes may have changed since they were looked up.
+
+A project finds its tenant in a middleware, a decorator or the view, and a setting may be read
+before and after that. Calling CONTEXT for every read would repeat its queries. So it is called
+again only when something that it may read was assigned: an attribute of the request, something
+within such an attribute (the user, the session, META), or a context variable. A `threading.local`
+cannot be watched.
+
+Objects are compared by identity. That runs no code of the project, and evaluates nothing lazy.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from operator import is_not
+from typing import Any, Final
+
+from django.db.models import Model
+from django.utils.functional import LazyObject
+
+from ..compat import lazy_target, loaded_relations, loaded_session, project_context_values
+from .api_requests import api_requests_of
+
+MAX_ITEMS: Final = 500
+"""A larger dict or list, such as an uploaded table, is data and would slow down every read."""
+
+_SCALARS: Final = frozenset({str, int, bool, bytes, float, tuple, type(None)})
+
+
+class Fingerprint:
+    """The attributes of one object, as they are now."""
+
+    def __init__(self, found: object) -> None:
+        self._containers = _containers_of(found)
+        self._items = self._current_items()
+
+    def has_changed(self) -> bool:
+        items = self._current_items()
+        return len(items) != len(self._items) or any(map(is_not, items, self._items))
+
+    def _current_items(self) -> list[object]:
+        items: list[object] = []
+        for container in self._containers:
+            items += container
+        return items
+
+
+class DeepFingerprint(Fingerprint):
+    """Of a user and a request, of what is within their attributes, and of context variables."""
+
+    def __init__(self, user: object, request: object) -> None:
+        objects = (user, request, *api_requests_of(request))
+        outer = [container for found in objects for container in _containers_of(found)]
+        inner = {id(found): found for container in outer for found in _with_relations(container)}
+        self._containers = outer + [
+            container for found in inner.values() for container in _containers_of(found)
+        ]
+        self._items = self._current_items()
+
+    def _current_items(self) -> list[object]:
+        return super()._current_items() + project_context_values()
+
+
+def _with_relations(container: Collection[Any]) -> list[object]:
+    """Its items, and the related objects that they have loaded, such as the profile of a user."""
+    found = [_target(item) for item in container if type(item) not in _SCALARS]
+    models = [item for item in found if issubclass(type(item), Model)]
+    return [*found, *(related for model in models for related in loaded_relations(model))]
+
+
+def _target(value: Any) -> Any:
+    return lazy_target(value, evaluates=False) if issubclass(type(value), LazyObject) else value
+
+
+def _containers_of(value: Any) -> list[Collection[Any]]:
+    """Live views of what can be assigned in it. This asks no proxy, which might run a query."""
+    value = _target(value)
+    kind = type(value)
+    if issubclass(kind, (dict, list, set)):
+        items = dict.values(value) if issubclass(kind, dict) else value
+        return [items] if len(items) <= MAX_ITEMS else []
+    try:
+        attributes = object.__getattribute__(value, "__dict__")
+    except AttributeError:
+        return []
+    if type(attributes) is not dict:  # of a class
+        return []
+    session = loaded_session(attributes)
+    return [attributes.values()] if session is None else [attributes.values(), session.values()]
