@@ -3,6 +3,9 @@
 All three decide the same: on for staff and for a tenth of the visitors. Each is asked within the
 request of a user who is logged in, as a page does that asks several times, and then once by each of
 many requests. Each row is measured in turn, several rounds, in one process.
+
+The second table has whole requests to a page whose flag is on for a list of customers: three, and
+as many as a value can hold. The visitor is not among them.
 """
 
 from __future__ import annotations
@@ -10,15 +13,22 @@ from __future__ import annotations
 import argparse
 import statistics
 import tempfile
+import time
 import timeit
 from collections.abc import Callable, Mapping
+from functools import partial
 from pathlib import Path
 from typing import Any
+
+from django.http import HttpResponse
+from django.urls import path
 
 from .both import set_up
 from .read import Repeated, nanoseconds
 
 PLAIN, FLAG = "PLAIN", "NEW_CHECKOUT"
+LISTS = {"SHORT_LIST": 3, "LONG_LIST": 74_000}
+"""With ids of five digits, the long one is 99 % of the largest value."""
 
 
 def main() -> None:
@@ -27,9 +37,10 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=7)
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="raft-config-bench-") as folder:
-        declarations = {PLAIN: (False, ""), FLAG: (False, "")}
+        declarations = dict.fromkeys((PLAIN, FLAG, *LISTS), (False, ""))
         set_up(Path(folder), declarations, apps=["waffle"])
         print_reads(options.rounds)
+        print_lists(options.rounds)
 
 
 def print_reads(rounds: int) -> None:
@@ -44,6 +55,41 @@ def print_reads(rounds: int) -> None:
     for name, found in times.items():
         ratio = statistics.median(seconds / own for seconds, own in zip(found, base, strict=True))
         print(f"{name:46} {statistics.median(found):9.0f} ns {ratio:9.2f}")
+
+
+def print_lists(rounds: int) -> None:
+    """The processor time of a request, and its ratio to that with the short list."""
+    from django.conf import settings  # noqa: PLC0415, TID251 - Django is set up by now
+    from django.test import Client, override_settings  # noqa: PLC0415
+
+    from raft_config import Conditional, config  # noqa: PLC0415
+
+    with_customer = {**settings.RAFT_CONFIG, "CONTEXT": lambda _request: {"customer": 7}}
+    with override_settings(RAFT_CONFIG=with_customer, ROOT_URLCONF=__name__):
+        for name, count in LISTS.items():
+            ids = ", ".join(map(str, range(10_000, 10_000 + count)))
+            config.set(name, Conditional(value=False, when={f"customer is one of {ids}": True}))
+        client = Client()
+        timers = {
+            name: timeit.Timer(partial(client.get, f"/{name}"), timer=time.thread_time)
+            for name in LISTS
+        }
+        assert client.get("/LONG_LIST").content == b"False"
+        times = [[nanoseconds(timer) for timer in timers.values()] for _ in range(rounds)]
+    print(f"\n{'one request, with a list of':46} {'median':>12} {'ratio':>9}")
+    for place, count in enumerate(LISTS.values()):
+        median = statistics.median(found[place] for found in times) / 1000
+        ratio = statistics.median(found[place] / found[0] for found in times)
+        print(f"{f'{count:,} ids':46} {median:9.0f} us {ratio:9.2f}")
+
+
+def page(_request: object, name: str) -> HttpResponse:
+    from raft_config import config  # noqa: PLC0415 - Django is set up by now
+
+    return HttpResponse(str(config[name]))
+
+
+urlpatterns = [path("<name>", page)]
 
 
 def rows() -> Mapping[str, timeit.Timer | Repeated]:

@@ -7,10 +7,9 @@ be the string "over 65".
 from __future__ import annotations
 
 import difflib
-import re
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from itertools import islice
 from typing import Any, Final
 
@@ -25,22 +24,17 @@ from .. import permissions
 from ..conf.loader import site_languages
 from ..core.state import PROTOCOL_VERSION
 from ..exceptions import RaftConfigError
-from ..live.visitors import ATTRIBUTES, attribute_names, is_node_built_in
+from ..live.attributes import ATTRIBUTES
+from ..live.visitors import attribute_names, is_node_built_in
 from ..node.node import get_node
 from ..schema import Conditional, SchemaError
-from ..schema.conditions import Clause, parse_condition
-from ..schema.conditions.checks import OPPOSITES
-from ..schema.conditions.comparisons import ORDERS, TEXTS, is_limit
-from ..schema.conditions.conditional import EXACT, FLAGS, NODE
+from ..schema.conditions import Clause
+from ..schema.conditions.comparisons import ORDERS, TEXTS
+from ..schema.conditions.conditional import EQUALITIES, EXACT, FLAGS, NEGATIONS, NODE
 from ..schema.conditions.localized import COMPARISONS, LABELS
+from ..schema.conditions.mistakes import is_pattern, meant_by
 from ..schema.text import parse_decimal
 
-_EQUALITIES: Final = ("is", "is one of", "is not")
-_KINDS_OF_USERS: Final = {
-    **{flag: flag for flag in FLAGS},
-    "logged in": "authenticated",
-    "anonymous": "not authenticated",
-}
 MAX_WARNINGS: Final = 20
 _USERS_PER_QUERY: Final = 500
 
@@ -62,7 +56,9 @@ def attributes() -> list[Attribute]:
     """The built-in attributes, then the project's own."""
     built_in = [attribute for attribute in LABELS if attribute != NODE or is_node_built_in()]
     own = (attribute_names() or frozenset(ATTRIBUTES)).difference(built_in)
-    for_texts = (*_EQUALITIES, *(operator for operator in TEXTS if operator not in _EQUALITIES))
+    for_texts = tuple(
+        operator for operator in COMPARISONS if NEGATIONS.get(operator, operator) in TEXTS
+    )
     return [
         *(
             Attribute(
@@ -109,7 +105,8 @@ def warnings_about(value: Any, reader: Any = None) -> list[str]:
             name for clause in clauses if clause.attribute == "user" for name in clause.operands
         ]
         if names and (reader is None or permissions.sees_users(reader)):
-            known["user"] = _users_among(names)
+            spellings = (form for name in names for form in (name, name.lower(), name.title()))
+            known["user"] = users_among(spellings)
     except (SchemaError, DatabaseError):  # the write itself reports these
         return []
     return list(
@@ -122,10 +119,10 @@ def warnings_about_steps(steps: Iterable[tuple[str, str]], reader: Any = None) -
     return warnings_about(Conditional(None, list(steps)), reader)
 
 
-def _users_among(names: list[str]) -> dict[str, str]:
-    """The users who have these names, also in another usual letter case."""
+def users_among(names: Iterable[str]) -> dict[str, str]:
+    """Those of the names that a user has."""
     users: Any = get_user_model()
-    asked = sorted({spelling for name in names for spelling in (name, name.lower(), name.title())})
+    asked = sorted(set(names))
     stored = users._default_manager.values_list(users.USERNAME_FIELD, flat=True)  # noqa: SLF001
     found: list[Any] = []
     for at in range(0, len(asked), _USERS_PER_QUERY):
@@ -147,12 +144,17 @@ def _warnings(clause: Clause, known: Mapping[str, Mapping[str, str]]) -> Iterato
                     parse_decimal(operand)
             except ValidationError as error:
                 yield from error.messages
-        elif clause.operator not in _EQUALITIES or _is_among(clause.attribute, operand, choices):
+        elif _is_among(clause.attribute, operand, choices):
             continue
-        elif meant := _meant(clause, operand):
-            yield _("“%(condition)s” compares with the text “%(text)s”.") % facts + _hint(meant)
+        elif (meant := meant_by(clause, operand)) or is_pattern(operand):
+            forms = _(
+                "There are no patterns or ranges. Use “starts with”, “ends with”, “contains”, “at "
+                "least” and “at most”, or a network like 10.0.0.0/8."
+            )
+            text = _("“%(condition)s” compares with the text “%(text)s”.") % facts
+            yield text + (_hint(meant) or f" {forms}")
             return
-        elif is_listed:
+        elif is_listed and clause.operator in EQUALITIES:
             text = _("“%(text)s” is not a known %(attribute)s on this node.")
             near = _nearest(clause.attribute, operand, choices)
             yield text % {"text": operand, "attribute": clause.attribute} + _hint(near)
@@ -181,23 +183,3 @@ def _nearest(attribute: str, operand: str, choices: Mapping[str, str]) -> str:
         spellings |= {str(info.get(key, code)).casefold(): code for key in ("name", "name_local")}
     found = difflib.get_close_matches(operand.casefold(), spellings, n=1)
     return spellings[found[0]] if found else ""
-
-
-def _meant(clause: Clause, operand: str) -> str:
-    """The condition that was probably meant, if the operand is more than a value; else ""."""
-    is_negated = clause.operator == "is not"
-    if clause.attribute == "user":
-        if kind := _KINDS_OF_USERS.get(operand.lower().removeprefix("a ")):
-            return f"not {kind}".removeprefix("not not ") if is_negated else kind
-        if group := re.fullmatch(r"(?:in|member of) (?:the )?group (.+)", operand, re.IGNORECASE):
-            return str(Clause("group", clause.operator, (group[1],)))
-    with suppress(SchemaError):  # "orders is greater than 10"
-        spaced = re.sub(r"^[<>]=?", r"\g<0> ", operand)
-        (other, *_rest) = parse_condition(f"{clause.attribute} {spaced}").clauses
-        if other.operator in ORDERS and is_limit(other.operands[0]):
-            return str(replace(other, operator=OPPOSITES[other.operator]) if is_negated else other)
-    if not re.search(r"[\n;]|^[\[{]|^(in|any of|equal to|==?) ", operand, re.IGNORECASE):
-        return ""
-    listed = re.sub(r"(?i)^(in|any of|equal to|==?) ", "", "\n".join(clause.operands))
-    parts = tuple(filter(None, (part.strip(" \r[]{}'") for part in re.split(r"[\n;]", listed))))
-    return str(Clause(clause.attribute, "is not" if is_negated else "is one of", parts))

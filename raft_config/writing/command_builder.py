@@ -23,9 +23,13 @@ from ..live.visitors import check_attributes, has_new_forms
 from ..node.node import get_node
 from ..node.upkeep import scheduled_under_former_names
 from ..schema import Conditional, SchemaError, Setting, clean_together, declared, stored_name_of
+from ..schema.conditions import Clause
 from ..schema.resolution import clean_each, declared_salt
 from ..state_machine import REWRITE_VERSION, Note, Origin, Rewrite
 from ..storage.rows import whole_schedule
+
+COMPARISONS_VERSION = 5
+"""The protocol version of the nodes that know every comparison."""
 
 MAX_TIMESTAMP = datetime.fromisoformat("9999-01-01T00:00:00+00:00").timestamp()
 """A later time could overflow `datetime` in some time zones."""
@@ -140,6 +144,23 @@ def _salt(name: str, value: Conditional, loaded: Loaded) -> str:
     return salt
 
 
+def _require_same_meaning(values: Mapping[str, Any]) -> None:
+    """Refuse to add a comparison that a member on an earlier release would decide differently."""
+    for name, value in values.items():
+        newest = _newest_clauses(value)
+        if newest and not newest <= _newest_clauses(latest().conditions_of(name)):
+            node = get_node()
+            if not node.all_speak(COMPARISONS_VERSION):  # its own version may not be stored yet
+                node.require_version(COMPARISONS_VERSION)
+
+
+def _newest_clauses(value: Any) -> set[Clause]:
+    with suppress(SchemaError):  # a later release has written it
+        rules = value.rules if isinstance(value, Conditional) else ()
+        return {clause for rule in rules for clause in rule[1].comparisons if clause.is_newest}
+    return set()
+
+
 def encoded(
     values: Mapping[str, Any], reset: Sequence[str] = (), switch: Mapping[str, bool] | None = None
 ) -> dict[str, str]:
@@ -150,6 +171,7 @@ def encoded(
             noop("Set and reset at once: %(names)s. Choose one."), names=", ".join(both)
         )
     found = clean_each(values)
+    _require_same_meaning({name: value for name, (value, _text) in found.items()})
     check_together({name: value for name, (value, _text) in found.items()}, reset, switch or {})
     return {name: _sealed(name, settings[name], text) for name, (_value, text) in found.items()}
 

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 from django.core.exceptions import ValidationError
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from raft_config import Setting
@@ -49,7 +49,7 @@ def values(when, salt="X", count=3000, **known):
         ("app_version at least 2.10", {"app_version": "2.10"}, True),
         ("app_version before 2", {"app_version": "1.99"}, True),
         ("joined before 2025-01-01", {"joined": dt.date(2024, 12, 31)}, True),
-        ("joined before 2025", {"joined": dt.date(2024, 12, 31)}, False),
+        ("joined before 2025", {"joined": dt.date(2024, 12, 31)}, True),
         ("not country is CH", {"country": "CH"}, False),
         ("country is not one of CH, DE", {"country": "CH"}, False),
         ("country is 'CH'", {"country": "CH"}, True),
@@ -83,6 +83,7 @@ def values(when, salt="X", count=3000, **known):
         # As the first release with conditions read them.
         ("orders is greater than 10", {"orders": 11}, False),
         ("orders is greater than 10", {"orders": "greater than 10"}, True),
+        ("game is set", {"game": "over"}, False),
         ("plan is Plan.PRO", {"plan": Plan.PRO}, True),
         ("joined at least 2024", {"joined": "2024-12-30"}, True),
         ("not after and contains", {"contains": True}, True),
@@ -104,6 +105,7 @@ WORDS = st.sampled_from([*"a ,'\"“”\\\n", "and", "or", "not", "one of", "at 
     st.sampled_from(["is", "is not", "is one of", "starts with", "ends with", "contains"]),
     st.lists(st.lists(WORDS, max_size=5).map("".join), min_size=1, max_size=3),
 )
+@example("is", ["or a"])
 def test_any_text_can_be_an_operand(operator, operands):
     condition = Condition((Clause("name", operator, tuple(operands)), Clause("staff")))
     [stored] = distinct_conditions([str(condition)])
@@ -115,10 +117,10 @@ def test_any_text_can_be_an_operand(operator, operands):
     [
         *(
             ([condition], "cannot be read")
-            for condition in ("", "staff and", "country is", "country = CH")
+            for condition in ("", "staff and", "country is", "country ~ CH")
         ),
         ([r'user is "corp\ada"'], "cannot be read"),
-        (["not name starts with A"], "cannot be read"),
+        (["not age at least 5"], "cannot be read"),
         (["plan is pro or team"], "two conditions"),
         (["staff or superuser"], "two conditions"),
         (["age at least eighteen"], "one number"),
@@ -134,6 +136,11 @@ def test_any_text_can_be_an_operand(operator, operands):
         (["plan is one of pro, team", "plan is Pro"], "never reached"),
         (["language is de", "language is de-ch"], "never reached"),
         (["age at least 18", "age at least 21"], "never reached"),
+        (["plan has a value and plan has no value"], "never holds"),
+        (["a contains b and a does not contain b"], "never holds"),
+        (["age at least 2 weeks"], "30 days"),
+        (["opens before 25:00"], "09:30"),
+        (["age at least 1h", "age at least 90 min"], "never reached"),
         (["60 %", "40 %", "staff"], "never reached"),
         (["60 %", "60 %"], "more than 100"),
         (["101 %"], "more than 100"),
@@ -159,6 +166,7 @@ def test_conditions_that_cannot_do_what_they_say_are_refused(texts, problem):
         ["age more than 18", "age at least 18", "x at least 1 and x at most 1"],
         ["user is ada", "user is ADA", "v at least 2.0.0-SNAPSHOT"],
         ["100 % of tenant", "60 %", "60 % of plan", "staff"],
+        ["ip contains .0.0", "ip is 10.0.0.0/8", "age at least 5", "age at least 6h"],
         ["33.3 %", "33.3 %", "33.4 %"],
         ["country is CH and 80 %", "country is DE and 80 %", "10 %", "100 %"],
     ],
@@ -227,6 +235,11 @@ def test_share_of_an_attribute_takes_no_places_from_a_share_of_the_visitors():
     [
         ("orders > 10", "orders more than 10"),
         ("orders greater than 10", "orders more than 10"),
+        ("country = CH and plan != free", "country is CH and plan is not free"),
+        ("plan IN a, b and plan not in c", "plan is one of a, b and plan is not c"),
+        ("not name starts with A", "name does not start with A"),
+        ("name not contains a", "name does not contain a"),
+        ("a exists and not b has a value", "a has a value and b has no value"),
         ("orders <= 10", "orders at most 10"),
         ("10% of Tenant", "10 % of tenant"),
         ("10 % of staff", "staff and 10 %"),

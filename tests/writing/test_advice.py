@@ -5,6 +5,7 @@ from django.contrib.auth.models import Group, Permission, User
 from django.utils import translation
 
 from raft_config import Conditional, Setting, config
+from raft_config.exceptions import UnsupportedCommandError
 from raft_config.live.explanation import described_visitor, explain, explain_conditions
 from raft_config.live.visitors import VISITOR_COOKIE
 from raft_config.models import StoredValue
@@ -60,6 +61,24 @@ def test_likely_mistakes_are_named_with_the_nearest_match():
         "plan is one of pro; team": "plan is one of pro, team",
         "plan is one of [pro, team]": "plan is one of pro, team",
         "plan is in pro, team": "plan is one of pro, team",
+        "plan in (pro, team)": "plan is one of pro, team",
+        "plan is set": "plan has a value",
+        "plan is not set": "plan has no value",
+        "plan is NULL": "plan has no value",
+        "plan is not empty": "plan has a value",
+        "staff is not set": "not staff",
+        "plan is *@acme.com": "plan ends with @acme.com",
+        "plan is @acme.com": "plan ends with @acme.com",
+        "plan is not test*": "plan does not start with test",
+        "plan is like %pro%": "plan contains pro",
+        "plan does not end with *.ch": "plan does not end with .ch",
+        r"plan is .*@acme\.com$": "plan ends with @acme.com",
+        "plan contains ^pro$": "plan is pro",
+        "plan is not containing pro": "plan does not contain pro",
+        "plan starts with 10.0.0.0/8": "plan is 10.0.0.0/8",
+        "plan is 1.2.3:semver": "plan is 1.2.3",
+        "orders is between 1-5": "orders at least 1 and orders at most 5",
+        "orders is 1..5": "orders at least 1 and orders at most 5",
         "language is German": "de",
         "language is Deutsch": "de",
         "group is beta-testers": "Beta testers",
@@ -70,6 +89,9 @@ def test_likely_mistakes_are_named_with_the_nearest_match():
     hints = {typed: [warning.partition(" Did ")[2] for warning in found[typed]] for typed in meant}
     assert hints == {typed: [f"you mean “{suggestion}”?"] for typed, suggestion in meant.items()}
     assert "two meanings" in warnings_about(flag("orders at least 1.000"))[0]
+    for pattern in ("a*b", "pro|team", "10.0.0.0/33", "10.0.0.1-10.0.0.9", "between a-b"):
+        (warning,) = warnings_about(flag(f"plan is {pattern}"))
+        assert "There are no patterns or ranges. Use “starts with”" in warning
 
 
 @pytest.mark.usefixtures("ada")
@@ -81,6 +103,8 @@ def test_sound_conditions_get_no_warning():
         "node is b",
     )
     others = ("plan is over the top", "orders at least 2.10.1", "user ends with .ch", "10 %")
+    others += ("plan is one of none, pro", "plan is 10.0.0.0/8", "plan contains @acme.com")
+    others += ("plan is 50%", "plan starts with /shop/", "plan is 2025-01-01", "plan is 10-20")
     assert warnings_about(flag(*sound, *others)) == []
 
 
@@ -110,7 +134,11 @@ def test_each_comparison_of_the_list_can_be_written_and_read():
         ] == "Französisch"
     assert found["plan"].operators == tuple(COMPARISONS)
     for operator in COMPARISONS:
-        clause = Clause("plan", operator, () if operator in {"", "not"} else ("1",))
+        clause = Clause(
+            "plan",
+            operator,
+            () if operator in {"", "not", "has a value", "has no value"} else ("1",),
+        )
         assert parse_condition(str(clause)).clauses == (clause,)
 
 
@@ -244,6 +272,18 @@ def test_new_forms_need_members_of_this_release(monkeypatch):
         config.FLAG = flag(text)
         found[text] = needed_version()
     assert found == {**dict.fromkeys(old, 2), **dict.fromkeys(new, 3)}
+
+
+def test_newest_comparisons_wait_until_every_member_knows_them(monkeypatch):
+    config.FLAG = flag("plan is not 10.0.0.0/8")
+    monkeypatch.setattr(
+        "raft_config.node.raft.RaftNode.older_members",
+        lambda _, version: {"c": 4} if version > 4 else {},
+    )
+    config.FLAG = flag("plan is not 10.0.0.0/8", "orders > 5", "plan is a/b", "plan ends with ::1")
+    for text in ("plan has a value", "plan does not contain a", "orders > 5h", "plan is ::/64"):
+        with pytest.raises(UnsupportedCommandError):
+            config.FLAG = flag(text)
 
 
 def test_visitors_cookie_goes_where_that_of_the_session_goes(settings):

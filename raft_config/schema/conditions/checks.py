@@ -14,7 +14,7 @@ from typing import Final
 
 from ...exceptions import SchemaError, noop
 from .comparisons import ORDERS, TEXTS, is_limit, is_surely
-from .conditional import ALL, QUOTED, SHARE, Clause, Condition, parse_condition
+from .conditional import ALL, NEGATED, QUOTED, SHARE, Clause, Condition, parse_condition
 
 MAX_PARTS: Final = 50
 """Of one condition, joined by "and"."""
@@ -35,15 +35,11 @@ _IS: Final = ("is", "is one of")
 _SAME_DIRECTION: Final = ({ge}, {gt}, {ge, gt}, {le}, {lt}, {le, lt})
 
 OPPOSITES: Final = {
-    "": "not",
-    "not": "",
+    **NEGATED,
     "at least": "less than",
     "at most": "more than",
     **dict.fromkeys(("before", "less than"), "at least"),
     **dict.fromkeys(("after", "more than"), "at most"),
-    "is": "is not",
-    "is one of": "is not",
-    "is not": "is",
 }
 
 
@@ -100,8 +96,8 @@ def _check_alone(condition: Condition) -> None:
         if clause.operator in ORDERS and not is_limit(",".join(clause.operands)):
             raise SchemaError(
                 noop(
-                    "has the condition “%(text)s”, which needs one number, date or version, "
-                    "written like 1.5, 2025-12-31 or v2.10"
+                    "has the condition “%(text)s”, which needs one number, date, time, duration "
+                    "or version, written like 1.5, 2025-12-31, 09:30, 30 days or v2.10"
                 ),
                 text=clause,
             )
@@ -163,6 +159,8 @@ def _implies(clause: Clause, operator: str, other: Clause) -> bool:
         case ("is" | "is one of", "is not"):
             found = clause.attribute in _SINGLE and own.isdisjoint(others)
         case (given, "starts with" | "ends with" | "contains") if given in {*_IS, operator}:
+            if given in _IS and clause.lookup.networks:  # it holds for other texts than its own
+                return False
             found = all(any(TEXTS[operator](operand, part) for part in others) for operand in own)
         case ("is not", "is not"):
             found = own >= others

@@ -1,8 +1,10 @@
 """Compares an attribute of a visitor with the operands of a condition, which are strings.
 
-The attribute's type says how an operand is read: as a flag, a number or a date. An attribute that
-is a string itself, as from a header, is parsed like the operand. Dotted numbers are then versions:
-"2.10" comes after "2.9". What cannot be compared does not match.
+The attribute's type says how an operand is read: as a flag, a number, a date, a time or a duration.
+An attribute that is a string itself, as from a header, is parsed like the operand. Dotted numbers
+are then versions: "2.10" comes after "2.9". What cannot be compared does not match.
+
+This module has the comparisons with one limit; `operands` has those with a list.
 """
 
 from __future__ import annotations
@@ -18,10 +20,21 @@ from operator import contains, eq, ge, gt, le, lt
 from typing import Any, Final
 
 from django.core.exceptions import ValidationError
+from django.db.models import Model
+from django.utils import timezone
+from django.utils.functional import Promise
 
-from ..text import in_utc, parse_boolean, parse_date, parse_datetime, parse_decimal, write
+from ..text import (
+    parse_boolean,
+    parse_date,
+    parse_datetime,
+    parse_decimal,
+    parse_duration,
+    parse_time,
+    write,
+)
 
-_UNREADABLE: Final = (ArithmeticError, TypeError, ValidationError, ValueError)
+UNREADABLE: Final = (ArithmeticError, TypeError, ValidationError, ValueError)
 
 ORDERS: Final[dict[str, Callable[[Any, Any], bool]]] = {
     "at least": ge,
@@ -31,7 +44,7 @@ ORDERS: Final[dict[str, Callable[[Any, Any], bool]]] = {
     "less than": lt,
     "before": lt,
 }
-"""The operators for numbers, dates and versions."""
+"""The operators for numbers, dates, times, durations and versions."""
 TEXTS: Final[dict[str, Callable[[str, str], bool]]] = {
     "is": eq,
     "is one of": eq,
@@ -50,6 +63,9 @@ _STAGES: Final = {"dev": "", "a": "alpha", "b": "beta"}
 """Previews are ordered by the alphabet, and these as if they were spelled so."""
 _YEAR_FIRST: Final = r"\d{4}-\d"
 _YEAR_LAST: Final = r"\d{1,2}\.\d{1,2}\.(19|20)\d\d"
+_NUMBER: Final = r"[+-]?\d+(\.\d+)?"
+_WITH_UNIT: Final = r"(?i)(\d+(\.\d+)? ?(days?|d|hours?|h|min(utes?)?|ms?|sec(onds?)?|s) ?)+"
+_CLOCK: Final = r"\d{1,2}(:\d\d){1,2}"
 
 
 def is_true(value: Any) -> bool:
@@ -58,9 +74,14 @@ def is_true(value: Any) -> bool:
         return value
     value = value.value if isinstance(value, Enum) else value
     try:
-        return parse_boolean(value) if isinstance(value, str) else bool(value)
+        return parse_boolean(str(value)) if isinstance(value, str | Promise) else bool(value)
     except ValueError:
         return bool(value)
+
+
+def has_value(value: Any) -> bool:
+    """Whether it is neither None nor empty. 0 and False are values."""
+    return isinstance(value, int | float | Decimal | dt.timedelta) or bool(value)
 
 
 def text_of(value: Any, *, is_exact: bool = False) -> str:
@@ -69,33 +90,53 @@ def text_of(value: Any, *, is_exact: bool = False) -> str:
     return text if is_exact else text.casefold()
 
 
-def matches(value: Any, operator: str, operand: str, *, is_exact: bool = False) -> bool:
-    """Whether the value is, starts with, is at least ... the operand. `is_exact`: in its case."""
-    if isinstance(value, Enum):
-        # Earlier releases compared only what `str` gives, such as "Plan.PRO".
-        both = (value.value, str(value)) if operator in TEXTS else (value.value,)
-        return any(matches(form, operator, operand, is_exact=is_exact) for form in both)
+def key_of(instance: Model) -> Any:
+    """Its primary key, unless `str` gives a number of its own: "room is 12" is not about a key."""
+    return str(instance) if instance.pk is None or is_limit(str(instance)) else instance.pk
+
+
+def instant_of(moment: dt.date) -> dt.datetime:
+    """In UTC. A naive datetime is in the time zone of the site, and a day begins at midnight."""
+    if not isinstance(moment, dt.datetime):
+        moment = dt.datetime.combine(moment, dt.time())
+    if timezone.is_naive(moment):
+        moment = moment.replace(tzinfo=timezone.get_default_timezone())
+    return moment.astimezone(dt.timezone.utc)
+
+
+def day_of(moment: dt.date) -> dt.date:
+    """Its day in the time zone of the site."""
+    return instant_of(moment).astimezone(timezone.get_default_timezone()).date()
+
+
+def duration_of(operand: str) -> dt.timedelta:
+    """A bare number means days, which is what earlier releases compared. Raises ValueError."""
+    if re.fullmatch(_NUMBER, operand):
+        return dt.timedelta(days=float(operand))
+    return parse_duration(operand.lower())
+
+
+def is_in_order(value: Any, operator: str, limit: str) -> bool | None:
+    """Whether the value is at least, before ... the limit; None if they cannot be compared."""
+    if isinstance(value, Enum | Model):
+        value = value.value if isinstance(value, Enum) else key_of(value)
     try:
-        if operator in ORDERS:
-            return ORDERS[operator](*_comparable(value, operand))
-        is_equal = TEXTS[operator] is eq
-        if is_equal and isinstance(value, bool):
-            return value is parse_boolean(operand)
-        text = text_of(value, is_exact=is_exact)
-        if TEXTS[operator](text, operand if is_exact else operand.casefold()):
-            return True
-        is_number = isinstance(value, int | float | Decimal)
-        return is_equal and is_number and Decimal(str(value)) == parse_decimal(operand)
-    except _UNREADABLE:
-        return False
+        return ORDERS[operator](*_comparable(value, operator, limit))
+    except UNREADABLE:
+        return None
 
 
 def is_limit(operand: str) -> bool:
-    """Whether the `ORDERS` can compare with it: a number, a date or a version."""
+    """Whether the `ORDERS` can compare with it."""
     version = re.fullmatch(_VERSION, operand)
-    if version and not re.match(_YEAR_FIRST, operand):
+    if version and not (re.match(_YEAR_FIRST, operand) or is_time(operand)):
         return not (version["rest"] or re.fullmatch(_YEAR_LAST, operand))
-    return matches(operand, "at least", operand)
+    return bool(is_in_order(operand, "at least", operand))
+
+
+def is_time(operand: str) -> bool:
+    """Whether it is a time of day or a duration: 09:30, 30 days."""
+    return bool(re.fullmatch(_CLOCK, operand) or re.fullmatch(_WITH_UNIT, operand))
 
 
 def has_tag(operand: str) -> bool:
@@ -109,20 +150,45 @@ def is_surely(limit: str, operator: str, other: str) -> bool:
     with suppress(ArithmeticError):
         if not ORDERS[operator](Decimal(limit), Decimal(other)):
             return False
-    return matches(limit, operator, other)
+    return is_time(limit) is is_time(other) and bool(is_in_order(limit, operator, other))
 
 
-def _comparable(value: Any, operand: str) -> tuple[Any, Any]:
-    if isinstance(value, dt.datetime):
-        return in_utc(value), in_utc(parse_datetime(operand))
+def _comparable(value: Any, operator: str, limit: str) -> tuple[Any, Any]:
+    if not isinstance(value, dt.date | dt.time | dt.timedelta | int | float | Decimal):
+        value = _parsed_like(str(value).strip(), limit)
     if isinstance(value, dt.date):
-        return value, parse_date(operand)
-    text = str(value).strip()
-    if re.match(_YEAR_FIRST, operand):
-        return in_utc(parse_datetime(text)), in_utc(parse_datetime(operand))
-    if isinstance(value, int | float | Decimal) or "-" in (text[:1], operand[:1]):
-        return Decimal(text), parse_decimal(operand)
-    return _version(text), _version(operand)
+        return _comparable_moments(value, operator, limit)
+    if isinstance(value, dt.time):
+        return value.replace(tzinfo=None), parse_time(limit)
+    if isinstance(value, dt.timedelta):
+        return (value.days, int(limit)) if limit.isdecimal() else (value, duration_of(limit))
+    if isinstance(value, str) or re.match(r"(?i)v|\d+\.\d+\.", limit):
+        return _version(str(value)), _version(limit)
+    return Decimal(int(value) if isinstance(value, bool) else str(value)), parse_decimal(limit)
+
+
+def _parsed_like(text: str, limit: str) -> Any:
+    """The text as a value of the limit's type. It stays a text if both may be versions."""
+    if re.match(_YEAR_FIRST, limit):
+        return parse_datetime(text)
+    if re.fullmatch(_CLOCK, limit):
+        with suppress(ValueError):
+            parse_time(limit)  # 36:00:00 is a duration
+            return parse_time(text)
+    if is_time(limit):
+        if re.fullmatch(_NUMBER, text):  # of which unit?
+            raise ValueError(text)
+        return duration_of(text)
+    return Decimal(text) if "-" in (text[:1], limit[:1]) else text
+
+
+def _comparable_moments(moment: dt.date, operator: str, limit: str) -> tuple[Any, Any]:
+    if re.fullmatch(r"\d{4}", limit):
+        return day_of(moment).year, int(limit)
+    if operator == "at most":  # includes the whole of a day
+        with suppress(ValueError):
+            return day_of(moment), parse_date(limit)
+    return instant_of(moment), instant_of(parse_datetime(limit))
 
 
 @lru_cache(maxsize=2048)

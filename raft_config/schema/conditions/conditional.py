@@ -3,14 +3,16 @@
     staff                          a flag of the visitor; also `not staff`
     country is CH                  also `is not`, `starts with`, `ends with` and `contains`
     plan is one of pro, team       also `is not one of`
-    app_version at least 2.10      numbers, dates and versions; the others are in `ORDERS`
+    email does not contain +test   also `does not start with` and `does not end with`
+    company has a value            also `has no value`
+    app_version at least 2.10      numbers, dates, times and versions; the others are in `ORDERS`
     10 %                           a share of the visitors; `10 % of tenant`: of their tenants
     staff and language is de       all of them hold
 
 People type this syntax, programs send it, and the log stores it. An operand with a comma or one of
 the words "and" and "or" in it is written in quotes, as in JSON. A condition that a release could
 parse must keep its meaning, so `orders is more than 10` compares with the string "more than 10".
-`writing.advice` warns of that.
+`mistakes` recognises that, for a warning.
 
 A share is stable. A salt that is stored with the value (at first the name of the setting) and the
 id of the visitor give each visitor a fixed place between 0 and 100.
@@ -24,19 +26,25 @@ from __future__ import annotations
 
 import hashlib
 import json
+import logging
 import math
 import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from decimal import Decimal
 from functools import cached_property, lru_cache
-from typing import Any, Final, Protocol, cast
+from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 
 from django.utils.translation import gettext as _
 
+from ...conf.problem_log import OngoingProblems
 from ...exceptions import SchemaError, noop
-from .comparisons import ORDERS, TEXTS, has_tag, is_true, matches, text_of
-from .localized import all_of, clause_phrase
+from .comparisons import ORDERS, TEXTS, has_tag, has_value, is_in_order, is_time, is_true, text_of
+
+if TYPE_CHECKING:
+    from .operands import Operands
+
+logger = logging.getLogger("raft_config")
 
 SHARE: Final = "%"
 ALL: Final = 100
@@ -50,8 +58,34 @@ FLAGS: Final = ("authenticated", "staff", "superuser")
 QUOTED: Final = r'"(?:[^"\\]|\\.)*"|[“„][^“”„]*[“”]'
 """As in JSON, or as phones and word processors write it."""
 
+EQUALITIES: Final = ("is", "is one of", "is not")
+HAS_VALUE: Final = "has a value"
+NEGATIONS: Final = {
+    "not": "",
+    "has no value": HAS_VALUE,
+    "is not": "is",
+    "does not start with": "starts with",
+    "does not end with": "ends with",
+    "does not contain": "contains",
+}
+"""Each operator that holds when another one does not, and that other one."""
+NEGATED: Final = {
+    **NEGATIONS,
+    **{operator: negation for negation, operator in NEGATIONS.items()},
+    "is one of": "is not",
+}
+"""What `not` makes of an operator."""
+
+_WITHOUT_OPERANDS: Final = {
+    **dict.fromkeys((HAS_VALUE, "exists"), HAS_VALUE),
+    **dict.fromkeys(("has no value", "does not exist"), "has no value"),
+}
 _OPERATORS: Final = {
-    "is not one of": "is not",
+    **dict.fromkeys(("is not one of", "not in", "not equals", "does not equal", "!="), "is not"),
+    **dict.fromkeys(("equals", "==", "="), "is"),
+    "in": "is one of",
+    **dict.fromkeys(("does not contain", "not contains"), "does not contain"),
+    **{operator: operator for operator in ("does not start with", "does not end with")},
     **dict.fromkeys(("is at least", "version at least", "at least"), "at least"),
     **dict.fromkeys(("is before", "before"), "before"),
     **{operator: operator for operator in ("is one of", "is not", *TEXTS, *ORDERS)},
@@ -71,13 +105,16 @@ _FIRST_OPERATORS: Final = (
     "at least",
     "before",
 )
-_NEGATED: Final = {"": "not", "is": "is not", "is one of": "is not", "is not": "is"}
+_SECOND_OPERATORS: Final = (*_FIRST_OPERATORS, *TEXTS, *ORDERS)
+_SEVERAL: Final = (list, tuple, set, frozenset)
+_LONG_CONDITION: Final = 1000
 _IN_QUOTES: Final = rf"(?:{QUOTED})(?=\s*(?:,|and\s|\Z))"
 _OPERAND: Final = rf'{_IN_QUOTES}|(?!{_IN_QUOTES})[^\s",]+(?:\s+(?!and\s)[^\s",]+)*'
 """The pattern must be unambiguous, or a mistake after n operands would cost 2^n attempts."""
 _ANY_OPERATOR: Final = "|".join(_OPERATORS).replace(" ", r"\s+")
+_ANY_TEST: Final = "|".join(_WITHOUT_OPERANDS).replace(" ", r"\s+")
 _NEEDS_QUOTES: Final = (
-    r"""(?i)[",“„]|^[\s']|\s$|\s(and|or)(\s|$)|^(not|one\s+of|at\s+least|before)(\s|$)"""
+    r"""(?i)[",“„]|^[\s']|\s$|\s(and|or)(\s|$)|^or\s|^(not|one\s+of|at\s+least|before)(\s|$)"""
 )
 _DOUBLE_FULL_STOP: Final = r"([.!?…。])[.。]$"
 """Occurs when a sentence ends in a value that has its own closing punctuation."""
@@ -86,8 +123,12 @@ _CLAUSE: Final = rf"""(?ix)\s*(?:
         (?P<share>\d+(?:[.,]\d+)?)\s*%(?:\s+of\s+(?:visitors|(?P<of>[a-z_]\w*)))?
         | (?P<negated>not\s+)?(?P<attribute>[a-z_]\w*)
           (?:\s+(?P<operator>{_ANY_OPERATOR})\s+
-             (?P<operands>(?:{_OPERAND})(?:\s*,\s*(?:{_OPERAND}))*))?
+             (?P<operands>(?:{_OPERAND})(?:\s*,\s*(?:{_OPERAND}))*)
+           | \s+(?P<test>{_ANY_TEST}))?
     )\s*(?:\band\s+(?=\S)|\Z)"""
+
+
+_logged: Final = OngoingProblems()
 
 
 class VisitorFacts(Protocol):
@@ -117,7 +158,7 @@ class Clause:
             return " of ".join((f"{self.operands[0]} %", *self.operands[1:]))
         if not self.operator or self.operator == "not":
             return f"{self.operator} {self.attribute}".strip()
-        return f"{self.attribute} {self.operator} {self.listed}"
+        return f"{self.attribute} {self.operator} {self.listed}".rstrip()
 
     @property
     def is_share(self) -> bool:
@@ -129,11 +170,15 @@ class Clause:
         return ", ".join(map(_quoted, self.operands))
 
     @cached_property
+    def lookup(self) -> Operands:
+        from .operands import Operands  # noqa: PLC0415 - a site without conditions needs none
+
+        return Operands(self.operands, is_exact=self.attribute in EXACT)
+
+    @property
     def folded(self) -> frozenset[str]:
         """The operands as they are compared."""
-        return frozenset(
-            text_of(operand, is_exact=self.attribute in EXACT) for operand in self.operands
-        )
+        return self.lookup.texts
 
     @property
     def is_new(self) -> bool:
@@ -145,18 +190,45 @@ class Clause:
             or (self.operator in ORDERS and has_tag(self.operands[0]))
         )
 
+    @property
+    def is_newest(self) -> bool:
+        """Whether release 0.2.0 could not read it, or would compare it as a text."""
+        return (
+            self.operator not in _SECOND_OPERATORS
+            or (self.operator in ORDERS and is_time(self.operands[0]))
+            or (self.operator in EQUALITIES and bool(self.lookup.networks))
+        )
+
     def holds(self, visitor: VisitorFacts) -> bool:
         """Whether the clause is true of this visitor. Shares are decided by `Conditional`."""
-        found = visitor.attribute(self.attribute)
+        operator = NEGATIONS.get(self.operator, self.operator)
+        is_negated = self.operator in NEGATIONS
+        return self._matches(visitor.attribute(self.attribute), operator) is not is_negated
+
+    def _matches(self, found: Any, operator: str) -> bool:
         if not self.operands:
-            return is_true(found) is not bool(self.operator)
-        is_negated = self.operator == "is not"
-        operator = "is" if is_negated else self.operator
-        return is_negated is not any(
-            matches(value, operator, operand, is_exact=self.attribute in EXACT)
-            for value in _values_in(found)
-            for operand in self.operands
+            return has_value(found) if operator == HAS_VALUE else is_true(found)
+        values = _values_in(found)
+        if operator in ORDERS:
+            return any(self._is_in_order(value) for value in values)
+        if operator in EQUALITIES:
+            return any(map(self.lookup.include, values))
+        # The list [15] does not contain 5.
+        has_members = operator == "contains" and isinstance(found, _SEVERAL)
+        return any(
+            self.lookup.include(value)
+            if has_members and isinstance(value, int | float | Decimal)
+            else self.lookup.occur_in(value, operator)
+            for value in values
         )
+
+    def _is_in_order(self, value: Any) -> bool:
+        found = [is_in_order(value, self.operator, limit) for limit in self.operands]
+        # A string may be anything that a client has sent. Another type never fits.
+        if None in found and not isinstance(value, str) and _logged.begins(str(self)):
+            text = "The condition “%s” never holds: it cannot be compared with a value of type %s."
+            logger.warning(text, self, type(value).__name__)
+        return any(found)
 
 
 @dataclass(frozen=True)
@@ -170,6 +242,8 @@ class Condition:
 
     def in_words(self, value: str) -> str:
         """With its value: “For 10 % of visitors: on”, “If country is CH: on”."""
+        from .localized import all_of, clause_phrase  # noqa: PLC0415 - reading needs no words
+
         visitors = all_of(
             _("%s of visitors") % clause
             if clause.is_share and not self.share_of
@@ -227,9 +301,12 @@ class Condition:
         return int.from_bytes(digest[:8], "big") / 2**64 * ALL
 
 
-@lru_cache(maxsize=10_000)
 def parse_condition(text: str) -> Condition:
     """Parse a condition. Raises SchemaError."""
+    return (_parse_long if len(text) > _LONG_CONDITION else _parse_short)(text)
+
+
+def _parse(text: str) -> Condition:
     clauses: list[Clause] = []
     at = 0
     while at < len(text) or not clauses:
@@ -239,7 +316,10 @@ def parse_condition(text: str) -> Condition:
             raise SchemaError(
                 noop(
                     "has a condition that cannot be read: “%(text)s”. Write it like “staff”, "
-                    "“10 %%”, “country is CH” or “plan is one of pro, team”"
+                    "“10 %%”, “country is CH” or “plan is one of pro, team”. The other "
+                    "comparisons are “is not”, “starts with”, “ends with”, “contains”, “does not "
+                    "contain”, “has a value”, “has no value”, “at least”, “at most”, “more than”, "
+                    "“less than”, “before” and “after”"
                 ),
                 text=text,
             )
@@ -249,6 +329,11 @@ def parse_condition(text: str) -> Condition:
         clauses.append(clause)
         at = found.end()
     return Condition(tuple(clauses))
+
+
+_parse_short: Final = lru_cache(maxsize=10_000)(_parse)
+# A list of tenants may take megabytes, and each edit makes another one.
+_parse_long: Final = lru_cache(maxsize=8)(_parse)
 
 
 @dataclass(frozen=True)
@@ -358,10 +443,11 @@ def _clause(found: re.Match[str]) -> Clause | None:
                 noop("has a condition for more than %(all)d %% of the visitors"), all=ALL
             )
         return Clause(SHARE, "", (f"{share.normalize():f}", *(found["of"] or "").lower().split()))
-    operator = _OPERATORS.get(" ".join((found["operator"] or "").lower().split()), "")
+    typed = " ".join((found["operator"] or found["test"] or "").lower().split())
+    operator = _OPERATORS.get(typed) or _WITHOUT_OPERANDS.get(typed, "")
     try:
         operands = tuple(map(_unquoted, re.findall(_OPERAND, found["operands"] or "")))
-        operator = _NEGATED[operator] if found["negated"] else operator
+        operator = NEGATED[operator] if found["negated"] else operator
     except (KeyError, ValueError):
         return None
     return Clause(found["attribute"].lower(), operator, operands)
@@ -380,5 +466,5 @@ def _quoted(operand: str) -> str:
 
 
 def _values_in(attribute: Any) -> list[Any]:
-    several = attribute if isinstance(attribute, (list, tuple, set, frozenset)) else [attribute]
+    several = attribute if isinstance(attribute, _SEVERAL) else [attribute]
     return [value for value in several if value is not None]

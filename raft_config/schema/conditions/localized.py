@@ -21,14 +21,19 @@ COMPARISONS: Final[Mapping[str, Any]] = {
     "starts with": gettext_lazy("starts with"),
     "ends with": gettext_lazy("ends with"),
     "contains": gettext_lazy("contains"),
+    "does not start with": gettext_lazy("does not start with"),
+    "does not end with": gettext_lazy("does not end with"),
+    "does not contain": gettext_lazy("does not contain"),
     "at least": gettext_lazy("is at least"),
     "more than": gettext_lazy("is more than"),
     "at most": gettext_lazy("is at most"),
     "less than": gettext_lazy("is less than"),
     "before": gettext_lazy("is before"),
     "after": gettext_lazy("is after"),
+    "has a value": gettext_lazy("has a value"),
+    "has no value": gettext_lazy("has no value"),
 }
-"""Each operator of a `Clause`, in the reader's language. The first two have no operands."""
+"""Each operator of a `Clause`, in the reader's language. Four of them have no operands."""
 
 LABELS: Final[Mapping[str, Any]] = {
     "staff": gettext_lazy("Staff"),
@@ -82,9 +87,9 @@ def clause_phrase(clause: Clause) -> str:
     if people := _PEOPLE.get((name, operator)):
         return str(people)
     name = _IN_A_SENTENCE.get(name, name)
-    if not operands:
+    if operator in {"", "not"}:
         return _("not %s") % name if operator else str(name)
-    return f"{name} {COMPARISONS[operator]} {clause.listed}"
+    return f"{name} {COMPARISONS[operator]} {clause.listed}".rstrip()
 
 
 def audience(condition: Condition) -> str:

@@ -11,6 +11,7 @@
   const SHARE = "%";
   const GROUP = "group:";
   const LISTS = ["is one of", "is not"];
+  const WITHOUT_VALUES = ["", "not", "has a value", "has no value"];
   // A site that runs alone has no other node to tell apart.
   const offered = attributes.filter((known) => known.name !== "node" || known.choices.length !== 1);
   const groups = attributes.find((known) => known.name === "group")?.choices ?? [];
@@ -79,7 +80,7 @@
       const isChosen = choices.length && ["is", ...LISTS].includes(operator);
       const setter = (place, read) => (value) => { operands[place] = read(value); update(); };
       const changeList = (change) => () => { change(); drawValues(true); update(); notify(values); };
-      const isSplit = ["is", ...LISTS, "starts with", "ends with", "contains"].includes(operator);
+      const isSplit = ["is", ...LISTS].includes(operator) || /with|contain/.test(operator);
       values.replaceChildren(
         ...operands.flatMap((operand, place) => [
           isChosen
@@ -103,7 +104,7 @@
 
     function setOperator(chosen) {
       const kept = clause[2].length ? clause[2].flat() : [""];
-      clause.splice(1, 2, chosen, ["", "not"].includes(chosen) ? [] : kept.slice(0, LISTS.includes(chosen) ? undefined : 1));
+      clause.splice(1, 2, chosen, WITHOUT_VALUES.includes(chosen) ? [] : kept.slice(0, LISTS.includes(chosen) ? undefined : 1));
       drawValues();
       update();
     }

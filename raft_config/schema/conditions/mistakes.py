@@ -1,0 +1,124 @@
+"""Recognises operands that were meant as more than a text: `set`, `*@acme.com`, `over 10`.
+
+They stay texts, because a condition that an earlier release has stored must keep its meaning.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import replace
+from typing import Final
+
+from ...exceptions import SchemaError
+from .checks import OPPOSITES
+from .comparisons import ORDERS, is_limit
+from .conditional import EQUALITIES, FLAGS, HAS_VALUE, NEGATIONS, Clause, Condition, parse_condition
+from .operands import network_in
+
+_KINDS_OF_USERS: Final = {
+    **{flag: flag for flag in FLAGS},
+    "logged in": "authenticated",
+    "anonymous": "not authenticated",
+}
+_PRESENT: Final = ("set", "defined", "present", "given", "any", "anything", "*")
+_ABSENT: Final = ("empty", "blank", "null", "none", "nil", "unset", "undefined", "missing")
+
+_REGEX: Final = r"^\^|.\$$|^\.[*+]|\\[.dw]|^/.*[*+|^$].*/[a-z]?$|\w\|\w|\[\w-\w.*\]"
+_PATTERN: Final = rf"{_REGEX}|\*|^%.|^(like|matching|regex|between) |^[\d.]{{7,}} ?[-/] ?\d"
+_RANGE: Final = r"(?:between |from )(\S+?) ?(?:-|\.\.| to ) ?(\S+)|(\d+) ?(?:\.\.| to ) ?(\d+)"
+
+
+def meant_by(clause: Clause, operand: str) -> str:
+    """The condition that was probably meant, if the operand is more than a value; else ""."""
+    if operand.isdecimal():  # most of a long list
+        return ""
+    guesses: list[Callable[[Clause, str], Clause | Condition | None]] = [_as_pattern]
+    if clause.operator in EQUALITIES:
+        guesses = [_as_kind_of_user, _as_presence, _as_comparison, _as_range, _as_list, *guesses]
+    return next((str(meant) for guess in guesses if (meant := guess(clause, operand))), "")
+
+
+def is_pattern(operand: str) -> bool:
+    """Whether it looks like a wildcard, a regular expression, or a range that we cannot read."""
+    return bool(re.search(_PATTERN, operand, re.IGNORECASE)) and network_in(operand) is None
+
+
+def _as_kind_of_user(clause: Clause, operand: str) -> Clause | None:
+    if clause.attribute != "user":
+        return None
+    if kind := _KINDS_OF_USERS.get(operand.lower().removeprefix("a ")):
+        return _with_sign_of(clause, parse_condition(kind).clauses[0])
+    group = re.fullmatch(r"(?:in|member of) (?:the )?group (.+)", operand, re.IGNORECASE)
+    return group and Clause("group", clause.operator, (group[1],))
+
+
+def _as_presence(clause: Clause, operand: str) -> Clause | None:
+    word = operand.lower()
+    if word not in (*_PRESENT, *_ABSENT) or len(clause.operands) > 1:
+        return None
+    present = "" if clause.attribute in FLAGS else HAS_VALUE
+    meant = Clause(clause.attribute, present if word in _PRESENT else OPPOSITES[present])
+    return _with_sign_of(clause, meant)
+
+
+def _as_comparison(clause: Clause, operand: str) -> Clause | None:
+    """`orders is greater than 10`, `email is not containing test`."""
+    if operand.endswith(":semver"):  # Flagsmith's mark
+        return Clause(clause.attribute, clause.operator, (operand.removesuffix(":semver"),))
+    spaced = re.sub(r"^[<>]=?", r"\g<0> ", operand)
+    spaced = re.sub(r"(?i)^(contain|start|end)(ing)? ", r"\1s ", spaced)
+    with suppress(SchemaError):
+        meant = (
+            parse_condition(f"{clause.attribute} {spaced}").clauses[0] if " " in spaced else None
+        )
+        if meant and meant.operands and meant.operator not in EQUALITIES:
+            is_valid = meant.operator not in ORDERS or is_limit(meant.operands[0])
+            return _with_sign_of(clause, meant) if is_valid else None
+    return None
+
+
+def _as_range(clause: Clause, operand: str) -> Condition | None:
+    found = re.fullmatch(_RANGE, operand, re.IGNORECASE)
+    limits = [limit for limit in found.groups() if limit] if found else []
+    if not (limits and all(map(is_limit, limits))) or clause.operator == "is not":
+        return None
+    pairs = zip(("at least", "at most"), limits, strict=True)
+    return Condition(tuple(Clause(clause.attribute, order, (limit,)) for order, limit in pairs))
+
+
+def _as_list(clause: Clause, operand: str) -> Clause | None:
+    opening = r"(?i)^(in|any of|equal to|==?) "
+    is_enclosed = operand.startswith("(") and clause.operands[-1].endswith(")")
+    if not (is_enclosed or re.search(rf"{opening}|[\n;]|^[\[{{]", operand)):
+        return None
+    listed = re.sub(opening, "", "\n".join(clause.operands))
+    parts = tuple(filter(None, (part.strip(" \r[]{}()'") for part in re.split(r"[\n;]", listed))))
+    return _with_sign_of(clause, Clause(clause.attribute, "is one of", parts))
+
+
+def _as_pattern(clause: Clause, operand: str) -> Clause | None:
+    """A wildcard or a regular expression that one of our comparisons can replace."""
+    is_equality = clause.operator in EQUALITIES
+    if not is_equality and "/" in operand and network_in(operand):
+        return _with_sign_of(clause, Clause(clause.attribute, "is", (operand,)))
+    if is_equality and re.fullmatch(r"@\w+(\.\w+)+", operand):
+        operand = f"*{operand}"
+    if not is_pattern(operand):
+        return None
+    text = re.sub(r"(?i)^(like|matching|regex) ", "", operand)
+    if re.search(_REGEX, text):
+        text = re.sub(r"\.[*+]", "*", text).replace("\\.", ".")
+        text = f"*{text}*".replace("*^", "").replace("$*", "")
+    found = re.fullmatch(r"([*%]*)([^*%\\|()\[\]^$/]+)([*%]*)", text)
+    if found is None or found[2] == operand:
+        return None
+    operator = (("is", "starts with"), ("ends with", "contains"))[bool(found[1])][bool(found[3])]
+    return _with_sign_of(clause, Clause(clause.attribute, operator, (found[2],)))
+
+
+def _with_sign_of(typed: Clause, meant: Clause) -> Clause:
+    """What was meant, negated if the typed clause is."""
+    is_negated = typed.operator in NEGATIONS
+    return replace(meant, operator=OPPOSITES[meant.operator]) if is_negated else meant
