@@ -1,14 +1,24 @@
-"""`{% load raft_config %}`: settings in templates that are not given `config`."""
+"""`{% load raft_config %}`: settings and flags in any template, without a context processor."""
 
 from __future__ import annotations
 
-from typing import Any
+import logging
+from functools import cache
+from importlib import import_module
+from types import ModuleType
+from typing import Any, Final
 
 from django import template
+from django.template.base import FilterExpression, NodeList, Parser, Token
 
+from ..conf.problem_log import OngoingProblems
 from ..live import config
+from ..live.visitors import current_visitor
 
+logger = logging.getLogger("raft_config")
 register = template.Library()
+
+_logged: Final = OngoingProblems()
 
 
 @register.simple_tag
@@ -17,4 +27,49 @@ def setting(name: str, default: Any = "") -> Any:
 
     With `as title` it goes into a variable. Like any value in a template, it is escaped.
     """
-    return config.get(name, default)
+    if name in config:
+        return config[name]
+    found = _flags().setting_name(str(name))
+    if found not in config and default == "" and _logged.begins(found):
+        logger.warning("A template reads the setting %s, which is not declared.", found)
+    return config.get(found, default)
+
+
+@register.tag
+def flag(parser: Parser, token: Token) -> FlagNode:
+    """`{% flag "NEW_CHECKOUT" %} ... {% else %} ... {% endflag %}`; see `flag_is_active`."""
+    _tag, *arguments = token.split_contents()
+    if len(arguments) != 1:
+        raise template.TemplateSyntaxError('Name one flag, as in {% flag "NEW_CHECKOUT" %}.')
+    if_on, if_off = parser.parse(("else", "endflag")), NodeList()
+    if parser.next_token().contents == "else":
+        if_off = parser.parse(("endflag",))
+        parser.delete_first_token()
+    return FlagNode(parser.compile_filter(arguments[0]), if_on, if_off)
+
+
+class FlagNode(template.Node):
+    child_nodelists = ("if_on", "if_off")  # lets `extends` find the blocks within
+
+    def __init__(self, name: FilterExpression, if_on: NodeList, if_off: NodeList) -> None:
+        self.name, self.if_on, self.if_off = name, if_on, if_off
+
+    def render(self, context: template.Context) -> str:
+        # As in waffle, a word that is not a variable is the name itself.
+        name = self.name.resolve(context, ignore_failures=True) or self.name.token
+        is_on = _flags().flag_is_active(_request_of(context), str(name))
+        return (self.if_on if is_on else self.if_off).render(context)
+
+
+@cache
+def _flags() -> ModuleType:
+    """Django imports this library in every project, also in those that use no flag."""
+    return import_module("raft_config.flags")
+
+
+def _request_of(context: template.Context) -> Any:
+    """The request that the template was given, or None for the current visitor."""
+    request = context.get("request")
+    if hasattr(request, "META"):  # a project may call anything "request"
+        return request
+    return getattr(context, "request", None) if current_visitor.get() is None else None

@@ -1,0 +1,303 @@
+"""Flags in views and templates, and the lists of those who have one."""
+
+import datetime as dt
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+
+import pytest
+from asgiref.sync import async_to_sync
+from django.contrib.auth.models import AnonymousUser, User
+from django.db import connections
+from django.http import Http404, HttpResponse
+from django.template import Context, Engine, Template, TemplateSyntaxError
+from django.template.context import make_context
+from django.test import RequestFactory
+from django.urls import path
+from django.utils import timezone
+from django.utils.decorators import method_decorator
+from django.views import View
+from rest_framework.authentication import BaseAuthentication
+from rest_framework.request import Request
+from rest_framework.views import APIView
+from rest_framework.viewsets import ViewSet
+
+from raft_config import Conditional, Setting, config, history, rollouts
+from raft_config.exceptions import ConfigurationError, InvalidCommandError
+from raft_config.flags import (
+    FlagRequiredMixin,
+    add_to_flag,
+    flag_is_active,
+    flag_required,
+    remove_from_flag,
+)
+from raft_config.live.cache import latest
+from raft_config.middleware import settings_for_visitor
+from raft_config.testing import override_config
+from raft_config.writing import flag_lists
+
+STAFF = User(username="ada", is_staff=True)
+urlpatterns = [
+    path("old/<int:pk>/", HttpResponse, name="old"),
+    path("home/", HttpResponse, name="home"),
+]
+
+
+@pytest.fixture(autouse=True)
+def _declared(settings, tmp_path):
+    settings.ROOT_URLCONF = __name__
+    settings.RAFT_CONFIG = {
+        "SETTINGS": {"NEW_CHECKOUT": Setting(default=False), "SIZE": Setting(1)},
+        "CONTEXT": lambda request: {"customer": getattr(request, "customer", None)},
+        "VERSION_FILE": str(tmp_path / "version"),
+    }
+
+
+@pytest.fixture
+def for_staff(_declared):
+    with override_config(NEW_CHECKOUT=Conditional(value=False, when={"staff": True})):
+        yield
+
+
+def request_of(user=None, **headers):
+    request = RequestFactory().get("/", headers=headers)
+    request.user = user or AnonymousUser()
+    return request
+
+
+def outcome(view, request, **kwargs):
+    """The status, or where it redirects to."""
+    try:
+        response = view(request, **kwargs)
+        if not isinstance(response, HttpResponse):
+            response = async_to_sync(_awaited)(response)
+    except Http404:
+        return 404
+    return response.get("Location", response.status_code)
+
+
+async def _awaited(coroutine):
+    return await coroutine
+
+
+# -- views
+
+
+def page(_request, **_kwargs):
+    return HttpResponse()
+
+
+async def async_page(_request, **_kwargs):
+    return HttpResponse()
+
+
+class Page(View):
+    def get(self, _request, **_kwargs):
+        return HttpResponse()
+
+
+class AsyncPage(View):
+    async def get(self, _request, **_kwargs):
+        return HttpResponse()
+
+
+class ByToken(BaseAuthentication):
+    def authenticate(self, request):
+        return (STAFF, None) if "Token" in request.headers else None
+
+
+class Api(APIView):
+    authentication_classes = (ByToken,)
+    get = Page.get
+
+
+class Things(ViewSet):
+    authentication_classes = (ByToken,)
+    list = Page.get
+
+
+def guarded_views(view_class, target, *actions):
+    decorator = flag_required("new-checkout", target)
+    options = {"flag_required": "NEW_CHECKOUT", "flag_redirect_to": target}
+    handler = "list" if actions else "get"
+    classes = [
+        type("Mixed", (FlagRequiredMixin, view_class), options),
+        method_decorator(decorator, "dispatch")(type("Whole", (view_class,), {})),
+        type("Method", (view_class,), {handler: decorator(getattr(view_class, handler))}),
+    ]
+    return [decorator(view_class.as_view(*actions)), *(made.as_view(*actions) for made in classes)]
+
+
+TARGETS = [(None, 404), ("old", "/old/7/"), ("home", "/home/"), ("/else/", "/else/")]
+
+
+@pytest.mark.usefixtures("for_staff")
+@pytest.mark.parametrize(("target", "refusal"), TARGETS)
+def test_each_kind_of_view_is_only_for_those_who_have_the_flag(target, refusal):
+    functions = map(flag_required("new-checkout", target), (page, async_page))
+    for view in (*functions, *guarded_views(Page, target), *guarded_views(AsyncPage, target)):
+        assert [outcome(view, request_of(user), pk=7) for user in (None, STAFF)] == [refusal, 200]
+
+
+@pytest.mark.usefixtures("for_staff")
+@pytest.mark.parametrize(("target", "refusal"), TARGETS[:2])
+def test_view_of_drf_reads_the_flag_after_its_authentication(target, refusal):
+    for view in (*guarded_views(Api, target), *guarded_views(Things, target, {"get": "list"})):
+        served = settings_for_visitor(lambda request, view=view: view(request, pk=7))
+        assert [outcome(served, request_of(**sent)) for sent in ({}, {"Token": "a"})] == [
+            refusal,
+            200,
+        ]
+        assert outcome(view, request_of(Token="a"), pk=7) == 200
+
+
+@pytest.mark.usefixtures("for_staff")
+def test_flag_is_checked_even_if_the_view_of_drf_is_never_reached():
+    def cached(request):
+        return page(Request(request))
+
+    cached.cls = Api
+    view = flag_required("NEW_CHECKOUT")(cached)
+    assert [outcome(view, request_of(user)) for user in (None, STAFF)] == [404, 200]
+
+
+@pytest.mark.usefixtures("for_staff")
+def test_flag_is_that_of_the_given_request_or_else_of_the_current_visitor():
+    with config.context(user=STAFF):
+        assert flag_is_active(None, "new-checkout") is True
+        assert flag_is_active(request_of(), "new-checkout") is False
+        assert flag_is_active(request_of(), "!new-checkout") is True
+
+
+def test_mistakes_say_what_to_do():
+    with pytest.raises(ConfigurationError, match=r"add \"NEW_CHEKOUT\".*mean 'NEW_CHECKOUT'"):
+        flag_required("new-chekout")(page)(request_of())
+    with pytest.raises(TypeError, match="Name the flag"):
+        flag_required(page)
+    with pytest.raises(TypeError, match="inherit from FlagRequiredMixin"):
+        flag_required("NEW_CHECKOUT")(Page)
+    with pytest.raises(TypeError, match="List FlagRequiredMixin first"):
+        type("Last", (Page, FlagRequiredMixin), {})
+    with pytest.raises(ConfigurationError, match=r"Unnamed\.flag_required is missing"):
+        type("Unnamed", (FlagRequiredMixin, Page), {}).as_view()(request_of())
+
+
+# -- templates
+
+TAG = '{% flag "new-checkout" %}on{% else %}off{% endflag %}'
+
+
+def render(text, request=None, **context):
+    return Template("{% load raft_config %}" + text).render(make_context(context, request))
+
+
+@pytest.mark.usefixtures("for_staff")
+def test_tag_has_the_visitor_without_a_context_processor():
+    assert (render(TAG), render(TAG, request_of(STAFF))) == ("off", "on")
+    inner = Template("{% load raft_config %}" + TAG)
+    assert render("{% include inner only %}", request_of(STAFF), inner=inner) == "on"
+    assert inner.render(Context({"request": request_of(STAFF)})) == "on"
+    with config.context(user=STAFF):
+        assert inner.render(Context({"request": "for a refund"})) == "on"
+        assert render("{% include inner only %}", request_of(), inner=inner) == "on"
+        assert render('{% setting "new-checkout" as on %}{{ on }}') == "True"
+
+
+def test_tag_takes_a_name_in_each_way_that_waffle_does():
+    with override_config(NEW_CHECKOUT=True):
+        text = "{% flag name %}a{% endflag %}{% flag new_checkout %}b{% endflag %}"
+        text += '{% flag "!NEW_CHECKOUT" %}c{% endflag %}'
+        assert render(text, name="new-checkout") == "ab"
+
+
+def test_blocks_within_the_tag_can_be_overridden():
+    base = '{% load raft_config %}{% flag "SIZE" %}{% block a %}a{% endblock %}{% endflag %}'
+    child = '{% extends "base" %}{% block a %}{{ block.super }}b{% endblock %}'
+    engine = Engine(
+        loaders=[("django.template.loaders.locmem.Loader", {"base": base})],
+        libraries={"raft_config": "raft_config.templatetags.raft_config"},
+    )
+    assert engine.from_string(child).render(Context()) == "ab"
+
+
+def test_undeclared_name_in_a_template_is_not_silently_off(caplog):
+    with pytest.raises(ConfigurationError, match='"gone" is not declared'):
+        render('{% flag "gone" %}{% endflag %}')
+    with pytest.raises(TemplateSyntaxError, match="Name one flag"):
+        render("{% flag %}{% endflag %}")
+    assert render('{% setting "LOST" %}{% setting "LOST" %}{% setting "OPTIONAL" 1 %}') == "1"
+    assert caplog.messages == ["A template reads the setting LOST, which is not declared."]
+
+
+# -- lists
+
+
+def rules():
+    return latest().conditions_of("NEW_CHECKOUT").cases
+
+
+@pytest.mark.usefixtures("transactional_db")
+def test_tenants_are_added_and_removed_and_other_rules_stay():
+    others = [("staff", False), ("customer is 8 and superuser", True), ("10 %", True)]
+    config.NEW_CHECKOUT = Conditional(False, [("customer is 7", False), *others])
+    assert add_to_flag("new-checkout", "customer", 7, "Deli, Inc", user="eve", comment="Paid")
+    assert add_to_flag("new-checkout", "Customer", 8, 7)
+    assert rules() == (*others[:2], ('customer is one of 7, "Deli, Inc", 8', True), others[2])
+    assert history.changes()[1].note.comment == "Paid"
+    assert not add_to_flag("new-checkout", "customer", "deli, inc")
+    assert not remove_from_flag("new-checkout", "customer", 9)
+    assert remove_from_flag("new-checkout", "customer", "DELI, INC", 8)
+    assert rules()[2] == ("customer is one of 7", True)
+    assert remove_from_flag("new-checkout", "customer", 7)
+    assert rules() == tuple(others)
+
+
+@pytest.mark.usefixtures("transactional_db")
+def test_edit_at_the_same_moment_is_kept(monkeypatch):
+    propose = flag_lists.propose
+
+    def propose_late(*arguments, **options):
+        monkeypatch.setattr(flag_lists, "propose", propose)
+        add_to_flag("NEW_CHECKOUT", "user", "ADA")
+        return propose(*arguments, **options)
+
+    monkeypatch.setattr(flag_lists, "propose", propose_late)
+    add_to_flag("NEW_CHECKOUT", "user", "ada")
+    assert rules() == (("user is one of ADA, ada", True),)
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("transactional_db")
+def test_tenants_that_threads_add_at_once_all_get_the_flag():
+    def add(customer):
+        with closing(connections["default"]):
+            add_to_flag("NEW_CHECKOUT", "customer", customer)
+
+    with ThreadPoolExecutor(4) as pool:
+        list(pool.map(add, range(12)))
+    have = [config.context(customer=customer).NEW_CHECKOUT for customer in range(13)]
+    assert have == [True] * 12 + [False]
+
+
+@pytest.mark.usefixtures("transactional_db")
+def test_list_of_a_flag_that_is_switched_off_applies_after_resuming():
+    config.switch_off("NEW_CHECKOUT")
+    add_to_flag("NEW_CHECKOUT", "customer", 7)
+    assert config.context(customer=7).NEW_CHECKOUT is False
+    config.resume("NEW_CHECKOUT")
+    assert config.context(customer=7).NEW_CHECKOUT is True
+
+
+@pytest.mark.usefixtures("transactional_db")
+def test_list_is_not_edited_where_that_would_change_something_else():
+    with pytest.raises(InvalidCommandError, match="SIZE is not a flag"):
+        add_to_flag("SIZE", "customer", 7)
+    for wrong in (STAFF, None, "", [7]):
+        with pytest.raises(TypeError, match="such as an id"):
+            add_to_flag("NEW_CHECKOUT", "customer", wrong)
+    config.set("NEW_CHECKOUT", value=True, expires_at=timezone.now() + dt.timedelta(days=1))
+    with pytest.raises(InvalidCommandError, match="temporary value"):
+        add_to_flag("NEW_CHECKOUT", "customer", 7)
+    config.reset("NEW_CHECKOUT")
+    rollouts.start("NEW_CHECKOUT", value=True, steps=[("10 %", "1h")])
+    with pytest.raises(InvalidCommandError, match="in a roll-out"):
+        add_to_flag("NEW_CHECKOUT", "customer", 7)
