@@ -75,6 +75,17 @@ def test_value_of_an_earlier_type_is_set_again(alone: Cluster) -> None:
     wait_for(Operator(alone).is_healthy)
 
 
+@pytest.mark.follows("missing-names")
+def test_rule_is_corrected_after_its_group_was_renamed(alone: Cluster) -> None:
+    groups = "from django.contrib.auth.models import Group; Group.objects.%s(name=%r)"
+    alone.do("a", "shell", "-c", groups % ("create", "Early"))
+    change(alone, "set", "BANNER", "Bread", "--when", "group is Early", "Cake")
+    alone.do("a", "shell", "-c", groups % ("filter(name='Early').update", "Beta"))
+    assert "“Early”" in await_finding(alone, "a", "missing-names")["text"]
+    change(alone, "set", "BANNER", "Bread", "--when", "group is Beta", "Cake")
+    wait_for(Operator(alone).is_healthy)
+
+
 @pytest.mark.follows("unreadable-schedule")
 def test_scheduled_value_of_an_earlier_type_is_scheduled_again(alone: Cluster) -> None:
     change(alone, "set", "BANNER=Cake", "--apply-at", "+1d")

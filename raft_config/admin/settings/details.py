@@ -24,6 +24,7 @@ from ...schema import Conditional, Setting, display, display_text, for_everybody
 from ...schema.conditions.localized import phrase
 from ...schema.formatting import MAX_BRIEF
 from ...state_machine import ChangeRequest, Value
+from ...writing.missing_names import missing_names
 from ..changes import Author, author_of, value_display
 from ..problems import not_found
 
@@ -44,6 +45,8 @@ class SettingDetails:
     """The setting's open requests that this user could approve now."""
     is_dismissed: bool = False
     """Whether the last change is a take-back that an editor has dismissed."""
+    missing: Sequence[str] = ()
+    """Sentences about groups, users and attributes that its rules name, but that do not exist."""
 
     @property
     def name(self) -> str:
@@ -177,6 +180,9 @@ def details_of(
         for change_request in state.requests
     }
     own = {change_request.number for change_request in requests.waiting_for(user, waiting.values())}
+    missing = missing_names(
+        {name: state.conditional for name, state in states.items() if state.conditional}, user
+    )
     return {
         name: SettingDetails(
             states[name],
@@ -189,6 +195,7 @@ def details_of(
                 if change_request.number in own
             ],
             name in last and is_dismissed(last[name], stored),
+            missing.get(name, ()),
         )
         for name, setting in settings.items()
     }

@@ -75,7 +75,8 @@ class Summary:
     def needs_person(self) -> bool:
         details = self.details
         is_stuck = details.rollout and details.rollout.waiting_for
-        return bool(details.to_answer or details.problem or is_stuck or self._is_by_guard)
+        has_problem = details.problem or details.missing
+        return bool(details.to_answer or has_problem or is_stuck or self._is_by_guard)
 
     @property
     def _is_by_guard(self) -> bool:

@@ -30,6 +30,7 @@ from ...storage.summary import NodeSummary
 from ...storage.write_faults import require_readable
 from ...transport.calls import Probe, read_reply
 from ...transport.client import HttpTransport
+from ...writing.missing_names import missing_names
 from . import findings
 from .declarations import DeclarationComparison, compare_declarations
 from .diagnosis import diagnose, local_time
@@ -116,6 +117,9 @@ def _check_values(declarations: DeclarationComparison) -> Iterator[Finding]:
         if not isinstance(error, DecryptionError):
             remedy, problem = declarations.remedy_for_unreadable(name), localized_message(error)
             yield findings.UNREADABLE_VALUE(name, remedy=remedy, name=name, problem=problem)
+    with_rules = {name: rules for name in loaded.declared if (rules := loaded.conditions_of(name))}
+    for name, sentences in missing_names(with_rules).items():
+        yield findings.MISSING_NAMES(name, name=name, problem=" ".join(sentences))
     for planned in history.scheduled():
         for name, text in planned.values.items():
             try:

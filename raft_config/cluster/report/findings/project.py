@@ -41,6 +41,14 @@ UNLESS_DURING_A_DEPLOYMENT: Final = noop(
     "Other nodes may run another release, and read this value well: finish any deployment first. "
     "If it is still unreadable then, replace it."
 )
+MISSING_NAMES: Final = warning(
+    "missing-names",
+    noop("%(name)s may not reach the visitors that it is meant for. %(problem)s"),
+    noop("Correct or remove these names on the setting's page, or create what they name."),
+)
+"""[Rules](conditions.md#conditions) use names, so renaming a group, a user or an attribute takes
+the value from them. Do not remove a name that exists on another node of the cluster.
+"""
 OTHER_APPROVALS: Final = warning(
     "other-approvals",
     noop("Node %(node)s declares other settings with approval=True than this node."),

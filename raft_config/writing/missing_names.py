@@ -1,0 +1,79 @@
+"""Finds stored rules that name a group, a user or an attribute that does not exist (any more).
+
+Rules use names, because each node numbers its users itself. So renaming a group takes a flag from
+its members, and nothing else would tell.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
+from typing import Any, Final
+
+from django.apps import apps
+from django.db import DatabaseError
+from django.utils.translation import gettext as _
+
+from .. import permissions
+from ..exceptions import ConfigurationError, SchemaError
+from ..live.attributes import ATTRIBUTES
+from ..live.visitors import attribute_names
+from ..schema import Conditional, shorten
+from ..schema.conditions.conditional import EQUALITIES, EXACT, SHARE, WAFFLE_COOKIE
+from .advice import users_among
+
+MAX_NAMED: Final = 5
+MAX_LENGTH: Final = 60
+_OWN: Final = "attribute"
+
+
+def missing_names(values: Mapping[str, Conditional], reader: Any = None) -> dict[str, list[str]]:
+    """For each setting that has such rules, sentences that say what is missing.
+
+    Users are looked up only if `reader` may see users, or is None.
+    """
+    named = {setting: dict.fromkeys(_names_in(value)) for setting, value in values.items()}
+    missing: dict[str, set[str]] = {}
+    for kind in ("group", "user", _OWN):
+        names = {name for pairs in named.values() for of, name in pairs if of == kind}
+        if names and (kind != "user" or reader is None or permissions.sees_users(reader)):
+            with suppress(DatabaseError, ConfigurationError):  # other checks report these
+                missing[kind] = names.difference(_existing(kind, names))
+    found: dict[str, list[str]] = {}
+    for setting, pairs in named.items():
+        for kind, absent in missing.items():
+            if listed := [name for of, name in pairs if of == kind and name in absent]:
+                found.setdefault(setting, []).append(_sentence(kind, listed))
+    return found
+
+
+def _names_in(value: Conditional) -> Iterator[tuple[str, str]]:
+    with suppress(SchemaError):  # a later release has written it
+        for _text, condition, _value in value.rules:
+            for clause in condition.comparisons:
+                if clause.attribute in EXACT and clause.operator in EQUALITIES:
+                    yield from ((clause.attribute, name) for name in clause.operands)
+        own = value.attributes.difference(ATTRIBUTES, (SHARE, WAFFLE_COOKIE))
+        yield from ((_OWN, name) for name in sorted(own))
+
+
+def _existing(kind: str, names: set[str]) -> Iterable[str]:
+    """At least those of the names that exist, or all if that cannot be known."""
+    if not apps.is_installed("django.contrib.auth"):
+        return names
+    if kind == _OWN:
+        return attribute_names() or names
+    if kind == "user":
+        return users_among(names)
+    groups: Iterable[str] = apps.get_model("auth", "Group").objects.values_list("name", flat=True)
+    return groups
+
+
+def _sentence(kind: str, names: list[str]) -> str:
+    texts = {
+        "group": _("Its rules name groups that do not exist on this site: %s."),
+        "user": _("Its rules name users who do not exist on this site: %s."),
+        _OWN: _("Its rules name attributes that visitors do not have: %s."),
+    }
+    quoted = [_("“%s”") % shorten(name, MAX_LENGTH) for name in names[:MAX_NAMED]]
+    return texts[kind] % ", ".join([*quoted, "…"] if names[MAX_NAMED:] else quoted)
