@@ -15,6 +15,7 @@ from ..conf.loader import wrong_targets
 from ..conf.site import admin_path, admin_sites
 from ..exceptions import ConfigurationError
 from ..schema.callables import load_callable
+from ..schema.declarative import place_of, plain_attributes, registry
 from .base import Checks
 
 checks: Final = Checks()
@@ -130,6 +131,19 @@ def check_passwords(_config: RaftConfig) -> Iterator[CheckMessage]:
                 hint="Declare it as Setting(..., secret=True), set ENCRYPTION_KEYS, and then "
                 "enter a new password.",
                 id="raft_config.W055",
+            )
+
+
+@checks.add
+def check_plain_attributes(_config: RaftConfig) -> Iterator[CheckMessage]:
+    """W056: `SIZE: int = 10` in a `Settings` class is a constant, which no editor can change."""
+    for owner in registry.classes:
+        for name in plain_attributes(owner):
+            yield Warning(
+                f"{place_of(owner)}.{name} is not a setting.",
+                hint=f"Write {name} = Setting(default). If it is meant to be a constant, "
+                f"annotate it: {name}: Final = ...",
+                id="raft_config.W056",
             )
 
 

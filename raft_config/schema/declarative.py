@@ -9,6 +9,7 @@ is the setting SHOP_MAX_ITEMS in the group "Shop", and `Shop.MAX_ITEMS` is its v
 
 from __future__ import annotations
 
+import inspect
 import re
 from collections.abc import Callable, Mapping
 from importlib import import_module
@@ -50,6 +51,8 @@ class SettingsType(type):
 
     `mock.patch` may replace a setting: that is the same as patching it on `config`.
     """
+
+    do_not_call_in_templates = True
 
     def __setattr__(cls, name: str, value: object) -> None:
         if attribute := cls._attribute_for_mock(name):
@@ -124,6 +127,23 @@ def attributes(owner: type[Settings]) -> dict[str, Attribute]:
         for name, attribute in vars(owner).items()
         if isinstance(attribute, Attribute)
     }
+
+
+def plain_attributes(owner: type[Settings]) -> list[str]:
+    """The names in the class that look like settings, but have a plain value or only a type."""
+    try:
+        hints = inspect.get_annotations(owner)
+    except NameError:  # since Python 3.14, of a name that only type checkers import
+        hints = {}
+    settings = [attribute.setting for attribute in attributes(owner).values()]
+    parts = {id(part) for found in settings for part in (found.choices, found.validators)}
+    return [
+        name
+        for name, value in {**dict.fromkeys(hints, ...), **vars(owner)}.items()
+        if (name.isupper() or name in hints) and not name.startswith("_")
+        if not (hasattr(value, "__get__") or callable(value) or id(value) in parts)
+        if not re.search(r"\b(Final|ClassVar)\b", str(hints.get(name)))
+    ]
 
 
 class Registry:

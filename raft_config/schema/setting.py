@@ -6,9 +6,9 @@ import builtins
 import os
 import re
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, fields, replace
 from datetime import date, datetime
-from functools import cached_property, partial
+from functools import cached_property, partial, wraps
 from types import UnionType
 from typing import TYPE_CHECKING, Any, Literal, TypedDict, TypeVar, overload
 
@@ -279,3 +279,27 @@ class Setting(Codec[T]):
             return parse(text)
         except ValidationError:
             return parse(inner.replace('\\"', '"'))
+
+
+def _explaining_unknown_options(construct: Callable[..., None]) -> Callable[..., None]:
+    options = [field.name for field in fields(Setting)]
+
+    @wraps(construct)
+    def checked(*arguments: Any, **given: Any) -> None:
+        for name in given.keys() - options:
+            if re.match("min|max|[gl][te]$|range|regex|pattern", name):
+                hint = (
+                    "For limits, give Django's validators, such as "
+                    "validators=[MinValueValidator(1)], or a form field as the type: "
+                    "type=lambda: forms.IntegerField(min_value=1)."
+                )
+            else:
+                hint = f"Its options are {', '.join(options)}."
+            raise TypeError(f"Setting has no option {name!r}. {hint}")
+        construct(*arguments, **given)
+
+    return checked
+
+
+if not TYPE_CHECKING:
+    Setting.__init__ = _explaining_unknown_options(Setting.__init__)

@@ -2,11 +2,14 @@
 
 import sys
 import types
+from typing import ClassVar, Final
 from unittest import mock
 
 import pytest
 from django.apps import apps
+from django.core.checks import run_checks
 from django.core.exceptions import ValidationError
+from django.template import Context, Template
 from django.test import override_settings
 from django.utils.module_loading import autodiscover_modules
 
@@ -24,6 +27,46 @@ def _restored():
         yield
     registry.classes = classes
     bind(read)
+
+
+def test_template_reads_a_setting_of_a_class():
+    class Shop(Settings):
+        SIZE = Setting(10)
+
+    assert Template("{{ Shop.SIZE }}").render(Context({"Shop": Shop})) == "10"
+
+
+def test_plain_value_in_a_class_gets_a_warning_unless_it_is_marked_as_a_constant():
+    class Shop(Settings):
+        SIZE: int = 10
+        width: int
+        PAIR = (20, "Help")
+        PLANS = (("a", "A"),)
+        PLAN: str = Setting("a", choices=PLANS)
+        LIMIT: Final = 5
+        OTHER: ClassVar[int] = 5
+        KIND = int
+        _PRIVATE = note = 5
+
+    found = [message for message in run_checks(tags=["raft_config"]) if message.id.endswith("W056")]
+    assert [message.msg.partition("Shop.")[2] for message in found] == [
+        f"{name} is not a setting." for name in ("SIZE", "width", "PAIR")
+    ]
+
+
+def test_first_guesses_get_an_answer_that_helps():
+    class Shop(Settings):
+        SIZE = Setting(10)
+
+    with pytest.raises(TypeError, match=r"no option 'min'.*MinValueValidator"):
+        Setting(20, min=1)
+    with pytest.raises(TypeError, match=r"no option 'description'.* options are default, help_"):
+        Setting(20, description="")
+    with pytest.raises(AttributeError, match=r"no method or setting is_enabled.* config\.NAME"):
+        config.is_enabled("SHOP_SIZE")
+    for typo in ("shop_size", "shop_sise", "SHOP_SISE"):
+        with pytest.raises(AttributeError, match="Did you mean 'SHOP_SIZE'"):
+            getattr(config, typo)
 
 
 def test_an_attribute_is_a_setting_named_after_class_and_attribute():
