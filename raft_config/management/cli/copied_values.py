@@ -12,6 +12,7 @@ from django.utils.translation import gettext as _
 
 from ...conf import given_keys
 from ...conf.translation import localized_message
+from ...exceptions import noop
 from ...live import config
 from ...live.value_set import Loaded
 from ...schema import SchemaError, declared
@@ -110,14 +111,25 @@ def declare_first(
     return Exit.DONE if is_dry else Exit.REFUSED
 
 
+def not_declared(names: Iterable[str]) -> dict[str, SchemaError]:
+    """For `copy_values` with --partial, which leaves these out."""
+    problem = noop("it is not declared; without --partial, this command prints the lines to add")
+    return {name: SchemaError(problem) for name in names}
+
+
 def _plan(stored: Mapping[str, Any], loaded: Loaded) -> tuple[ChangePlan, dict[str, str]]:
     """The values that differ, and why others cannot be copied."""
-    given = ChangePlan(stored).limited_to(None)
+    problems = {
+        name: localized_message(raw)
+        for name, raw in stored.items()
+        if isinstance(raw, SchemaError | ValidationError)
+    }
+    given = ChangePlan({name: stored[name] for name in stored if name not in problems})
+    given = given.limited_to(None)
     values: dict[str, Any] = {}
-    problems: dict[str, str] = {}
     for name, raw in given.values.items():
         try:
-            value = _cleaned(name, raw)
+            value = declared()[name].clean(raw)
         except (SchemaError, ValidationError) as error:
             problems[name] = localized_message(error)
             continue
@@ -125,9 +137,3 @@ def _plan(stored: Mapping[str, Any], loaded: Loaded) -> tuple[ChangePlan, dict[s
             values[name] = value
     expected = {name: loaded.index_of(name) for name in values}
     return replace(given, values=values, expected=expected), problems
-
-
-def _cleaned(name: str, raw: Any) -> Any:
-    if isinstance(raw, SchemaError | ValidationError):
-        raise raw
-    return declared()[name].clean(raw)

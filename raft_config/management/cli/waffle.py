@@ -4,6 +4,7 @@
     flag "new-checkout"       -->   NEW_CHECKOUT: on for some visitors, by conditions
     switch "maintenance"      -->   MAINTENANCE: on or off
     sample "profiling", 5 %   -->   PROFILING: on for 5 % of the visitors
+    its own field `customers` -->   "customer is one of 7, 12", with --relation customers=customer
 
 Each visitor keeps the answer where a condition can express it. All other cases are listed.
 """
@@ -11,55 +12,98 @@ Each visitor keeps the answer where a condition can express it. All other cases 
 from __future__ import annotations
 
 import re
-from argparse import Namespace
-from collections.abc import Iterator
-from typing import Any
+from argparse import ArgumentParser, Namespace
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from django.apps import apps
+from django.contrib.auth import get_user_model
+from django.core.exceptions import FieldError
 from django.core.management.base import CommandError
 from django.db import DatabaseError, models
 from django.utils.translation import gettext as _
 
 from ...conf.loader import has_locale_middleware, site_languages
 from ...exceptions import noop
+from ...flags import setting_name
 from ...schema import Conditional, SchemaError, declared
 from ...schema.conditions import Clause, Condition
-from ...schema.conditions.conditional import ALL, WAFFLE_COOKIE
+from ...schema.conditions.comparisons import text_of
+from ...schema.conditions.conditional import ALL, EXACT, WAFFLE_COOKIE
 from .command import Subcommand
-from .copied_values import copy_options, copy_values, declarations_to_paste, declare_first
+from .copied_values import (
+    copy_options,
+    copy_values,
+    declarations_to_paste,
+    declare_first,
+    not_declared,
+)
 from .terminal import Exit, Terminal
 
 
-def setting_name(name: str) -> str:
-    """The setting for a flag: `new-checkout` is NEW_CHECKOUT, unless it is declared as it is."""
-    found = name if name in declared() else re.sub(r"\W", "_", name).upper()
-    return found if found[:1].isalpha() else f"FLAG_{found}"
+class Relation(NamedTuple):
+    """A field of the project's own Flag model, and the attribute of visitors that it lists."""
+
+    lookup: str
+    """As in a query: `customers` for their ids, or `customers__slug`."""
+    attribute: str
+    """Empty if the field is to be left out."""
+
+    @property
+    def field(self) -> str:
+        return self.lookup.partition("__")[0]
+
+
+def _arguments(parser: ArgumentParser) -> None:
+    parser.add_argument(
+        "--relation",
+        action="append",
+        default=[],
+        metavar="FIELD=ATTRIBUTE",
+        help=_(
+            "copy a relation of your own Flag model, such as customers=customer for their ids or "
+            "customers__slug=customer; customers= leaves it out"
+        ),
+    )
+    copy_options(parser)
 
 
 def _copy(terminal: Terminal, options: Namespace) -> Exit:
     found = _stored()
-    values: dict[str, Any] = {}
-    for name, stored in found.items():
-        several = noop("waffle has more than one of this name: %(names)s")
-        names = ", ".join(f"{type(toggle).__name__} {toggle}" for toggle in stored)
-        values[name] = SchemaError(several, names=names) if stored[1:] else _value_of(stored[0])
+    relations = [_relation(text) for text in options.relation]
     undeclared = [name for name in found if name not in declared()]
-    if undeclared:
+    if undeclared and not options.partial:
         lines = [
             f'        "{name}": (False, {getattr(found[name][0], "note", "")!r}),'
             for name in undeclared
         ]
         snippet = declarations_to_paste({"SETTINGS": "\n".join(["{", *lines, "    }"])})
         return declare_first(terminal, undeclared, snippet, is_dry=options.dry_run)
-    notes = [
-        f"{name}: {note}" for name, stored in found.items() for note in _notes(name, stored[0])
-    ]
-    notes += [
-        _("WAFFLE_%s has no counterpart here") % key
-        for key in ("OVERRIDE", "FLAG_DEFAULT", "SWITCH_DEFAULT", "SAMPLE_DEFAULT")
-        if _waffle_setting(key)
-    ]
+    values: dict[str, Any] = {}
+    notes: list[str] = []
+    for name, stored in found.items():
+        several = noop("waffle has more than one of this name: %(names)s")
+        names = ", ".join(f"{type(toggle).__name__} {toggle}" for toggle in stored)
+        values[name] = (
+            SchemaError(several, names=names) if stored[1:] else _value_of(stored[0], relations)
+        )
+        notes += [f"{name}: {note}" for note in _notes(name, stored[0], relations)]
+    notes += _general_notes(values)
+    values |= not_declared(undeclared)
     return copy_values(terminal, options, values, app="waffle", notes=notes)
+
+
+def _relation(text: str) -> Relation:
+    import waffle  # noqa: PLC0415 - an app that few projects have
+
+    lookup, sign, attribute = (part.strip() for part in text.partition("="))
+    if not (lookup and sign and re.fullmatch(r"([a-zA-Z_]\w*)?", attribute)):
+        raise CommandError(_("Write --relation FIELD=ATTRIBUTE, such as customers=customer."))
+    try:
+        waffle.get_waffle_flag_model()._default_manager.values_list(lookup)  # noqa: SLF001
+    except FieldError as error:
+        raise CommandError(f"--relation {text}: {error}") from error
+    return Relation(lookup, attribute.lower())
 
 
 def _stored() -> dict[str, list[models.Model]]:
@@ -91,7 +135,7 @@ def _waffle_setting(key: str) -> Any:
     return get_setting(key)
 
 
-def _value_of(stored: Any) -> Any:
+def _value_of(stored: Any, relations: Sequence[Relation]) -> Any:
     if hasattr(stored, "active"):
         return stored.active
     if not hasattr(stored, "everyone"):
@@ -99,7 +143,15 @@ def _value_of(stored: Any) -> Any:
         return Conditional(False, {_share(stored): True}) if is_share else bool(stored.percent)  # noqa: FBT003
     if stored.everyone is not None:
         return stored.everyone
-    when = dict.fromkeys(_conditions(stored), True)
+    for field in _own_fields(stored, relations):
+        # The rows that point to a flag with a foreign key may be anything, such as its history.
+        if (field.many_to_many or field.many_to_one) and _listed(stored, field.name):
+            problem = noop(
+                "its field %(field)s is not empty. Add --relation %(field)s=ATTRIBUTE to copy it, "
+                "or --relation %(field)s= to leave it out"
+            )
+            return SchemaError(problem, field=field.name)
+    when = dict.fromkeys(_conditions(stored, relations), True)
     if stored.percent:
         if _has_usual_cookie():  # waffle has drawn lots, and each browser remembers its own
             when |= {
@@ -127,11 +179,9 @@ def _languages(flag: Any) -> tuple[list[str], list[str]]:
     ]
 
 
-def _conditions(flag: Any) -> Iterator[str]:
+def _conditions(flag: Any, relations: Sequence[Relation]) -> Iterator[str]:
     """In the order in which waffle evaluates them."""
     languages, _others = _languages(flag)
-    users = [user.get_username() for user in flag.users.all()] if hasattr(flag, "users") else []
-    groups = [group.name for group in flag.groups.all()] if hasattr(flag, "groups") else []
     if languages:
         # Here "de" includes "de-ch", but not in waffle.
         variants = [
@@ -147,21 +197,66 @@ def _conditions(flag: Any) -> Iterator[str]:
         yield "staff"
     if flag.superusers and not flag.authenticated:
         yield "superuser"
-    if users:
-        yield str(_one_of("user", users))
-    if groups:
-        yield str(_one_of("group", groups))
+    for relation in (*_usual_relations(flag, relations), *relations):
+        if relation.attribute and (listed := _listed(flag, relation.lookup)):
+            yield str(_one_of(relation.attribute, listed))
+
+
+def _usual_relations(flag: Any, given: Sequence[Relation]) -> list[Relation]:
+    """Its users and groups by their names, unless the options say something else."""
+    usual = [
+        Relation(f"users__{get_user_model().USERNAME_FIELD}", "user"),
+        Relation("groups__name", "group"),
+    ]
+    fields = {relation.field for relation in given}
+    return [found for found in usual if hasattr(flag, found.field) and found.field not in fields]
+
+
+def _values(flag: Any, lookup: str) -> list[Any]:
+    rows = type(flag)._default_manager.filter(pk=flag.pk)  # noqa: SLF001 - Django's own API
+    field = lookup.partition("__")[0]
+    return list(rows.filter(**{f"{field}__isnull": False}).values_list(lookup, flat=True))
+
+
+def _listed(flag: Any, lookup: str) -> list[str]:
+    texts = (text_of(value, is_exact=True) for value in _values(flag, lookup))
+    return list(dict.fromkeys(filter(None, texts)))
+
+
+def _own_fields(stored: Any, relations: Sequence[Relation]) -> list[Any]:
+    """The fields that the project has added to waffle's model, and that no option names."""
+    known = _KNOWN_FIELDS | {relation.field for relation in relations}
+    return [field for field in stored._meta.get_fields() if field.name not in known]  # noqa: SLF001
 
 
 def _one_of(attribute: str, operands: list[str]) -> Clause:
-    return Clause(attribute, "is one of", tuple(sorted(operands)))
+    return Clause(attribute, "is one of", tuple(sorted(operands, key=_in_order)))
 
 
-def _notes(name: str, stored: Any) -> Iterator[str]:
+def _in_order(text: str) -> tuple[int, str]:
+    return len(text) if text.isdecimal() else 0, text
+
+
+def _general_notes(values: Mapping[str, Any]) -> Iterator[str]:
+    rules = (value for value in values.values() if isinstance(value, Conditional))
+    if any(value.attributes & EXACT for value in rules):
+        yield _(
+            "Rules know users and groups by name. If you rename one, correct its rules: the admin "
+            "and raft_doctor show which."
+        )
+    for key in ("OVERRIDE", "FLAG_DEFAULT", "SWITCH_DEFAULT", "SAMPLE_DEFAULT"):
+        if _waffle_setting(key):
+            yield _("WAFFLE_%s has no counterpart here") % key
+
+
+def _notes(name: str, stored: Any, relations: Sequence[Relation]) -> Iterator[str]:
     """Notes on the cases in which a visitor may get a different answer than from waffle."""
     if name not in {stored.name, stored.name.upper().replace("-", "_")}:
         yield _("in waffle its name is %s") % stored.name
     if hasattr(stored, "everyone") and stored.everyone is None:
+        for lookup, attribute in (*_usual_relations(stored, relations), *relations):
+            if attribute and any(value in (None, "") for value in _values(stored, lookup)):
+                yield _("rows whose %s is empty are not copied, and lose the flag") % lookup
         if stored.testing:
             yield _("the testing mode is not copied; for one visitor, add a condition on the user")
         if never := _languages(stored)[1]:
@@ -180,11 +275,11 @@ def _notes(name: str, stored: Any) -> Iterator[str]:
             "waffle decides again at each call; here a visitor keeps the answer, and without a "
             "request or a named user, as in a task, it is off"
         )
-    own = {field.name for field in stored._meta.get_fields()} - _KNOWN_FIELDS  # noqa: SLF001 - likewise
-    if own:
-        yield _("these fields are the project's own, and are not copied: %s") % ", ".join(
-            sorted(own)
-        )
+    if own := sorted(field.name for field in _own_fields(stored, relations)):
+        yield _("these fields are the project's own, and are not copied: %s") % ", ".join(own)
+    methods = (getattr(type(stored), key, None) for key in ("is_active", "is_active_for_user"))
+    if any(method and not method.__module__.startswith("waffle.") for method in methods):
+        yield _("its model has code of its own that decides; check that the rules do the same")
 
 
 _KNOWN_FIELDS = frozenset(
@@ -198,7 +293,7 @@ ACTIONS = (
     Subcommand(
         "import_waffle",
         noop("copy the flags, switches and samples of django-waffle, as one change"),
-        copy_options,
+        _arguments,
         _copy,
     ),
 )

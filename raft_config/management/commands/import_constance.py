@@ -29,7 +29,13 @@ from ...schema import SchemaError, declared
 from ...schema.constance import file_kind
 from ...schema.files import file_of
 from ..cli.command import TerminalCommand
-from ..cli.copied_values import copy_options, copy_values, declarations_to_paste, declare_first
+from ..cli.copied_values import (
+    copy_options,
+    copy_values,
+    declarations_to_paste,
+    declare_first,
+    not_declared,
+)
 from ..cli.terminal import Exit, Terminal
 
 PASTED = {"SETTINGS": "CONFIG", "FIELDS": "ADDITIONAL_FIELDS", "FIELDSETS": "CONFIG_FIELDSETS"}
@@ -45,11 +51,14 @@ class Command(TerminalCommand):
     def run(self, terminal: Terminal, options: Namespace) -> Exit:
         constance = _constance()
         uploads = _uploads(constance)
-        if undeclared := [name for name in constance.CONFIG if name not in declared()]:
+        undeclared = [name for name in constance.CONFIG if name not in declared()]
+        if undeclared and not options.partial:
             snippet = _snippet(constance, uploads)
             return declare_first(terminal, undeclared, snippet, is_dry=options.dry_run)
-        stored, notes = _stored(constance), []
+        stored, notes = _stored(constance) | not_declared(undeclared), []
         for name, line in uploads.items():
+            if name in undeclared:
+                continue
             if declared()[name].kind.stored == "file":
                 notes += _replace_path(stored, name, default=constance.CONFIG[name][0])
                 continue

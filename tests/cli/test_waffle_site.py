@@ -1,0 +1,209 @@
+"""One site with real django-waffle and a Flag model of its own, and then `import_waffle`."""
+
+import importlib
+from itertools import product
+
+import pytest
+from django.apps import apps
+from django.contrib.auth.models import AnonymousUser, Group, User
+from django.core.cache import cache
+from django.db import connection
+from django.test import Client, override_settings
+from django.utils import translation
+
+from raft_config import Setting
+from raft_config.live.cache import latest
+
+from .conftest import run
+
+APP = "tests.support.waffle_site"
+PAGES = f"{APP}.pages"
+TENANTS = ("--relation", "customers=customer")
+
+
+@pytest.fixture
+def site(settings):
+    """The models of the site. The admin is left out, because waffle would register with it."""
+    contrib = [f"django.contrib.{name}" for name in ("contenttypes", "auth", "sessions")]
+    settings.WAFFLE_FLAG_MODEL = "waffle_site.Flag"
+    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {
+        "SETTINGS": {name: Setting(default=False) for name in ("NEW_CHECKOUT", "FOR_ALL", "PLAN")},
+        "CONTEXT": f"{PAGES}.context",
+    }
+    with override_settings(INSTALLED_APPS=[*contrib, "raft_config", "waffle", APP]):
+        apps.clear_cache()  # or users would not know their flags
+        names = ("waffle.Switch", "waffle.Sample", "waffle_site.Customer", "waffle_site.Flag")
+        models = [apps.get_model(name) for name in names]
+        with connection.schema_editor() as editor:
+            for model in models:
+                editor.create_model(model)
+        yield importlib.import_module(f"{APP}.models")
+        with connection.schema_editor() as editor:
+            for model in reversed(models):
+                editor.delete_model(model)
+    cache.clear()
+
+
+@pytest.fixture
+def flag(site):
+    made = site.Flag.objects.create(name="plan", superusers=False)
+    for pk, slug in ((10, "deli"), (9, "bakery"), (11, "")):
+        made.customers.add(site.Customer.objects.create(pk=pk, slug=slug))
+    return made
+
+
+def rules(name):
+    return [text for text, _value in latest().conditions_of(name).cases]
+
+
+@pytest.mark.usefixtures("flag")
+def test_tenants_are_not_left_behind_without_a_word():
+    found = run("import_waffle")
+    assert found.code == 1
+    assert "PLAN: cannot be copied: its field customers is not empty. Add --relation" in found.out
+    assert "has code of its own" in found.out
+    assert run("import_waffle", "--relation", "customers=").lines[-1] == "Nothing to copy"
+    copied = run("import_waffle", *TENANTS)
+    assert rules("PLAN") == ["customer is one of 9, 10, 11"]
+    assert "not copied" not in copied.out
+    assert "rename" not in copied.out
+
+
+@pytest.mark.usefixtures("flag")
+def test_tenants_are_copied_by_any_of_their_fields():
+    found = run("import_waffle", "--relation", "customers__slug=Customer")
+    assert rules("PLAN") == ["customer is one of bakery, deli"]
+    assert "PLAN: rows whose customers__slug is empty are not copied" in found.out
+
+
+@pytest.mark.usefixtures("flag")
+def test_wrong_relation_is_named():
+    problems = {
+        "customers": "Write --relation FIELD=ATTRIBUTE",
+        "=customer": "Write --relation FIELD=ATTRIBUTE",
+        "customers=a b": "Write --relation FIELD=ATTRIBUTE",
+        "clients=customer": "Choices are: authenticated, created, customers",
+        "customers=custmer": "Did you mean 'customer'",
+    }
+    for relation, problem in problems.items():
+        assert problem in run("import_waffle", "--relation", relation).error
+
+
+def test_users_are_copied_by_name_and_one_without_is_mentioned(site):
+    flag = site.Flag.objects.create(name="plan", superusers=False)
+    flag.users.add(User.objects.create(username="ada", pk=4), User.objects.create(pk=5))
+    found = run("import_waffle")
+    assert rules("PLAN") == ["user is one of ada"]
+    assert "rows whose users__username is empty are not copied" in found.out
+    assert "If you rename one, correct its rules" in found.out
+    run("import_waffle", "--overwrite", "--relation", "users=customer")
+    assert rules("PLAN") == ["customer is one of 4, 5"]
+
+
+def test_partial_import_leaves_out_what_is_not_declared(site):
+    for name in ("for-all", "forgotten"):
+        site.Flag.objects.create(name=name, everyone=True)
+    assert run("import_waffle").out.startswith("Not declared yet: FORGOTTEN")
+    found = run("import_waffle", "--partial")
+    assert (found.code, latest().values["FOR_ALL"]) == (0, True)
+    assert "FORGOTTEN: cannot be copied: it is not declared" in found.out
+
+
+# -- the same pages with both apps
+
+
+@pytest.fixture
+def pages(site, flag, settings):
+    pages = importlib.import_module(PAGES)
+    settings.ROOT_URLCONF = PAGES
+    settings.MIDDLEWARE = [
+        "django.contrib.sessions.middleware.SessionMiddleware",
+        "django.middleware.locale.LocaleMiddleware",
+        f"{PAGES}.before_login",
+        "django.contrib.auth.middleware.AuthenticationMiddleware",
+        f"{PAGES}.after_login",
+        "waffle.middleware.WaffleMiddleware",
+    ]
+    options = {
+        "context_processors": ["django.template.context_processors.request"],
+        "libraries": {"site": PAGES},
+        "loaders": [("django.template.loaders.locmem.Loader", pages.TEMPLATES)],
+    }
+    settings.TEMPLATES = [{"BACKEND": settings.TEMPLATES[0]["BACKEND"], "OPTIONS": options}]
+    site.Customer.objects.create(slug="kiosk", pk=12)
+    site.Flag.objects.create(name="for-all", everyone=True)
+    new = site.Flag.objects.create(name="new-checkout", staff=True, languages="de", percent=50)
+    new.users.add(User.objects.create(username="listed"))
+    new.groups.add(Group.objects.create(name="Beta"))
+    User.objects.create(username="member").groups.add(Group.objects.get())
+    User.objects.create(username="staff", is_staff=True)
+    User.objects.create(username="root", is_superuser=True)
+    User.objects.create(username="other")
+    assert run("import_waffle", *TENANTS).code == 0
+    yield pages
+    translation.deactivate()  # LocaleMiddleware leaves the last language active
+
+
+VISITORS = {
+    "anonymous": {},
+    "German": {"language": "de"},
+    "in the share": {"cookie": True},
+    **{name: {"user": name} for name in ("listed", "member", "staff", "root", "other")},
+    "with a token": {"token": "staff"},
+    "of a listed tenant": {"user": "other", "customer": "deli"},
+    "of another tenant": {"user": "other", "customer": "kiosk"},
+}
+
+
+def seen_by(pages, app, flag, *, user="", language="en", cookie=False, token="", customer="-"):
+    """What the visitor gets in each place. Waffle has drawn its lot for them before."""
+    client = Client(headers={"Accept-Language": language, "Token": token})
+    client.cookies["dwf_new-checkout"] = str(cookie)
+    account = User.objects.filter(username=user).first()
+    if account:
+        client.force_login(account)
+    seen = {}
+    for place in (*pages.PAGES, *pages.API):
+        response = client.get(f"/{place}", {"app": app, "flag": flag, "customer": customer})
+        seen[place] = response.text if response.status_code == 200 else response.status_code
+    seen |= {"before login": response["Before"], "after login": response["After"]}
+    return seen
+
+
+@pytest.mark.long
+def test_each_visitor_gets_what_waffle_gave_or_the_manual_names_the_difference(pages):
+    differences = set()
+    for (who, visitor), flag in product(VISITORS.items(), ("new-checkout", "for-all", "plan")):
+        theirs, ours = (seen_by(pages, app, flag, **visitor) for app in pages.APPS)
+        is_on = {
+            "for-all": True,
+            "plan": who == "of a listed tenant",
+            "new-checkout": who in list(VISITORS)[1:7],
+        }
+        assert ours["plain"] == ("on" if is_on[flag] else "off"), (who, flag)
+        for place in (place for place in ours if ours[place] != theirs[place]):
+            # Waffle lacked something there, and we give what it gives where it has everything.
+            assert ours[place] == theirs["api" if "api" in place else "plain"] == "on"
+            differences.add((place, who if place in {"before login", "api_mixin"} else "any"))
+    assert differences == {
+        # Waffle's tag has no request there.
+        ("only", "any"),
+        ("inclusion", "any"),
+        ("mailed", "any"),
+        # Waffle skips the percentage until there is a user.
+        ("before login", "in the share"),
+        # Waffle's mixin reads the flag before DRF's authentication, and the view's `initial`.
+        ("api_mixin", "with a token"),
+        ("api_mixin", "of a listed tenant"),
+    }
+
+
+@pytest.mark.slow
+def test_task_gets_what_waffle_gave_for_each_user_and_tenant(pages, site):
+    site.Flag.objects.update(percent=None)  # without a cookie, waffle draws again at each call
+    run("import_waffle", "--overwrite", *TENANTS)
+    users, customers = [AnonymousUser(), *User.objects.all()], [None, *site.Customer.objects.all()]
+    cases = list(product(("new-checkout", "for-all", "plan"), users, customers))
+    theirs, ours = ([bool(pages.task(app, *case)) for case in cases] for app in pages.APPS)
+    assert ours == theirs
+    assert {*ours} == {True, False}
