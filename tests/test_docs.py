@@ -47,7 +47,7 @@ RUN_BY_THEIR_OWN_TEST = {
     "docs/openfeature.md": ("cli/test_pages.py", 2),
     "docs/operations.md": ("cluster/test_page.py", 8),
     "docs/quickstart.md": ("installed/test_quickstart.py", 5),
-    "docs/recipes.md": ("test_recipes.py", 23),
+    "docs/recipes.md": ("test_recipes.py", 25),
     "docs/rollouts.md": ("cli/test_pages.py", 4),
     "docs/testing.md": ("test_project_tests.py", 3),
     "docs/three-servers.md": ("installed/test_three_servers.py", 19),

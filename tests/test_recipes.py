@@ -71,7 +71,7 @@ def test_recipes_for_mail_pages_flags_models_and_menus(copy):
     site = copy()
     shutil.copy(Path(__file__).parent / "support/recipes_in_project.py", site.folder)
     said = site.run("django", "test", "recipes_in_project")
-    assert "Ran 11 tests" in said
+    assert "Ran 12 tests" in said
     assert ("skipped=3" in said) is not HAS_WAGTAIL
 
 

@@ -11,15 +11,16 @@ from django.contrib import admin
 from django.contrib.auth.models import Group, Permission, User
 from django.core import mail
 from django.core.management import call_command
+from django.db import transaction
 from django.http import HttpResponse
 from django.template import engines
 from django.test import TestCase, TransactionTestCase, override_settings
 from django.urls import include, path
-from django.views import View
 from rest_framework.decorators import api_view
 from rest_framework.response import Response
 from shop.models import OrderForm, Product
-from shop.views import behind_flag, checkout
+from shop.tenants import set_beta
+from shop.views import Receipt, checkout
 
 from raft_config import Conditional, config
 from raft_config.mail import EmailBackend
@@ -37,14 +38,20 @@ def page(request, engine):
     return HttpResponse(engines[engine].from_string(TEMPLATES[engine]).render({}, request))
 
 
-class Checkout(View):
+class Plain(Receipt):
     def get(self, _request):
         return HttpResponse()
 
 
+def of_customer(request, pk):
+    request.customer = User(pk=pk)
+    return checkout(request)
+
+
 urlpatterns = [
     path("checkout/", checkout),
-    path("class/", behind_flag("NEW_CHECKOUT")(Checkout.as_view())),
+    path("class/", Plain.as_view()),
+    path("of/<int:pk>/", of_customer),
     *(path(f"{engine}/", page, {"engine": engine}) for engine in TEMPLATES),
     path("", api_view()(lambda _request: Response("Welcome"))),
     path("admin/", admin.site.urls),
@@ -128,7 +135,7 @@ class Flags(TestCase):
 
     def test_view_exists_only_for_those_who_have_the_flag(self):
         paths = ("/checkout/", "/class/")
-        assert [self.client.get(url).status_code for url in paths] == [404, 404]
+        assert [self.client.get(url).status_code for url in paths] == [302, 404]
         self.client.force_login(self.staff)
         assert [self.client.get(url).status_code for url in paths] == [200, 200]
 
@@ -142,6 +149,16 @@ class Flags(TestCase):
         assert self.client.get("/django/").text == script % "false"
         self.client.force_login(self.staff)
         assert self.client.get("/django/").text == script % "true"
+
+
+class Tenants(TransactionTestCase):
+    def test_tenants_are_added_and_removed_also_within_a_transaction(self):
+        for pk in range(1, 5):
+            with transaction.atomic():
+                set_beta(User(pk=pk), is_on=True)
+        set_beta(User(pk=3), is_on=False)
+        have = [pk for pk in range(1, 6) if self.client.get(f"/of/{pk}/").status_code == 200]
+        assert have == [1, 2, 4]
 
 
 LIST_IN_WAGTAIL = "/cms/live/raft_config/storedvalue/"
