@@ -145,7 +145,9 @@ def _judge_row(node: Node) -> tuple[NodeState, Freshness]:
         }
         since = lag.since if lag else contact_at or node.journal.lost_contact_at()
     reasons = [reason for reason, is_so in found.items() if is_so]
-    return state, Freshness(since=since if reasons else None).with_reasons(*reasons)
+    # Nobody knows since when the values of two nodes have differed.
+    is_dated = bool({*reasons} - {Reason.DISAGREEMENT})
+    return state, Freshness(since=since if is_dated else None).with_reasons(*reasons)
 
 
 def _without_database(node: Node, loaded: Loaded) -> Freshness:

@@ -14,7 +14,7 @@ from raft_config.cluster.report.finding_types import Level
 
 from ..support.alerts import assert_firing, scrape
 from ..support.peers import GENERATION, URLS
-from .sites import make_empty_database
+from .sites import follow_first_advice
 from .troubles import OTHER_KEY, USUAL, TroubledSites
 
 STATED_SECONDS = 15
@@ -72,7 +72,7 @@ def lose_entries(sites, node_id):
 
 FULL, FAILS, LOCKED = "database or disk is full", "disk I/O error", "database is locked"
 WAYS = {
-    "removed": Way(TroubledSites.remove, 503, "no member", "removed", TroubledSites.join_again),
+    "removed": Way(TroubledSites.remove, 503, "no member", "removed", follow_first_advice),
     "full disk": Way(failing("any", FULL), 503, "database", "database-full"),
     "room only for heartbeats": Way(failing("flushed", FULL), 503, "database", "database-full"),
     "failing disk": Way(failing("flushed", FAILS), 503, "database", "database-disk-fails"),
@@ -96,14 +96,6 @@ WAYS = {
     "joining again": Way(begin_to_join_again, 503, "no member", "not-a-member"),
 }
 QUICK = {("removed", "follower"), ("failing disk", "leader"), ("moved", "leader")}
-
-
-@pytest.fixture(scope="module")
-def empty_database(tmp_path_factory, django_db_blocker):
-    path = tmp_path_factory.mktemp("empty") / "db.sqlite3"
-    with django_db_blocker.unblock():
-        make_empty_database(path)
-    return path
 
 
 @pytest.fixture

@@ -8,7 +8,6 @@ from django.db import OperationalError
 from django.test import Client
 
 from raft_config import Setting, cluster
-from raft_config.cluster.operate import recovery
 from raft_config.core.events import Receive
 from raft_config.exceptions import PeerError
 from raft_config.live.cache import latest
@@ -89,10 +88,10 @@ class TroubledSites(Sites):
 
     def _deliver(self):
         while self._messages:
-            envelope, url = self._messages.pop(0)
+            sender, envelope, url = self._messages.pop(0)
             if envelope.recipient in self.too_large_for and getattr(envelope.message, "entries", 0):
                 continue
-            with self.on(envelope.sender) as node, suppress(PeerError, OperationalError):
+            with self.on(sender) as node, suppress(PeerError, OperationalError):
                 node.process(Receive(node.transport.send(envelope, url)))
             if getattr(envelope.message, "entries", 0) and envelope.recipient in self.running:
                 self._visit(envelope.recipient)
@@ -139,11 +138,6 @@ class TroubledSites(Sites):
     def remove(self, node_id):
         with self.on(self.leader()):
             cluster.perform(cluster.Operation("remove", node_id))
-
-    def join_again(self, node_id):
-        with self.on(node_id) as node:
-            recovery.join_again(node, URLS[self.leader(without=node_id)])
-        self._visit(node_id)
 
     def move(self, node_id):
         """It is killed, and started at another URL once the others have a leader."""

@@ -10,6 +10,9 @@ from django.db import OperationalError
 from django.test import Client
 
 from raft_config import Setting, config
+from raft_config.admin.cluster.headlines import headline
+from raft_config.cluster import describe
+from raft_config.cluster.operate.executor import view_of
 from raft_config.cluster.operate.join import forget_all
 from raft_config.cluster.report import overview
 from raft_config.core.events import Receive
@@ -21,7 +24,7 @@ from raft_config.node import following
 from raft_config.process.refresher import refresher_of
 
 from ..support.alerts import scrape
-from ..support.peers import GENERATION, append, from_peer, put
+from ..support.peers import GENERATION, append, elect, from_peer, put
 
 pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.usefixtures("raft_settings")]
 
@@ -133,12 +136,12 @@ def test_evidence_outlasts_its_source_but_not_the_repair(node):
 
 
 def test_peer_that_hangs_is_asked_once_and_delays_no_answer(node, monkeypatch):
-    may_answer, describe, calls = threading.Event(), node.describe_member, []
+    may_answer, answer_now, calls = threading.Event(), node.describe_member, []
 
     def slowly(peer, *more):
         calls.append(peer)
         assert may_answer.wait(20)
-        return describe(peer, *more)
+        return answer_now(peer, *more)
 
     monkeypatch.setattr(node, "describe_member", slowly)
     monkeypatch.setattr(following, "WAIT_SECONDS", 0.0)
@@ -167,6 +170,14 @@ def test_entries_that_do_not_arrive_show_although_heartbeats_do(node):
     assert answer() == ("behind", "halted", "not following")
 
 
+def test_cluster_page_of_a_node_that_lacks_entries_does_not_say_that_all_agree(node):
+    node.transport.facts["b"] = AHEAD | {"role": "leader", "up": ("a", "b", "c")}
+    for _ in range(2):
+        node.clock.skipped += LATE_SECONDS + 0.1
+        node.receive(from_peer(node, append(1, previous=(3, 1), commit=4)))
+    assert headline(overview.read()).startswith("3 of 3 nodes are up.")
+
+
 def test_word_of_a_member_about_a_removal_counts_until_a_leader_is_heard(node):
     node.clock.skipped += 2
     node.transport.down = {"b", "c"}
@@ -175,6 +186,19 @@ def test_word_of_a_member_about_a_removal_counts_until_a_leader_is_heard(node):
     assert answer() == ("behind", "no leader", "no member")
     node.receive(from_peer(node, append(1, previous=(3, 1), commit=3)))
     assert answer() == ("current",)
+
+
+def test_values_that_differ_are_a_warning_without_a_time(node):
+    node.journal.note("disagreement", subject="a")
+    assert (answer(), freshness().since) == (("unknown", "disagreement"), None)
+
+
+def test_no_page_tries_a_write(node, admin_client, monkeypatch):
+    monkeypatch.setattr("raft_config.storage.write_faults.node_transaction", pytest.fail)
+    for url in ("/raft/health/ready", "/raft/metrics/", "/admin/raft_config/node/"):
+        assert admin_client.get(url).status_code == 200
+    assert describe(node).write_fault == ""  # for the pages of the other nodes
+    assert view_of(node).configuration.members  # for the plan of an operation
 
 
 def test_writes_that_fail_are_a_warning_until_one_succeeds(node):
@@ -194,6 +218,17 @@ def test_process_that_cannot_read_its_database_still_learns_that_it_is_behind(no
     assert answer() == ("unknown", "database")
     monkeypatch.setattr(type(refresher_of(node.config)), "age_seconds", LATE_SECONDS + 1)
     assert answer() == ("behind", "database", "not following")
+
+
+def test_driver_steps_down_when_another_process_finds_the_disk_failing(one_of_three, caplog):
+    node = one_of_three
+    elect(node)
+    node.dispatcher.close()  # no reply may count as a later write
+    with suppress(OperationalError), node.storage.writes.attempt():
+        raise OperationalError("disk I/O error")
+    node.tick()
+    assert not node.state.is_leader
+    assert "database fails, so it no longer leads" in caplog.text
 
 
 # -- no step back

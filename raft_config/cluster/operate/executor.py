@@ -68,9 +68,7 @@ def note_event(node: Node, operation: Operation, text: str) -> None:
 
 def view_of(node: Node) -> QuorumView:
     """Query every member: the leader alone would still count one that died a moment ago."""
-    observed = combine(
-        node, query_others(node), trial=node.config.may_have_peers, with_rollouts=False
-    )
+    observed = combine(node, query_others(node), trial=False, with_rollouts=False)
     sound = [facts for facts in observed.survivors if not facts.is_rolled_back]
     return QuorumView(
         configuration=observed.configuration,
