@@ -38,7 +38,8 @@ class RaftSettings:
     snapshot_entries: int = 10_000
     """A snapshot is taken after this many applied entries, or earlier: see `snapshot_bytes`."""
     snapshot_bytes: int = 16 * 1024 * 1024
-    """A snapshot is taken after this many bytes of applied commands, or earlier."""
+    """A snapshot is taken after this many bytes of applied commands, or earlier. It leaves out
+    the history and the files once they exceed a quarter of this."""
     trailing_entries: int = 200
     """How many entries before a snapshot are kept, for followers that are a little behind."""
     snapshot_chunk_bytes: int = 512 * 1024

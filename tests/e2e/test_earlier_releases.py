@@ -13,6 +13,7 @@ import pytest
 
 from benchmarks.nodes import Agent, wait_for
 from demo_site import processes
+from raft_config.core import RaftSettings
 
 from ..support.releases import code_of
 from .databases import rows
@@ -22,6 +23,8 @@ from .test_growth import check_all
 pytestmark = [pytest.mark.e2e, pytest.mark.long]
 
 HALTED = "select halted_by from raft_config_node"
+IS_ABRIDGED = "select substr(digest, 1, 9) = 'abridged:' from raft_config_snapshot"
+VOTERS = "select count(*) from raft_config_member where voter"
 
 WITH_APPROVAL = "--settings=tests.e2e.approval_settings"
 NEW_FORMS = {
@@ -114,6 +117,32 @@ def test_cluster_of_the_last_release_is_upgraded_with_its_rollout_and_switch_off
         nodes.do("c", "raft_config", "resume", "SALE")
         wait_for(lambda: flags(nodes, "a") == {"GOODS_SHOWN": "running"})
         assert [rows(nodes, node_id, HALTED) for node_id in "abc"] == [[("",)]] * 3
+
+
+def test_a_large_snapshot_goes_from_the_earlier_release_to_this_one_and_back(
+    tmp_path: Path,
+) -> None:
+    release = code_of(LAST_RELEASE, tmp_path)
+    with ExitStack() as stack:
+        with code_in(release):
+            nodes = stack.enter_context(growing(1, room=3, settings_module="demo_site.settings"))
+            for number in range(15):
+                assert "error" not in nodes.agents["a"].ask(set=f"{number:0200000}")
+            writer = stack.enter_context(Writer(nodes, "a"))
+            writer.goes_on(RaftSettings().trailing_entries)
+            manage(nodes, "a", "raft_snapshot", "--yes")
+        nodes.grow_by(1)
+        wait_for(lambda: all(rows(nodes, node_id, VOTERS) == [(2,)] for node_id in "ab"))
+        assert rows(nodes, "b", IS_ABRIDGED) == [(True,)]
+        nodes.do("b", "raft_transfer", "b", "--yes")
+        with code_in(release):
+            nodes.grow_by(1)
+        wait_for(lambda: all(rows(nodes, node_id, VOTERS) == [(3,)] for node_id in "abc"))
+        writer.ends()
+        check_all(nodes, writer)
+        assert rows(nodes, "c", IS_ABRIDGED) == [(False,)]
+        assert nodes.do("b", "raft_verify").count("equal at index") == 2
+        wait_for(lambda: rows(nodes, "b", "select 1 from raft_config_outgoingchunk") == [])
 
 
 @pytest.mark.parametrize("commit", ["5bdf925", "c26f1b8"])

@@ -206,6 +206,23 @@ def test_log_in_etcd_is_trimmed_and_a_new_node_begins_with_the_snapshot(short_lo
     assert config.set("LIMIT", 50) == view.tail + 1
 
 
+def test_driver_uploads_a_whole_snapshot_if_the_stored_one_is_abridged(short_log, monkeypatch):
+    monkeypatch.setattr("raft_config.storage.snapshots.max_whole_bytes", lambda: 0)
+    for number in range(15):
+        short_log.roster.announce()
+        config.set("LIMIT", number)
+    assert (short_log.storage.log.snapshot.is_abridged, short_log.snapshots.thread) == (True, None)
+
+    short_log.tick()
+    short_log.snapshots.thread.join(30)
+
+    page, before = short_log.etcd.read(1, limit=1000), short_log.storage.snapshot()[1]
+    assert (len(page.entries), short_log.etcd.snapshot_data(page.snapshot)) == (3, before)
+    forget_everything()
+    short_log.pull()
+    assert short_log.storage.snapshot()[1] == before
+
+
 def test_node_that_was_away_while_the_log_was_trimmed_catches_up(short_log):
     config.set("LIMIT", 1)
     other = OtherNode(short_log)
