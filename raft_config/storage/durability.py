@@ -38,6 +38,9 @@ from .queries import connection_of, vendor_of
 
 REWRITTEN_AT_ONCE_BYTES = 1024 * 1024
 
+MAX_WAL_BYTES = 64 * 1024 * 1024
+"""A larger WAL is emptied. SQLite never shortens it, and each new process would write it again."""
+
 
 def is_likely_durable(event: Event) -> bool:
     """Whether this event will probably need a flush: a guess, because SQLite must know early."""
@@ -179,6 +182,7 @@ class FlushWatch:
         self._opened = (0, 0)
         """The process that opened the file, and its inode. A forked process opens it again."""
         self._descriptor = -1
+        self._wal_bytes = 0
         self._close: Callable[[], object] = int  # nothing to close yet
 
     def note_failure(self, error: OperationalError) -> None:
@@ -197,6 +201,17 @@ class FlushWatch:
             with self._lock:
                 self._is_in_doubt = self._has_failed() or self._is_in_doubt
                 self._write_again()
+                if self._wal_bytes > MAX_WAL_BYTES:  # as after a restore
+                    self._empty_wal()
+
+    def _empty_wal(self) -> None:
+        """Nothing happens while another connection is using it; the next write tries again."""
+        vendor, self._wal_bytes = vendor_of(self._alias), 0
+        try:
+            with vendor.waiting_at_most(0):
+                vendor.select("PRAGMA wal_checkpoint(TRUNCATE)")
+        except OperationalError as error:  # the commit is on the disk all the same
+            self.note_failure(error)
 
     def _write_again(self) -> None:
         if self._is_in_doubt:
@@ -208,7 +223,9 @@ class FlushWatch:
             return False  # on Windows, SQLite could not remove a file that is open here
         path = wal_path(self._alias)
         try:
-            if self._opened != (os.getpid(), path.stat().st_ino):
+            status = path.stat()
+            self._wal_bytes = status.st_size
+            if self._opened != (os.getpid(), status.st_ino):
                 self._open(path)
                 return True
             check_flushes(self._descriptor)

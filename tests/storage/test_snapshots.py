@@ -7,7 +7,7 @@ from datetime import timedelta
 
 import pytest
 from django.core.files.base import ContentFile
-from django.db import connection
+from django.db import connection, transaction
 from django.db.models import F
 from django.utils import timezone
 
@@ -23,11 +23,15 @@ from raft_config.node.node import get_node
 from raft_config.process.queries import query_in_thread
 from raft_config.state_machine import Note, Record, digest_of, dump_snapshot, load_snapshot
 from raft_config.storage import archive, snapshots
+from raft_config.storage.durability import FlushWatch
+from raft_config.storage.local.files import wal_path
 from raft_config.storage.machines import file_contents
 from raft_config.storage.node_row import NodeRow
 from raft_config.storage.snapshots import StoredSnapshot
 from raft_config.storage.spool import Spool
 from raft_config.writing.schedule_changes import plan_edit
+
+from .helpers import IS_SQLITE
 
 
 @pytest.fixture(autouse=True)
@@ -219,6 +223,20 @@ def test_a_snapshot_is_of_one_instant_and_keeps_no_write_waiting(node):
         index = query_in_thread("default", lambda: config.set("LIST", "meanwhile"), 20)
         assert [record.index for record in archive.history("default")] == [row["last_applied"]]
     assert (index, connection.in_atomic_block) == (row["last_applied"] + 1, False)
+
+
+@pytest.mark.skipif(not IS_SQLITE, reason="only SQLite has this file")
+def test_a_large_wal_is_emptied_as_soon_as_nobody_reads_it(node, monkeypatch):
+    write(1)
+    assert (size := wal_path("default").stat().st_size)
+    monkeypatch.setattr("raft_config.storage.durability.MAX_WAL_BYTES", size - 1)
+    with NodeRow("default").frozen():
+        query_in_thread("default", lambda: write(1), 10)
+    with transaction.atomic():  # as in a test case, where a checkpoint fails
+        FlushWatch("default").ensure_flushed()
+    assert wal_path("default").stat().st_size >= size
+    node.storage.halt("")
+    assert (wal_path("default").stat().st_size, errors(node)) == (0, [])
 
 
 def test_a_spool_gives_its_bytes_as_often_as_needed(monkeypatch, tmp_path):
