@@ -14,16 +14,16 @@ from ..cluster.report import status
 from ..conf import get_config
 from ..core.state import Leader
 from ..history.change_summary import Style, summarize
-from ..history.timeline_text import MAX_QUOTED, Wording
+from ..history.timeline_text import MAX_QUOTED, MAX_SPANS, Wording
 from ..live.setting_state import state_in
 from ..schema import declared, display, label_of
 from ..schema.differences import SAME
 from ..schema.wording import isolated
 from ..state_machine import Value
-from ..writing.consequences import Consequence, ConsequenceKind
+from ..writing.consequences import OF_OVERLAPS, Consequence, ConsequenceKind
 from ..writing.differences import Difference
 from ..writing.plan import ChangePlan
-from ..writing.trial import Present
+from ..writing.trial import Clash, Present
 from .changes import Step, coming_step
 from .forms.why_and_when import Period
 from .times import in_words, moment
@@ -32,6 +32,8 @@ ASKS_FOR_EFFECT: Final = "_effect"
 """The field that admin.js posts while the user types, to get the sentence beside Save."""
 
 MAX_LINES: Final = 10
+
+_IN_TIMELINE: Final = frozenset({ConsequenceKind.PERIOD, ConsequenceKind.RETURNS})
 
 
 class _LineStyle(Style):
@@ -78,16 +80,37 @@ class EffectsInWords:
             lines.append(ngettext("and %(more)s more", "and %(more)s more", more) % {"more": more})
         return lines
 
+    @property
+    def clashes(self) -> list[Clash]:
+        return [clash for consequence in self.consequences for clash in consequence.clashes]
+
     def sentence(self) -> str:
         """The consequences other than warnings; "" for a permanent change that applies at once."""
-        # Unless another plan interferes, the period and the returning value are the whole timeline.
-        is_involved = any(
-            effect.clash or effect.kind is ConsequenceKind.OVERWRITTEN
-            for effect in self.consequences
+        timelines = [one.timeline for one in self.consequences if one.timeline]
+        # Without another plan, the period and the returning value are the whole timeline.
+        is_involved = any(line.plans[1:] and line.spans[1:] for line in timelines)
+        left_out = _IN_TIMELINE if is_involved else {ConsequenceKind.TIMELINE}
+        return " ".join(
+            one.text
+            for one in self.consequences
+            if not (one.is_warning or one.kind in left_out or one.kind is ConsequenceKind.CANCELS)
+            if not one.timeline or one.bar
         )
-        left_out = ConsequenceKind.RETURNS if is_involved else ConsequenceKind.TIMELINE
-        found = (effect for effect in self.consequences if effect.kind is not left_out)
-        return " ".join(effect.text for effect in found if not effect.is_warning)
+
+
+def said_once(consequences: Sequence[Consequence]) -> list[Consequence]:
+    """For a page: a bar takes the place of the sentences about it, and overlaps share a warning."""
+    bars = [one.bar for one in consequences if one.timeline]
+    has_all = bars and all(0 < len(bar) < MAX_SPANS for bar in bars)
+    overlaps = [one for one in consequences if one.kind in OF_OVERLAPS]
+    shown = [
+        replace(one, text=label_of(one.name) if bars[1:] else "") if one.timeline else one
+        for one in consequences
+        if not (one.kind in OF_OVERLAPS or (has_all and one.kind in _IN_TIMELINE))
+        if not one.timeline or one.bar
+    ]
+    text = " ".join(one.text for one in overlaps)
+    return shown + [replace(one, text=text) for one in overlaps[:1]]
 
 
 class ChangePreview(EffectsInWords):

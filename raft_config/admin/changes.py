@@ -34,11 +34,11 @@ from ..schema import (
 from ..schema.differences import NEW, OLD, SAME, Part, difference, shortened
 from ..schema.files import StoredFile, file_preview
 from ..schema.formatting import written_text
-from ..state_machine import ChangeRequest, Note, Origin, Value
+from ..state_machine import ChangeRequest, Note, Origin, State, Value
 from ..state_machine.state import Plan
 from ..writing.gate import WITHOUT_APPROVAL
 from .differences import HtmlStyle
-from .times import in_words, moment, with_date, with_zone
+from .times import in_words, moment, with_zone
 
 ORIGINS: Final[Mapping[str, Any]] = {
     Origin.ADMIN: gettext_lazy("admin"),
@@ -167,7 +167,7 @@ class Author:
 class ChangeRow:
     """What one entry of the log has changed, planned or cancelled, as far as a user may see it."""
 
-    kind: Literal["made", "planned", "cancelled", "expiry", "request"]
+    kind: Literal["made", "planned", "cancelled", "running", "interrupted", "request"]
     index: int
     author: Author
     steps: Sequence[Step]
@@ -177,9 +177,11 @@ class ChangeRow:
     """None if only the end of a temporary change was planned or cancelled."""
     ends_at: datetime | None = None
     is_pending: bool = False
-    """Whether it is in the schedule now. The end of a temporary change is only after its start."""
+    """Whether it is in the schedule now."""
     more: int = 0
     """How many changed settings are left out of `steps`."""
+    can_undo: bool = False
+    """Whether it has edited or cancelled a plan that the user can bring back."""
 
     @property
     def can_cancel(self) -> bool:
@@ -188,10 +190,6 @@ class ChangeRow:
     @property
     def starts(self) -> str:
         return in_words(self.starts_at)
-
-    @property
-    def start_with_date(self) -> str:
-        return with_date(self.starts_at) if self.starts_at else ""
 
     @property
     def ends(self) -> str:
@@ -255,26 +253,51 @@ def planning_rows(plans: Iterable[Plan], user: Any) -> Iterator[ChangeRow]:
             moment(plan.apply_at),
             moment(plan.expires_at),
             is_pending=plan.index in pending,
+            can_undo=_is_undoable(plan, pending, user),
         )
 
 
-def scheduled_rows(stored: Mapping[str, Value], user: Any) -> Iterator[ChangeRow]:
-    """What the scheduled changes will do to these values, the next one first."""
-    visible = permissions.visible_names(user)
-    for firing in forecast(stored, records.scheduled(), get_node().clock()):
-        scheduled = firing.scheduled
+def _is_undoable(plan: Plan, pending: Collection[int], user: Any) -> bool:
+    is_current = plan.is_cancelled or plan.index in pending or not plan.expires_at
+    is_over = (plan.expires_at or plan.apply_at or 0) <= get_node().clock()
+    names = records.under_present_names({n: None for row in plan.replaced for n in row.values})
+    return bool(names and is_current and not is_over and permissions.may_change_all(user, names))
+
+
+def scheduled_rows(stored: Mapping[str, Value], user: Any) -> list[ChangeRow]:
+    """One row for each plan: the running temporary values, then what is to come."""
+    visible, rows = permissions.visible_names(user), []
+    state = State(dict(stored), {}, {row.schedule_id: row for row in records.scheduled()})
+    for firing in forecast(stored, state.scheduled.values(), get_node().clock()):
+        row = firing.scheduled
         names = sorted(name for name in firing.texts if visible is None or name in visible)
-        if names:
-            yield ChangeRow(
-                "expiry" if firing.is_end else "planned",
-                scheduled.schedule_id,
-                author_of(scheduled.note),
-                [coming_step(name, *firing.texts[name]) for name in names],
-                permissions.may_change_all(user, scheduled.values),
-                moment(scheduled.apply_at),
-                moment(scheduled.expires_at),
-                firing.is_pending,
+        if not (names and firing.is_pending):
+            continue
+        texts, times = dict(firing.texts), (row.apply_at, row.expires_at)
+        if firing.is_end:
+            texts = {name: (row.values[name], state.temporary_text(row, name)) for name in names}
+            times = (0, row.apply_at)
+        else:
+            texts |= {name: (texts[name][0], row.values[name]) for name in firing.waiting}
+        steps = [coming_step(name, *texts[name]) for name in names]
+        may_change = permissions.may_change_all(user, row.values)
+        what = (
+            row.schedule_id,
+            author_of(row.note),
+            steps,
+            may_change,
+            moment(times[0]),
+            moment(times[1]),
+        )
+        is_in_force = any(state.index_of(name) == row.schedule_id for name in names)
+        rows.append(
+            ChangeRow(
+                "planned" if not firing.is_end else "running" if is_in_force else "interrupted",
+                *what,
+                is_pending=True,
             )
+        )
+    return sorted(rows, key=lambda row: row.kind == "planned")
 
 
 def stored_values() -> dict[str, Value]:

@@ -51,6 +51,7 @@ class PlanReview(SavingView):
         self._plan()
         if not self.is_confirmed or "expected" not in posted:
             suggested = "" if self.review_of(self.plan.names) else self.comment
+            suggested = getattr(self.plan, "reason", "") or suggested  # of a plan that comes back
             self.form = CommentForm(initial={"comment": posted.get("comment", suggested)})
             return self.show()
         if not permissions.changeable(self.request.user):
@@ -99,7 +100,8 @@ class PlanReview(SavingView):
             **dict.fromkeys(plan.unknown, _("There is no such setting.")),
         }
         self.plan = plan.only({*plan.names} - plan.unreadable.keys())
-        self.preview = ChangePreview(self.plan, Period(), stored_values(), self.request.user)
+        period = Period(plan.apply_at, plan.expires_at)
+        self.preview = ChangePreview(self.plan, period, stored_values(), self.request.user)
 
     def _expected(self) -> str:
         return json.dumps(self.plan.expected, sort_keys=True)

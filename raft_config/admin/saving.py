@@ -27,7 +27,7 @@ from ..writing.command_builder import Author, username_of
 from ..writing.consequences import Effects, if_muted
 from ..writing.outcomes import Outcome, Writable, earlier_outcome, write
 from .base import PageAdmin
-from .change_preview import WORDING, EffectsInWords
+from .change_preview import WORDING, EffectsInWords, said_once
 from .csrf import is_confirmation
 from .forms.why_and_when import CommentForm
 from .problems import INVALID, PageProblem, not_stored, problem_of, visible_errors
@@ -87,6 +87,7 @@ class SavingView:
         self, template: str, title: str, problem: PageProblem | None, **context: Any
     ) -> HttpResponseBase:
         context.setdefault("form", self.form)
+        context["consequences"] = said_once(context.get("consequences", ()))
         return self.page.render(self.request, template, title, problem=problem, **context)
 
     def review_of(self, names: Sequence[str]) -> Review | None:
@@ -177,18 +178,20 @@ class SavingView:
         if not outcome.names:
             messages.info(self.request, _("The settings already have these values."))
             return
+        url, undo = self.page.link(Change, "revert", index=outcome.index), _("Undo")
         if cancelled := outcome.cancelled:
             text = _("The value of %s is no longer temporary.")
             text = _("Cancelled the scheduled change of %s.") if cancelled.apply_at else text
-            messages.success(self.request, text % labels_of(outcome.names))
+            messages.success(
+                self.request, _with_link(text % labels_of(outcome.names), url, undo, is_undo=True)
+            )
             return
-        effects = self.warn(outcome)
-        if outcome.apply_at:
+        effects, text = self.warn(outcome), _("Saved: %s.")
+        if outcome.apply_at and not (outcome.planned and outcome.planned.replaced):
             text, undo = _("Scheduled: %s."), _("Cancel")
             url = self.page.link(ScheduledChange, "cancel", schedule_id=outcome.index)
-        else:
-            text, undo = _("Saved: %s."), _("Undo")
-            url = self.page.link(Change, "revert", index=outcome.index)
+        elif outcome.apply_at:
+            text = _("Scheduled: %s.")
         if url and (query := self.page.list_query(self.request)):
             url += f"?{urlencode({'list': query})}"
         # A value may end with a full stop of its own.

@@ -14,7 +14,8 @@ from ..live.cache import latest
 from ..writing.differences import Difference
 from ..writing.plan import ChangePlan
 from ..writing.reverts import plan_restore
-from ..writing.schedule_changes import Cancellation, plan_undo
+from ..writing.schedule_changes import Cancellation
+from ..writing.undo import plan_undo
 from . import answers, inputs
 from .base import SettingsView
 from .openapi import conditional_read, operation
@@ -104,7 +105,7 @@ class RevertView(GoBackView):
         """Undo the changes of the entry at `index`.
 
         Settings that were changed again since are a conflict, unless `force` is true. A change that
-        the entry has scheduled is cancelled.
+        the entry has scheduled is cancelled, and one that it has edited or cancelled comes back.
         """
         return self.go_back()
 

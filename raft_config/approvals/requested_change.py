@@ -54,6 +54,9 @@ def plan_request(request: ChangeRequest) -> ChangePlan | Cancellation:
     plan = replace(
         plan_of_texts(request.texts),
         switch=command.switch,
+        nests=command.nests,
+        encloses=command.encloses,
+        resumes=command.resumes,
         apply_at=datetime_of(start),
         expires_at=datetime_of(command.expires_at),
     )

@@ -38,7 +38,7 @@ from ..state_machine import (
 from ..writing import delivery
 from ..writing.authors import is_author
 from ..writing.command_builder import Author, expectations, move_needed, username_of
-from ..writing.consequences import Consequence, Effects, if_muted
+from ..writing.consequences import Consequence, Effects, cancellation_in_words, if_muted
 from ..writing.from_python import AnswerOptions, answer_of
 from ..writing.gate import account_of, needing_approval
 from ..writing.stale_requests import outdated_among
@@ -150,12 +150,12 @@ def effect_in_words(
     """Describe what a request does besides setting values: times, switches or a cancellation."""
     command = request.command
     if isinstance(command, CancelSchedule):
-        return _("Cancels scheduled change %d: it will not set these values.") % command.schedule_id
+        return cancellation_in_words(keeps=command.keeps)
     switches = {True: _("Switches %s off."), False: _("Resumes %s.")}
     parts = [
         switches[off] % label_of(name) for name, off in request.switch.items() if name in names
     ]
-    parts += [_("Replaces scheduled change %d.") % number for number in command.replaces]
+    parts += [_("Replaces an earlier plan.")] if command.replaces else []
     if command.makes_schedule:
         wording = Wording(time=write_time)
         parts.append(asked_period_in_words(command.apply_at, command.expires_at, wording))

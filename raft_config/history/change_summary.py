@@ -191,14 +191,14 @@ class _Change:
         if new and new.is_paused and not (old and old.is_paused):
             yield _Clause(_("roll-out paused"))
         elif new and not old:
-            yield _Clause(_("roll-out started"))
+            yield _Clause(_("roll-out continued") if new.step else _("roll-out started"))
         elif new and old and old.is_paused and not new.is_paused:
             yield _Clause(_("roll-out continued"))
         elif old and not new and text == old.before:
             yield _Clause(_("roll-out taken back"))
         elif old and not new:
-            finished = old.is_finished_by(text)
-            yield _Clause(_("roll-out finished") if finished else _("roll-out ended"))
+            finished = old.is_finished_by(text)  # otherwise it may only be interrupted
+            yield _Clause(_("roll-out finished") if finished else _("roll-out stopped"))
 
     def _rules(self, old: _Side, new: _Side) -> Iterator[_Clause]:
         """The rules from top to bottom, then those that were removed."""

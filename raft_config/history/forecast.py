@@ -17,6 +17,7 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property
+from itertools import dropwhile
 
 from ..live.setting_state import SettingState, state_in
 from ..node.upkeep import ends_while_off
@@ -47,6 +48,10 @@ class Forecast:
     """False for the end of a temporary change that has not begun: it cannot be cancelled yet."""
     decided: frozenset[str]
     """The names that it will set. An expiry skips the settings that are changed before it."""
+    waiting: frozenset[str] = frozenset()
+    """Those of them that get their value only when a shorter temporary one has ended."""
+    interrupts: frozenset[str] = frozenset()
+    """Those that then have a temporary value which lets a longer one go on."""
 
     @property
     def change(self) -> Pending:
@@ -73,11 +78,15 @@ def forecast(
         commands: list[AnyCommand] = [*ends_while_off(state, [planned], at)]
         for command in (*commands, FireSchedule.of(schedule_id, at)):
             index += 1
-            state.apply_changes(command.request_id, index, apply(state, command, index))
+            changes = apply(state, command, index)
+            state.apply_changes(command.request_id, index, changes)
         if end := state.scheduled.get(index):
             heapq.heappush(queue, (end.apply_at, index))
         texts = {name: (old, state.text_of(name)) for name, old in before.items()}
-        yield Forecast(planned, texts, schedule_id in pending, decided)
+        running = {name: ends[0] for name in decided if (ends := state.ends_of(name))}
+        waiting = frozenset(running.keys() - changes.values.keys())
+        interrupts = frozenset(name for name, end in running.items() if name in end.interrupts)
+        yield Forecast(planned, texts, schedule_id in pending, decided, waiting, interrupts)
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,6 +102,8 @@ class Span:
     """The scheduled change that sets it or, for a running temporary value, its end; else 0."""
     until: float | None = None
     """The requested end. Another change may come first."""
+    interrupts: bool = False
+    """Whether it is meant to interrupt a longer temporary value."""
 
     @property
     def is_return(self) -> bool:
@@ -121,6 +132,8 @@ class Timeline:
     name: str
     changes: tuple[Span, ...]
     """The present state, and then a span for each scheduled change and each end."""
+    waiting: tuple[Span, ...] = ()
+    """The temporary values that are interrupted now, or from their start on."""
 
     @cached_property
     def spans(self) -> list[Span]:
@@ -135,17 +148,26 @@ class Timeline:
 
     @property
     def plans(self) -> list[Span]:
-        """The running temporary value, and the scheduled changes."""
-        return [span for span in self.changes if span.schedule_id]
+        """The running temporary values, and the scheduled changes."""
+        plans = [span for span in self.changes if span.schedule_id]
+        return sorted([*plans, *self.waiting], key=lambda span: span.start or 0)
 
-    def after(self, span: Span) -> Span | None:
-        """What follows one of `changes`."""
-        place = next(place for place, other in enumerate(self.changes) if other is span)
-        return next((later for later in self.changes[place + 1 :] if not later.is_empty), None)
+    def after(self, span: Span) -> list[Span]:
+        """What follows one of `changes`; nothing for another span."""
+        later = dropwhile(lambda other: other is not span, self.changes)
+        return [other for other in later if not (other is span or other.is_empty)]
+
+    def has_spans_of(self, other: Timeline) -> bool:
+        """Whether visitors get the same values at the same times. A roll-out may be paused."""
+        return len(self.spans) == len(other.spans) and all(
+            own.end == theirs.end and _has_same_values(own.state, theirs.state)
+            for own, theirs in zip(self.spans, other.spans, strict=True)
+        )
 
     def gaps(self, plan: Span) -> list[Span]:
         """The parts of a plan's time in which the setting has another value.
 
+        An interruption that is meant as one is no gap, if the plan goes on after it or is over.
         For a permanent value only the start counts. `plan` may be from another timeline.
         """
         # A setting may have a thousand plans, and a page asks for the gaps of each.
@@ -153,10 +175,16 @@ class Timeline:
         last = first + 1
         if plan.until:
             last = bisect_left(self.changes, plan.until, key=lambda span: span.start or 0)
-        others = (
-            span for span in self.changes[first:last] if not span.state.has_value_of(plan.state)
-        )
-        return [part for span in others if (part := span.during(plan.start, plan.until))]
+        gaps, goes_on = [], bool(plan.until)
+        for span in self.changes[first:last][::-1]:
+            if span.state.has_value_of(plan.state):
+                goes_on = goes_on or not span.is_empty
+            elif part := span.during(plan.start, plan.until):
+                is_whole = (span.start, span.end) == (plan.start, plan.until)
+                is_longer = (span.end or math.inf) > (plan.until or 0)
+                goes_on = goes_on and span.interrupts and not (is_whole or is_longer)
+                gaps += [] if goes_on else [part]
+        return gaps[::-1]
 
 
 def timeline_of(state: SettingState, now: float) -> Timeline:
@@ -166,39 +194,55 @@ def timeline_of(state: SettingState, now: float) -> Timeline:
 
 def machine_state_of(state: SettingState) -> State:
     """One setting and its schedule as the state machine has them, under its present name."""
-    name, end = state.name, state.end
-    scheduled = [
-        Scheduled(plan.schedule_id, plan.at, {name: plan.sets.text}, plan.note, plan.until)
-        for plan in state.planned
-    ]
-    if end:
-        returning = {name: end.returns.text}
-        scheduled.append(Scheduled(end.schedule_id, end.at, returning, end.note, None, state.index))
+    name, scheduled = state.name, []
+    for plan in state.planned:
+        row = Scheduled(plan.schedule_id, plan.at, {name: plan.sets.text}, plan.note, plan.until)
+        scheduled.append(replace(row, interrupts={name: 0}) if plan.interrupts else row)
+    for value, end in state.running:
+        row = Scheduled(end.schedule_id, end.at, {name: end.returns.text}, end.note)
+        interrupts = {name: end.returns.index} if end.interrupts else {}
+        scheduled.append(replace(row, end_of=value.index, interrupts=interrupts))
     values = {} if state.text is None else {name: Value(state.text, state.index)}
     return State(values, {}, {row.schedule_id: row for row in scheduled})
 
 
 def timeline_in(state: State, name: str, now: float) -> Timeline:
     """The timeline of a setting in this state of the state machine."""
-    present = Span(None, None, state_in(name, state.text_of(name)))
-    end = state.scheduled.get(state.index_of(name))
-    if end and isinstance(read_scheduled(end), TemporaryEnd) and name in end.values:
-        present = replace(present, schedule_id=end.schedule_id, until=end.apply_at)
-    spans = [present]
+    running = [
+        Span(
+            None, None, state_in(name, text), end.schedule_id, end.apply_at, name in end.interrupts
+        )
+        for place, end in enumerate(state.ends_of(name))
+        for text in [state.temporary_text(end, name) if place else state.text_of(name)]
+    ]
+    spans, waiting = (
+        running[:1] or [Span(None, None, state_in(name, state.text_of(name)))],
+        running[1:],
+    )
     for event in forecast(state.values, state.scheduled.values(), now):
         row = event.scheduled
         is_missed = row.expires_at is not None and row.expires_at <= now
-        if name in event.decided and not is_missed:
+        if name not in event.decided or is_missed:
+            continue
+        schedule_id = 0 if event.is_end else row.schedule_id
+        text = row.values[name] if name in event.waiting else event.texts[name][1]
+        span = Span(row.apply_at, None, state_in(name, text), schedule_id, row.expires_at)
+        if name not in event.waiting:
             spans[-1] = replace(spans[-1], end=row.apply_at)
-            then = state_in(name, event.texts[name][1])
-            schedule_id = 0 if event.is_end else row.schedule_id
-            spans.append(Span(row.apply_at, None, then, schedule_id, row.expires_at))
-    return Timeline(name, tuple(spans))
+            spans.append(replace(span, interrupts=True) if name in event.interrupts else span)
+        elif schedule_id:
+            waiting.append(span)
+    return Timeline(name, tuple(spans), tuple(waiting))
 
 
 def _is_same_for_visitors(first: SettingState, second: SettingState) -> bool:
     if first.setting and first.setting.is_from_environment:
         return True
+    is_off = first.is_off and second.is_off
+    return _has_same_values(first, second) and (is_off or first.rollout == second.rollout)
+
+
+def _has_same_values(first: SettingState, second: SettingState) -> bool:
     if first.is_off and second.is_off:
         return repr(first.in_force) == repr(second.in_force)
-    return first.has_value_of(second) and first.rollout == second.rollout
+    return first.has_value_of(second)

@@ -22,6 +22,7 @@ from django.db.models.lookups import IContains, IStartsWith
 from ..conf import get_config
 from ..conf.isolation import refuse_real_database
 from ..exceptions import HistoryUnavailableError
+from ..live import cache
 from ..live.setting_state import SettingState, before_and_after, state_in
 from ..models import Change as ChangeRow
 from ..models import PlanRecord, StoredValue
@@ -182,7 +183,8 @@ def were_temporary(texts: Mapping[str, str], among: Iterable[Plan]) -> set[str]:
     found = set()
     for name, planned in candidates.items():
         last = _last_change_to(state_in(name, texts[name]))
-        if last and last.index not in made_lasting and any(_has_made(p, last) for p in planned):
+        temporary = (plan for plan in planned if plan.schedule_id not in made_lasting)
+        if last and last.index not in made_lasting and any(_has_made(p, last) for p in temporary):
             found.add(name)
     return found
 
@@ -250,18 +252,18 @@ def difference(from_index: int, to_index: int) -> dict[str, tuple[str | None, st
     }
 
 
-def undoing(index: int) -> Reversal:
+def undoing(index: int, made: Iterable[Change] | None = None) -> Reversal:
     """What undoes the changes of the entry at `index`.
 
-    If the expected index of a name is not `index`, this would override a later change.
+    If the expected index of a name is not `index`, this would override a later change. `made`
+    saves a query if these changes are loaded already.
     """
     oldest, latest = _known_indexes()
     if not oldest < index <= latest:
         raise _unavailable(index)
     present = present_names()
-    names = {
-        present.get(change.name, change.name) for change in _found(_rows().filter(index=index))
-    }
+    made = _found(_rows().filter(index=index)) if made is None else made
+    names = {present.get(change.name, change.name) for change in made}
     states = _states_at(index - 1).items()
     return _reversal(
         {key: state for key, state in states if present.get(key, key) in names}, index - 1
@@ -291,14 +293,30 @@ def schedule_of(stored: Mapping[str, ValueRecord] | None) -> list[Scheduled]:
         return pending
     if stored is None or present:  # a caller may have listed renamed settings under both names
         stored = stored_settings(database())[1]
-    state = State(dict(stored), {}, {row.schedule_id: row for row in pending})
-    renamed = {name: declared()[name].renamed_from for name in present.values()}
-    state = rewritten(state, Rewrite("", renamed=renamed))
+    state = _renamed(stored, pending)
     found = [
         replace(schedule, values=state.still_wanted(schedule))
         for schedule in state.scheduled.values()
     ]
     return [schedule for schedule in found if schedule.values]
+
+
+def whole_state() -> State:
+    """The values and the schedule by present names, with the ends that no longer apply."""
+    rows = [row for row in whole_schedule(database()) if not row.is_request]
+    return _renamed(cache.latest().stored, rows)
+
+
+def _renamed(stored: Mapping[str, ValueRecord], rows: Iterable[Scheduled]) -> State:
+    state = State(dict(stored), {}, {row.schedule_id: row for row in rows})
+    renamed = {name: declared()[name].renamed_from for name in present_names().values()}
+    return rewritten(state, Rewrite("", renamed=renamed))
+
+
+def plan_at(index: int) -> Plan | None:
+    """What the entry at `index` has planned or cancelled, by present names."""
+    plan = next(plans(after_index=index - 1, before_index=index + 1), None)
+    return plan and replace(plan, replaced=(*_renamed({}, plan.replaced).scheduled.values(),))
 
 
 def _reversal(states: NameStates, index: int) -> Reversal:

@@ -79,7 +79,8 @@ def timeline_in_words(timeline: Timeline, wording: Wording = PLAIN) -> str:
         for value in [wording.served(span.state)]
     ]
     parts += ["…"] if timeline.spans[MAX_SPANS:] else []
-    text = _("%(name)s is %(spans)s.") if parts[1:] else _("%(name)s stays %(spans)s.")
+    is_changing = parts[1:] or timeline.spans[0].state.rollout
+    text = _("%(name)s is %(spans)s.") if is_changing else _("%(name)s stays %(spans)s.")
     return text % {"name": wording.name(timeline.name), "spans": _(", then ").join(parts)}
 
 

@@ -295,8 +295,9 @@ def _chain(
 ) -> End:
     """An end that brings back `text`, with the ends of the values that it interrupts."""
     returns, later = state_in(name, text), ends.get(end.interrupts.get(stored_name, 0))
-    if later and stored_name in later.texts and later.apply_at > end.apply_at:
-        rest = _chain(name, stored_name, later, later.texts[stored_name], ends)
+    if later and stored_name in later.texts:
+        others = {id_: other for id_, other in ends.items() if other is not end}  # never a circle
+        rest = _chain(name, stored_name, later, later.texts[stored_name], others)
         returns = replace(returns, index=later.schedule_id, end=rest)
     return End(end.apply_at, returns, end.schedule_id, end.note, stored_name in end.interrupts)
 

@@ -125,15 +125,18 @@ class Message:
         lines += [
             shorten(consequence.text, 4 * width)
             for consequence in self.consequences
-            if consequence.name
+            if consequence.name and (consequence.bar or not consequence.timeline)
         ][:count]
         note, request = self.note, self._request_data() or {}
         facts = {
             _("More settings: %s"): max(0, len(self.changes) - count),
             _("Begins: %s"): self.apply_at and _local(self.apply_at),
-            _("Ends: %s"): self.expires_at and _local(self.expires_at),
+            _("Was to end: %s")
+            if self.type == "schedule.end_cancelled"
+            else _("Ends: %s"): self.expires_at and _local(self.expires_at),
             _("Request: %s"): request and "{number}, {author}: {reason}".format_map(request),
-            _("To cancel: the scheduled change %s"): request.get("cancels"),
+            _("Keeps for good: %s"): request.get("keeps") and ", ".join(self.changes),
+            _("Cancels scheduled change %s"): not request.get("keeps") and request.get("cancels"),
             _("To resume: %s"): labels_of(request.get("resumes", ())),
             _("Who: %s"): note.user,
             _("Why: %s"): note.comment != request.get("reason") and note.comment,
@@ -186,6 +189,8 @@ class Message:
         resumes = [name for name in self.changes if request.switch.get(name) is False]
         data = {"number": request.number, "author": request.note.user, "resumes": resumes}
         cancels = getattr(request.command, "schedule_id", None)
+        if getattr(request.command, "keeps", False):
+            data["keeps"] = True
         data["consequences"] = [
             consequence.as_data() for consequence in self.consequences[:MAX_LINES]
         ]
@@ -269,6 +274,8 @@ def _message(records: Sequence[Record], plan: Plan | None) -> Message:
         changes[name] = (old or record.old, new or record.new)
     if request:
         command, texts = request.command, history.under_present_names(request.texts)
+        if plan and plan.is_cancelled:  # a request of 0.2.0 lacks the values that it keeps
+            texts = dict(plan.values)
         asked = dict.fromkeys(request.switch, ()) | {name: [texts[name]] for name in sorted(texts)}
         begins, ends = (
             getattr(command, attribute, None) for attribute in ("apply_at", "expires_at")

@@ -30,7 +30,7 @@ from ..writing.command_builder import Author, encoded, known_setting
 from ..writing.from_python import Options, PlanOptions, answer_of
 from ..writing.plan import ChangePlan, Encoded, propose_plan
 from .guard import GuardOutcome
-from .progress import OFF, RolloutStatus, status
+from .progress import INTERRUPTED, OFF, RolloutStatus, status
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -221,9 +221,16 @@ def _plan_for(found: RolloutStatus, action: str) -> RolloutChange:
     plan = RolloutChange({}, expected={name: found.index}, action=action)
     if action == TAKE_BACK:
         plan = replace(plan, summary=found.progress.verdict or _("Taken back."))
+        plan = replace(plan, nests=found.state == INTERRUPTED)  # the temporary value goes on
         if rollout.before is None:
             return replace(plan, reset=(name,))
         return replace(plan, texts={name: rollout.before})
+    if found.state == INTERRUPTED:
+        problem = noop(
+            "The roll-out of %(name)s goes on when its temporary value has ended. Until then it "
+            "can only be taken back."
+        )
+        raise InvalidCommandError(problem, name=name)
     if found.state == OFF:
         problem = noop("The roll-out of %(name)s is held while the setting is switched off.")
         raise InvalidCommandError(problem, name=name)

@@ -20,6 +20,9 @@ from .shares import steps_that_need_evidence
 MIN_RATE_SECONDS: Final = 3600
 """A step must have been counted for so long, or for half of its time, before it has a rate."""
 
+MIN_QUIET_SECONDS: Final = 24 * 3600
+"""A shorter time without requests or new visitors may be only a night, or a quiet minute."""
+
 MAX_GROWTH: Final = 1_000_000
 """Evidence that takes more than so many times the present requests will never be there."""
 
@@ -77,19 +80,15 @@ def estimate(tally: Tally, rollout: Rollout, share: float, points: Sequence[Poin
     seconds, clients = last.at - first.at, tally.by_client
     requests, newcomers = last.requests - first.requests, last.visitors - first.visitors
     if requests <= 0:
-        sentence = _("No request has come in the last %s. At this rate, the step will never pass.")
-        return Estimate(sentence % _duration(seconds), is_futile=True)
+        return _after_quiet(_("No request has come in the last %s."), seconds)
     missing_visitors = max(
         (MIN_VISITORS - visitors(clients.new)) / share,
         (MIN_VISITORS - visitors(clients.old)) / (1 - share),
     )
     growth, needs_visitors = _needed_growth(clients, rollout.min_requests)
     if newcomers <= 0 and (missing_visitors > 0 or needs_visitors):
-        sentence = _(
-            "It needs more visitors, and no new one has come in the last %s. At this rate, the "
-            "step will never pass."
-        )
-        return Estimate(sentence % _duration(seconds), is_futile=True)
+        sentence = _("It needs more visitors, and no new one has come in the last %s.")
+        return _after_quiet(sentence, seconds)
     if missing_visitors > 0:  # the rates of so few say nothing yet
         sentence = _("At the present rate, there will be enough visitors in about %s.")
         return Estimate(sentence % _duration(seconds * missing_visitors / newcomers))
@@ -102,6 +101,13 @@ def estimate(tally: Tally, rollout: Rollout, share: float, points: Sequence[Poin
     more = _rounded_up((growth - 1) * tally.new.requests)
     duration = _duration((growth - 1) * last.requests * seconds / requests)
     return Estimate(sentence % {"requests": more, "duration": duration})
+
+
+def _after_quiet(sentence: str, seconds: float) -> Estimate:
+    sentence %= _duration(seconds)
+    if seconds < MIN_QUIET_SECONDS:
+        return Estimate(sentence)
+    return Estimate(f"{sentence} {_('At this rate, the step will never pass.')}", is_futile=True)
 
 
 def _needed_growth(tally: Tally, min_requests: int) -> tuple[float, bool]:

@@ -13,6 +13,7 @@ from django.utils.translation import gettext_lazy
 
 from ..conf import get_config
 from ..history import records
+from ..history.states import current_state
 from ..live.cache import latest
 from ..live.rollout import Rollout
 from ..live.setting_state import before_and_after, is_take_back, setting_state_of
@@ -32,13 +33,15 @@ MAX_SHOWN_VALUE: Final = 80
 
 
 class RolloutState(StrEnum):
-    """In the first three states a roll-out is under way, and in the others it is over."""
+    """In the first four states a roll-out is under way, and in the others it is over."""
 
     RUNNING = "running"
     PAUSED = "paused"
     """No further step is taken, but the guard keeps watching."""
     OFF = "switched off"
     """The setting is switched off, so nobody has the new value."""
+    INTERRUPTED = "interrupted"
+    """The setting has a temporary value. The roll-out goes on when that ends."""
     FINISHED = "finished"
     """Everybody has the new value."""
     TAKEN_BACK = "taken back"
@@ -47,11 +50,12 @@ class RolloutState(StrEnum):
     """Another change of the setting has ended the roll-out."""
 
 
-RUNNING, PAUSED, OFF, FINISHED, TAKEN_BACK, ENDED = RolloutState
+RUNNING, PAUSED, OFF, INTERRUPTED, FINISHED, TAKEN_BACK, ENDED = RolloutState
 STATES: Final = {
     RUNNING: gettext_lazy("Running"),
     PAUSED: gettext_lazy("Paused"),
     OFF: gettext_lazy("Held while the setting is switched off"),
+    INTERRUPTED: gettext_lazy("Interrupted by a temporary value"),
     FINISHED: gettext_lazy("Finished"),
     TAKEN_BACK: gettext_lazy("Taken back"),
     ENDED: gettext_lazy("Ended by another change"),
@@ -171,7 +175,8 @@ class RolloutStatus:
     @property
     def obstacle(self) -> str:
         """Why the guard would not let the step pass now; "" if it would."""
-        return "" if self.verdict.outcome in _GOING_ON or self.is_over else self.verdict.reason
+        is_moot = self.is_over or self.state == INTERRUPTED
+        return "" if self.verdict.outcome in _GOING_ON or is_moot else self.verdict.reason
 
     @property
     def waiting_for(self) -> str:
@@ -228,7 +233,7 @@ def status(name: str) -> RolloutStatus | None:
         rows = list(dropwhile(lambda row: not before_and_after(row)[0].rollout, rows))
         if not rows or (rollout := (setting := before_and_after(rows[0])[0]).rollout) is None:
             return None
-        state = _ending(rows[0], rollout)
+        state = _ending(name, rows[0], rollout)
 
     def belongs(change: Record) -> bool:
         return rollout.id in {
@@ -260,7 +265,14 @@ def _last_changed_at(rollout: Rollout, alias: str) -> float:
     return own.last() or times.first() or time.time()
 
 
-def _ending(change: Record, rollout: Rollout) -> RolloutState:
+def _ending(name: str, change: Record, rollout: Rollout) -> RolloutState:
     if is_take_back(change):
         return TAKEN_BACK
+    if (returning := current_state(name).lasting.rollout) and returning.id == rollout.id:
+        return INTERRUPTED
+    # A take-back during a temporary value changes only what returns after that.
+    for plan in records.plans(names=[name], after_index=change.index):
+        was_returning = any(rollout.id in str(row.values) for row in plan.replaced)
+        if was_returning and not plan.expires_at and plan.values[name] == rollout.before:
+            return TAKEN_BACK
     return FINISHED if rollout.is_finished_by(before_and_after(change)[1].value_text) else ENDED

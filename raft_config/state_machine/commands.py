@@ -88,7 +88,7 @@ class Command:
     replaces: tuple[int, ...] = ()
     nests: bool = False
     encloses: tuple[int, ...] = ()
-    """Scheduled temporary changes that are to interrupt this one, instead of ending it."""
+    """Shorter temporary changes, planned or running, that are only to interrupt this one."""
     resumes: Mapping[str, int] = field(default_factory=dict)
     """The values that were temporary before, each with the id of the end that applies again."""
 
@@ -127,6 +127,8 @@ class CancelSchedule:
     request_id: str
     schedule_id: int
     note: Note = NO_NOTE
+    keeps: bool = False
+    """In a request: it is about an expiry, and shows the values that stay. This has no effect."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -290,7 +292,8 @@ def _content_of(command: AnyCommand) -> dict[str, Any]:  # noqa: PLR0911 - one f
         outcome = [command.number, command.status, command.comment]
         return {"kind": CLOSE, "answer": outcome, "expected": dict(command.expected), "note": note}
     if isinstance(command, CancelSchedule):
-        return {"kind": CANCEL, "schedule_id": command.schedule_id, "note": note}
+        keeps = {"keeps": True} if command.keeps else {}
+        return {"kind": CANCEL, "schedule_id": command.schedule_id, "note": note, **keeps}
     if isinstance(command, CombineParts):
         return {
             "kind": COMBINE,
@@ -359,7 +362,8 @@ def _decode(kind: str, found: Mapping[str, Any]) -> AnyCommand:  # noqa: PLR0911
         (number, status, comment), note = found["answer"], _note(found["note"])
         return CloseRequest(request_id, number, status, note, found["expected"], comment)
     if kind == CANCEL:
-        return CancelSchedule(request_id, found["schedule_id"], _note(found.get("note")))
+        note = _note(found.get("note"))
+        return CancelSchedule(request_id, found["schedule_id"], note, "keeps" in found)
     if kind == REWRITE:
         note = _note(found["note"])
         return Rewrite(request_id, found["texts"], found["renamed"], found["removed"], note)

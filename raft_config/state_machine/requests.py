@@ -54,7 +54,7 @@ class ChangeRequest:
 
     @property
     def command(self) -> Command | CancelSchedule:
-        """What an approval does. For a cancellation, `texts` only show what is scheduled."""
+        """What an approval does. For a cancellation, `texts` show what is scheduled or kept."""
         command = decode_command(self.encoded_command.encode())
         if isinstance(command, CancelSchedule):
             return command

@@ -12,14 +12,14 @@ being one row, which can be replaced or cancelled meanwhile:
     row 12: on Saturday back to 20, with index 7        the flash sale
     row  7: on Monday back to 5                         the weekend sale, interrupted
 
-Each row in such a chain ends later than the one before (`State.ends_of`).
+No row in such a chain ends sooner than the one before (`State.ends_of`).
 """
 
 from __future__ import annotations
 
-import math
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Final
 
 from .state import Answer, Changes, Note, Plan, Record, Scheduled, State
@@ -42,6 +42,13 @@ class Nesting:
     """The settings that get an earlier temporary value again, with the id of its end."""
     waits_for: Mapping[str, Scheduled] = field(default_factory=dict)
     """The settings that keep their temporary value, with the end that then brings the new one."""
+    is_planned: bool = False
+    """A plan interrupts a value with the same end too. An immediate change corrects that value."""
+
+    def goes_on(self, end: Scheduled, after: float) -> bool:
+        """Whether the value with this end comes back after one that ends then."""
+        is_longer = end.apply_at > after or (self.is_planned and end.apply_at == after)
+        return is_longer and end.schedule_id not in self.replaces
 
 
 NO_NESTING: Final = Nesting()
@@ -78,7 +85,7 @@ def set_values(
             returning = texts[name], index if expires_at else nesting.resumes.get(name, 0)
             temporary.append(name)
         else:  # it is over before its turn comes
-            returning = state.returning(name, end.apply_at, nesting.replaces)
+            returning = state.returning(name, partial(nesting.goes_on, after=end.apply_at))
         ends[end.schedule_id] = _returning(ends.get(end.schedule_id, end), name, *returning)
     if expires_at is not None and temporary:
         ends[index] = _end_of(state, temporary, nesting, Scheduled(index, expires_at, {}, note))
@@ -89,10 +96,11 @@ def set_values(
 def _end_of(state: State, names: Collection[str], nesting: Nesting, end: Scheduled) -> Scheduled:
     values, interrupts = {}, {}
     for name in names:
-        until = end.apply_at if name in nesting.interrupts else math.inf
-        values[name], interrupted = state.returning(name, until, nesting.replaces)
         if name in nesting.interrupts:
-            interrupts[name] = interrupted
+            goes_on = partial(nesting.goes_on, after=end.apply_at)
+            values[name], interrupts[name] = state.returning(name, goes_on)
+        else:
+            values[name] = state.lasting_text(name)
     return replace(end, values=values, end_of=end.schedule_id, interrupts=interrupts)
 
 

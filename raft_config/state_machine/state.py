@@ -9,8 +9,7 @@ outlive the log and are the same on every node.
 from __future__ import annotations
 
 import json
-import math
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import TypeVar
@@ -221,9 +220,7 @@ class State:
         """The end of the value if that is temporary, then those of the values it interrupts."""
         ends: list[Scheduled] = []
         end = self.scheduled.get(self.index_of(name))
-        while end and end.end_of and name in end.values:
-            if ends and end.apply_at <= ends[-1].apply_at:
-                break  # no command of ours links them like this, and it could be a circle
+        while end and end.end_of and name in end.values and end not in ends:
             ends.append(end)
             end = self.scheduled.get(end.interrupts.get(name, 0))
         return ends
@@ -233,13 +230,11 @@ class State:
         pairs = pairwise(self.ends_of(name))
         return next((end for end, later in pairs if later.schedule_id in schedule_ids), None)
 
-    def returning(
-        self, name: str, at: float, without: Collection[int] = ()
-    ) -> tuple[str | None, int]:
-        """What remains of the running values at that time, and the id of its end, or 0."""
+    def returning(self, name: str, goes_on: Callable[[Scheduled], bool]) -> tuple[str | None, int]:
+        """The first running value that goes on, and the id of its end; or the lasting one and 0."""
         text = kept_text(self.text_of(name))
         for end in self.ends_of(name):
-            if end.apply_at > at and end.schedule_id not in without:
+            if goes_on(end):
                 return text, end.schedule_id
             text = end.values[name]
         return text, 0
@@ -250,7 +245,7 @@ class State:
         If the current value is itself temporary, this is the value before that one. So nothing
         temporary remains, no matter which of the two changes ends first.
         """
-        return self.returning(name, math.inf)[0]
+        return self.returning(name, lambda _end: False)[0]
 
     def temporary_text(self, end: Scheduled, name: str) -> str | None:
         """The value that has this end: the stored one, unless it is interrupted."""

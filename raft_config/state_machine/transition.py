@@ -116,12 +116,17 @@ def _conflicts_of(state: State, command: Command) -> tuple[str, ...]:
 
 def _running_ends(state: State, command: Command, names: Collection[str]) -> dict[str, Scheduled]:
     """For a command that `nests`: the end that each value has to wait for, if any."""
-    if command.replaces:
-        found = {name: state.end_before(name, command.replaces) for name in names}
-        return {name: end for name, end in found.items() if end}
-    if command.expires_at:
-        return {}
-    return {name: ends[-1] for name in names if (ends := state.ends_of(name))}
+    found = {}
+    for name in names:
+        ends = state.ends_of(name)
+        if command.replaces:
+            end = state.end_before(name, command.replaces)
+        else:
+            waited = (end for end in ends[::-1] if end.schedule_id in command.encloses)
+            end = next(waited if command.expires_at else reversed(ends), None)
+        if end:
+            found[name] = end
+    return found
 
 
 def _enclosed(state: State, command: Command, names: Collection[str]) -> dict[int, Scheduled]:
@@ -183,7 +188,7 @@ def _nesting_of(state: State, planned: Scheduled, names: Collection[str]) -> Nes
             if not (is_within and name in end.interrupts):
                 break
             waits_for[name] = end
-    return Nesting(planned.interrupts, waits_for=waits_for)
+    return Nesting(planned.interrupts, waits_for=waits_for, is_planned=True)
 
 
 def _cancel(state: State, command: CancelSchedule, index: int) -> Changes:

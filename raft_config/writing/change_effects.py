@@ -8,19 +8,21 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
-from itertools import pairwise
+from itertools import chain, islice, pairwise
 from typing import Any
 
 from django.utils.translation import gettext as _
+from django.utils.translation import ngettext
 
 from .._hooks import hook
 from ..history import records
-from ..history.forecast import Span
+from ..history.forecast import Span, Timeline
 from ..history.timeline_text import (
     PLAIN,
     Wording,
     asked_period_in_words,
     gaps_in_words,
+    timeline_in_words,
     without_double_stop,
 )
 from ..live.rollout import Rollout
@@ -29,7 +31,15 @@ from ..schema.conditions import parse_condition
 from ..schema.conditions.localized import phrase
 from ..state_machine import CancelSchedule, Command
 from .advice import warnings_about, warnings_about_steps
-from .consequences import Consequence, ConsequenceKind, Effects, if_muted, of_timeline
+from .consequences import (
+    OF_OVERLAPS,
+    Consequence,
+    ConsequenceKind,
+    Effects,
+    cancellation_in_words,
+    if_muted,
+    of_timeline,
+)
 from .differences import Difference
 from .rule_warnings import redundancy_warnings, rules_matter
 from .trial import Present, Trial, tried
@@ -56,22 +66,29 @@ def effects_of(
     names = dict.fromkeys((*command.values, *command.reset, *command.switch))
     changes = [_Change(command, tried(command, name, present), wording) for name in names]
     was_temporary: Collection[str] = ()
-    if command.values and not command.expires_at:
-        was_temporary = records.were_temporary(command.values, present.temporary_changes)
+    permanent = {name: text for name, text in command.values.items() if name not in command.resumes}
+    if permanent and not (command.expires_at or command.nests):
+        was_temporary = records.were_temporary(permanent, present.temporary_changes)
     found = [
-        Consequence(ConsequenceKind.CANCELS, "", _("Replaces scheduled change %d.") % schedule_id)
-        for schedule_id in command.replaces
+        Consequence(ConsequenceKind.CANCELS, change.name, _replaced(plan, wording))
+        for change in changes
+        for plan in change.trial.without.plans
+        if plan.schedule_id in command.replaces
     ]
     if command.makes_schedule:
         found.append(_period(command, wording, holds=all(change.holds for change in changes)))
     for change in sorted(changes, key=lambda change: change.name):
-        name, dropped = change.name, list(change.dropped_ends())
+        name = change.name
         found += change.of_rollout()
         found += change.of_visitors(keeps_conditions=name in kept_conditions)
         found += change.doubts(reader) if name in typed_conditions else ()
         found += change.what_follows()
-        found += dropped or (change.was_temporary() if name in was_temporary else ())
-        found += change.values_cut_short()
+        # They are several views of one matter, so only the first is said.
+        was = change.was_temporary() if name in was_temporary else ()
+        found += islice(
+            chain(change.cut_short(), change.dropped_end(), was, change.overwritten()), 1
+        )
+        found += change.ends_hidden_rollout()
         if change.trial.timeline.plans or change.trial.without.plans:
             found.append(of_timeline(change.trial.timeline, wording))
     differences = [Difference(one.name, one.before.text, one.after.text) for one in changes]
@@ -89,17 +106,50 @@ def effects_of_cancelling(
     differences, is_end = [], False
     for name, text in sorted(texts.items()):
         trial = tried(CancelSchedule("", schedule_id), name, present)
-        now = trial.before.text
-        is_end = trial.without.changes[0].schedule_id == schedule_id
-        differences.append(Difference(name, now, now if is_end else text))
-        found += _Change(Command(""), trial, wording).dropped_ends() if is_end else ()
+        running = (plan for plan in trial.without.plans if plan.start is None)
+        kept = next((plan.state.text for plan in running if plan.schedule_id == schedule_id), None)
+        is_end = kept is not None
+        differences.append(Difference(name, kept or trial.before.text, kept or text))
+        if is_end:
+            change = _Change(Command(""), trial, wording)
+            found += islice(chain(change.not_resumed(schedule_id), change.dropped_end()), 1)
+            found += change.ends_hidden_rollout()
         found.append(of_timeline(trial.timeline, wording))
-    if is_end:
-        text = _("Cancels the end of temporary change %d: its values are kept for good.")
-    else:
-        text = _("Cancels scheduled change %d: it will not set these values.")
-    whole = Consequence(ConsequenceKind.CANCELS, "", text % schedule_id)
+    whole = Consequence(ConsequenceKind.CANCELS, "", cancellation_in_words(keeps=is_end))
     return Effects(differences, [whole, *found, *if_muted(present)])
+
+
+def compared_with(earlier: Mapping[str, Timeline], effects: Effects, wording: Wording) -> Effects:
+    """The effects of an undo. It warns only if it does not bring back these timelines."""
+    found = [
+        consequence
+        for consequence in effects.consequences
+        if not (consequence.name in earlier and consequence.kind in OF_OVERLAPS)
+    ]
+    timelines = {
+        consequence.name: consequence.timeline for consequence in found if consequence.timeline
+    }
+    for name, timeline in earlier.items():
+        if (
+            timeline.spans[1:]
+            if name not in timelines
+            else not timeline.has_spans_of(timelines[name])
+        ):
+            text = _("This does not bring back all of the earlier plan, which was: %s")
+            text %= timeline_in_words(timeline, wording)
+            found = [
+                one
+                for one in found
+                if (one.kind, one.name) != (ConsequenceKind.WAS_TEMPORARY, name)
+            ]
+            found.append(Consequence(ConsequenceKind.NOT_RESTORED, name, text))
+    return Effects(effects.differences, found)
+
+
+def _replaced(plan: Span, wording: Wording) -> str:
+    facts = {"name": wording.name(plan.state.name), "value": wording.quoted(plan.state)}
+    text = _("Replaces the plan that gives %(name)s the value %(value)s.") % facts
+    return f"{text} {asked_period_in_words(plan.start, plan.until, wording)}"
 
 
 def _period(command: Command, wording: Wording, *, holds: bool) -> Consequence:
@@ -152,7 +202,8 @@ class _Change:
         return Consequence(kind, self.name, text % {"name": self.wording.name(self.name), **facts})
 
     def _at(self, kind: ConsequenceKind, text: str, span: Span) -> Consequence:
-        value, at = self.wording.quoted(span.state), self.wording.time(span.start or 0)
+        in_words = self.wording.served if span.state.rollout else self.wording.quoted
+        value, at = in_words(span.state), self.wording.time(span.start or 0)
         consequence = self._consequence(kind, text, value=value, at=at)
         return replace(
             consequence,
@@ -168,7 +219,7 @@ class _Change:
             )
         elif new and (new != old or self.before.is_off):
             yield from self._steps(new)
-        elif old and not new and self.command.expires_at:
+        elif old and not new and self.trial.own.until:
             text = _("The roll-out of %(name)s and its guard stop until this change ends.")
             yield self._consequence(ConsequenceKind.ROLLOUT_ENDED, text)
         elif old and not new and old.is_finished_by(self.after.value_text):
@@ -232,8 +283,8 @@ class _Change:
             yield Consequence(ConsequenceKind.DOUBTFUL_CONDITION, self.name, doubt)
 
     def what_follows(self) -> Iterator[Consequence]:
-        """The first scheduled change or expiry that replaces the value."""
-        span = self.trial.timeline.after(self.trial.own)
+        """The value that returns, or a scheduled one that visitors will not get."""
+        span = next(iter(self.trial.timeline.after(self.trial.own)), None)
         if span is None:
             return
         if not span.is_return and self.after.is_off:
@@ -242,43 +293,79 @@ class _Change:
                 "once it is resumed."
             )
             yield self._at(ConsequenceKind.HIDDEN, text, span)
-        elif not span.is_return:
+        elif span.is_return and not self.command.expires_at:
+            text = _("%(name)s is temporary, and goes back to %(value)s (%(at)s).")
+            yield self._at(ConsequenceKind.RETURNS, text, span)
+        elif span.is_return:
+            text = _("Then %(name)s goes back to %(value)s.")
+            text = _("Then back to %(value)s.") if len(self.command.values) == 1 else text
+            yield self._at(ConsequenceKind.RETURNS, text, span)
+
+    def overwritten(self) -> Iterator[Consequence]:
+        """A scheduled change that takes the value's place. A sale only interrupts a lasting one."""
+        own = self.trial.own
+        later = [] if self.after.is_off else self.trial.timeline.after(own)
+        for span in (span for span in later if span.schedule_id):
             text = _("Another scheduled change sets %(name)s to %(value)s (%(at)s).")
-            if self.after.rollout:
-                text += " " + _("That ends the roll-out, if it is still under way.")
-            yield self._at(ConsequenceKind.OVERWRITTEN, text, span)
-        elif not self.sets_value:
-            text = _("%(name)s is temporary, and still goes back to %(value)s (%(at)s).")
-            yield self._at(ConsequenceKind.RETURNS, text, span)
-        elif len(self.command.values) == 1:
-            text = _("Then back to %(value)s, unless somebody has changed it.")
-            yield self._at(ConsequenceKind.RETURNS, text, span)
-        else:
-            text = _("Then %(name)s goes back to %(value)s, unless somebody has changed it.")
-            yield self._at(ConsequenceKind.RETURNS, text, span)
+            if own.until:
+                is_replaced = not span.interrupts and (span.start or 0) < own.until
+            elif self.after.rollout:
+                ends = _("That ends the roll-out, if it is still under way.")
+                interrupts = _("That interrupts the roll-out, which goes on afterwards.")
+                is_back = span.until and later[-1].state.rollout
+                is_replaced, text = (
+                    is_back or not span.until,
+                    f"{text} {interrupts if is_back else ends}",
+                )
+            else:
+                is_replaced = not span.until
+            if is_replaced:
+                yield self._at(ConsequenceKind.OVERWRITTEN, text, span)
 
-    def dropped_ends(self) -> Iterator[Consequence]:
-        """The ends of temporary values that would happen without the change, and now do not."""
+    @property
+    def _dropped_ends(self) -> list[Span]:
+        """The ends of temporary values that would happen without a permanent change."""
+        if self.command.expires_at or self.name in self.command.resumes:
+            return []
         remaining = {span.start for span in self.trial.timeline.changes if span.is_return}
-        for sale, end in pairwise(self.trial.without.changes):
-            is_gone = end.is_return and end.start not in remaining
-            if not is_gone or sale.state.value_text == end.state.value_text:
-                continue
-            if self.command.expires_at and sale.schedule_id not in self.command.replaces:
-                text = _("This replaces a temporary value of %(name)s, and its end (%(at)s).")
-                yield self._at(ConsequenceKind.END_DROPPED, text, end)
-            elif not (self.command.expires_at or end.state.has_value_of(self.after)):
-                text = _("This value stays: %(name)s no longer goes back to %(value)s (%(at)s).")
-                yield self._at(ConsequenceKind.END_DROPPED, text, end)
-            is_kept = self.command.expires_at or self.after.rollout
-            if end.state.rollout and not (is_kept or self.before.rollout):
-                yield self._ends_rollout()
+        return [
+            end
+            for sale, end in pairwise(self.trial.without.changes)
+            if end.is_return and end.start not in remaining and end.start != self.trial.own.start
+            if sale.state.value_text != end.state.value_text
+        ]
 
-    def values_cut_short(self) -> Iterator[Consequence]:
+    def dropped_end(self) -> Iterator[Consequence]:
+        for end in self._dropped_ends[-1:]:
+            if not end.state.has_value_of(self.after):
+                text = _("%(name)s no longer goes back to %(value)s (%(at)s).")
+                yield self._at(ConsequenceKind.END_DROPPED, text, end)
+
+    def ends_hidden_rollout(self) -> Iterator[Consequence]:
+        """A roll-out that a temporary value has interrupted, and that now does not return."""
+        would_return = any(span.state.rollout for span in self.trial.without.changes)
+        returns = any(span.state.rollout for span in self.trial.timeline.changes)
+        if would_return and not (returns or self.before.rollout):
+            yield self._ends_rollout()
+
+    def cut_short(self) -> Iterator[Consequence]:
         """The values, its own among them, that it keeps from holding for the time asked for."""
-        for clash in self.trial.clashes(self.command.replaces) if self.sets_value else ():
-            text = gaps_in_words(clash.plan, clash.gaps, self.wording)
-            yield Consequence(ConsequenceKind.CUT_SHORT, self.name, text, clash=clash)
+        if not (self.sets_value and (clashes := [*self.trial.clashes(self.command.replaces)])):
+            return
+        text = gaps_in_words(clashes[0].plan, clashes[0].gaps, self.wording)
+        if more := len(clashes[1:]):
+            others = ngettext(
+                "%d other plan loses time too.", "%d other plans lose time too.", more
+            )
+            text += " " + others % more
+        yield Consequence(ConsequenceKind.CUT_SHORT, self.name, text, clashes=clashes)
+
+    def not_resumed(self, kept_id: int) -> Iterator[Consequence]:
+        """The interrupted values that do not go on, because another one is kept for good."""
+        for plan in self.trial.without.waiting:
+            if plan.schedule_id != kept_id and (gaps := self.trial.timeline.gaps(plan)):
+                text = gaps_in_words(plan, gaps, self.wording)
+                yield Consequence(ConsequenceKind.CUT_SHORT, self.name, text)
 
     def was_temporary(self) -> Iterator[Consequence]:
         if not self.before.has_value_of(self.after):

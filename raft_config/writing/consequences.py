@@ -54,6 +54,8 @@ class ConsequenceKind(StrEnum):
     """The end of a temporary value does not happen as it was set."""
     WAS_TEMPORARY = "was_temporary"
     """A value that was temporary comes back, and has no end."""
+    NOT_RESTORED = "not_restored"
+    """An undo does not bring back the timeline from before the change."""
     ROLLOUT_ENDED = "rollout_ended"
     UNGUARDED = "unguarded"
     """Nothing would take the roll-out back, or some of its steps."""
@@ -66,6 +68,11 @@ class ConsequenceKind(StrEnum):
     MUTED = "muted"
     """This node sends no notification of the change."""
 
+
+OF_OVERLAPS: Final = frozenset(
+    {ConsequenceKind.CUT_SHORT, ConsequenceKind.END_DROPPED, ConsequenceKind.OVERWRITTEN}
+)
+"""The warnings about other plans. A setting has at most one of them."""
 
 _INTENDED: Final = frozenset(
     {
@@ -93,7 +100,7 @@ class Consequence:
     """The state of the setting after `at`, if the event does happen."""
     timeline: Timeline | None = field(default=None, compare=False)
     bar: Sequence[Segment] = ()
-    clash: Clash | None = field(default=None, compare=False)
+    clashes: Sequence[Clash] = field(default=(), compare=False)
 
     @property
     def is_warning(self) -> bool:
@@ -149,6 +156,12 @@ def if_approval_needed(names: Iterable[str], switch: Mapping[str, bool]) -> list
         return []
     text = _("A change of %s needs the approval of a second person.") % ", ".join(waiting)
     return [Consequence(ConsequenceKind.NEEDS_APPROVAL, "", text)]
+
+
+def cancellation_in_words(*, keeps: bool) -> str:
+    if keeps:
+        return _("These temporary values are kept for good.")
+    return _("Cancels a scheduled change: it will not set these values.")
 
 
 def of_timeline(timeline: Timeline, wording: Wording) -> Consequence:

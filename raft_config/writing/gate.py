@@ -26,6 +26,7 @@ from ..exceptions import (
     StaleRequestError,
     noop,
 )
+from ..history import records
 from ..live.cache import latest
 from ..models import MAX_COMMENT_CHARACTERS, ScheduledChange
 from ..node.node import get_node
@@ -191,6 +192,8 @@ def _request_for(command: Command | CancelSchedule, texts: Mapping[str, str | No
         deadline = min(deadline, requested.expires_at or deadline)
         own_records = {name: text for name, text in requested.values.items() if name not in texts}
         requested = replace(requested, values=own_records, reset=(), expected={})
+    elif kept := _kept_by(requested):
+        requested, texts = replace(requested, keeps=True), kept
     encoded = encode_command(requested).decode()
     request = FileRequest(filing_id(command.request_id), texts, encoded, expected, deadline, note)
     limit = get_config().timing.max_command_bytes
@@ -205,6 +208,15 @@ def _request_for(command: Command | CancelSchedule, texts: Mapping[str, str | No
             limit=f"{limit:,}",
         )
     return request
+
+
+def _kept_by(command: CancelSchedule) -> dict[str, str | None]:
+    """The temporary values that it makes permanent; none if it cancels a planned change."""
+    state = records.whole_state()
+    end = state.scheduled.get(command.schedule_id)
+    if not (end and end.end_of):
+        return {}
+    return {name: state.temporary_text(end, name) for name in state.still_wanted(end)}
 
 
 def _texts_of(command: AnyCommand) -> Mapping[str, str | None]:

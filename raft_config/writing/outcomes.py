@@ -139,7 +139,10 @@ def _coming_differences(plan: Plan) -> list[Difference]:
     found = []
     for name, state in current_states(sorted(plan.values)).items():
         spans = timeline_of(state, get_node().clock()).changes
-        difference = Difference(name, state.text, plan.values[name])  # if it is no longer pending
+        # If it has no span of its own: it is no longer pending, or follows a temporary value.
+        ends = (row for row in plan.replaced if row.end_of and row.apply_at == plan.apply_at)
+        old = next((row.values[name] for row in ends if name in row.values), state.text)
+        difference = Difference(name, old, plan.values[name])
         for before, span in pairwise(spans):
             if span.schedule_id == plan.schedule_id:
                 difference = Difference(name, before.state.text, span.state.text)

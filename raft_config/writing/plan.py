@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 from .. import permissions
 from ..conf.translation import localized_message
 from ..exceptions import ConflictError, InvalidCommandError, OutcomeUnknownError, noop
+from ..history.forecast import Timeline
 from ..history.states import current_states, may_be_scheduled
 from ..history.timeline_text import PLAIN, Wording
 from ..live.cache import latest
@@ -30,7 +31,7 @@ from ..live.tracebacks import hides_secrets
 from ..schema import Conditional, SchemaError, declared, present_names
 from ..state_machine import ROLLOUTS, Answer, Command
 from . import delivery
-from .change_effects import effects_of
+from .change_effects import compared_with, effects_of
 from .command_builder import (
     Author,
     changeable_setting,
@@ -101,6 +102,12 @@ class ChangePlan:
     """Values that are encoded already, and are stored as they are. Used instead of `values`."""
     summary: str = ""
     """A generated description. It is put before the comment, but is not the author's reason."""
+    nests: bool = False
+    encloses: tuple[int, ...] = ()
+    resumes: Mapping[str, int] = field(default_factory=dict)
+    """These three say what becomes of other temporary values; see `Command`."""
+    earlier: Mapping[str, Timeline] = field(default_factory=dict, repr=False)
+    """For an undo: the timelines that it is meant to bring back."""
 
     @property
     def names(self) -> list[str]:
@@ -133,6 +140,8 @@ class ChangePlan:
             switch=part(self.switch),
             rollouts=part(self.rollouts),
             texts=part(self.texts),
+            resumes=part(self.resumes),
+            earlier=part(self.earlier),
             changed_since=tuple(name for name in self.changed_since if name in kept),
         )
 
@@ -186,7 +195,7 @@ class ChangePlan:
         texts |= {**self.texts, **{name: value.text for name, value in self.unreadable.items()}}
         # Checking conditions queries the site's database, which may be down in an emergency.
         typed = () if self.stops else self.names if self.texts else self.values.keys() - kept
-        return effects_of(
+        effects = effects_of(
             self._command_for(texts),
             present,
             kept_conditions=self._names_that_keep_conditions(made, present),
@@ -194,6 +203,7 @@ class ChangePlan:
             reader=reader,
             wording=wording,
         )
+        return compared_with(self.earlier, effects, wording)
 
     def _names_that_keep_conditions(self, made: Encoded, _present: Present) -> Collection[str]:
         return made.kept
@@ -286,8 +296,11 @@ class ChangePlan:
     def _command_for(self, texts: Mapping[str, str]) -> Command:
         """What the entry and its trial have in common."""
         start, end = period(self.apply_at, self.expires_at, is_retry=True)
-        return Command(
+        command = Command(
             "", texts, self.reset, apply_at=start, expires_at=end, switch=dict(self.switch)
+        )
+        return replace(
+            command, nests=self.nests, encloses=self.encloses, resumes=dict(self.resumes)
         )
 
     @property

@@ -3,27 +3,33 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Collection
 from dataclasses import dataclass, fields, replace
 from typing import Any
 
 from django.utils.translation import gettext as _
 
 from .. import permissions
+from ..conf import get_config
 from ..history import records
 from ..history.forecast import timeline_of
 from ..history.timeline_text import PLAIN, Wording
 from ..live.cache import latest
 from ..live.rollout import Rollout
 from ..live.setting_state import before_and_after, setting_state_of, state_in
+from ..node.node import get_node
 from ..schema import SchemaError, declared
+from ..state_machine import NEST_VERSION
 from .consequences import Consequence, ConsequenceKind, Effects, of_timeline
+from .differences import text_to_show
+from .earlier_state import Earlier
 from .plan import ChangePlan, Encoded, Unreadable
 from .trial import Present
 
 
 @dataclass(frozen=True)
 class Restoration(ChangePlan):
-    """A plan that restores the values after an index. It leaves the schedule as it is."""
+    """A plan that restores the values after an index. It cancels no scheduled change."""
 
     index: int = 0
 
@@ -35,13 +41,9 @@ class Restoration(ChangePlan):
         visible = declared() if reader is None else permissions.viewable(reader)
         for name in sorted({name for row in present.schedule for name in row.values} & {*visible}):
             state = present.setting_state_of(name)
-            if later := [
-                plan.schedule_id for plan in state.planned if plan.schedule_id > self.index
-            ]:
-                text = _(
-                    "A restore does not cancel what was scheduled for %(name)s since (%(ids)s)."
-                )
-                facts = {"name": wording.name(name), "ids": ", ".join(map(str, later))}
+            if any(plan.schedule_id > self.index for plan in state.planned):
+                text = _("A restore does not cancel what was scheduled for %(name)s since.")
+                facts = {"name": wording.name(name)}
                 consequences.append(
                     Consequence(ConsequenceKind.STILL_SCHEDULED, name, text % facts)
                 )
@@ -50,11 +52,18 @@ class Restoration(ChangePlan):
         return Effects(differences, consequences)
 
 
-def plan_revert(index: int) -> ChangePlan:
-    """Undo what the entry at `index` changed. Raises HistoryUnavailableError."""
-    plan = _going_back(*records.undoing(index))
+def plan_revert(index: int, earlier: Earlier | None = None) -> ChangePlan:
+    """Set what the entry at `index` changed back. Raises HistoryUnavailableError."""
+    earlier = earlier or Earlier(index)
+    made, present = earlier.made, earlier.present
+    texts, reset, expected = records.undoing(index, made)
+    for old, new in map(before_and_after, made):
+        name, is_same = old.name, old.is_off == new.is_off and old.text == present.text_of(old.name)
+        if is_same and old.text and earlier.ends_of(name) != present.ends_of(name):
+            # The value is the same, but it has lost its end or has got one.
+            texts[name], expected[name] = old.text, present.index_of(name)
+    plan = _going_back(texts, reset, expected)
     # Undoing a change neither switches off nor resumes, and undoing a switch changes no value.
-    made = records.changes(after_index=index - 1, before_index=index + 1)
     switched = {
         old.name: old.value_text == new.value_text
         for old, new in map(before_and_after, made)
@@ -63,17 +72,33 @@ def plan_revert(index: int) -> ChangePlan:
     only_switched = {name for name, has_same_value in switched.items() if has_same_value}
     switch = {name: off for name, off in plan.switch.items() if name in switched}
     plan = replace(plan.only({*plan.names} - only_switched), switch=switch, expected=plan.expected)
-    plan = plan.only(plan.names)
-    last = records.latest(plan.expected)
-    later = tuple(sorted(name for name, change in last.items() if change.index > index))
-    return replace(plan, changed_since=later)
+    plan = _with_ends(plan.only(plan.names), earlier)
+    later = changed_since(plan.expected, index)
+    return replace(plan, changed_since=later, earlier=earlier.timelines({*plan.names} - {*later}))
+
+
+def changed_since(names: Collection[str], index: int) -> tuple[str, ...]:
+    """Those of the settings that were changed after the entry at `index`."""
+    last = records.latest(names)
+    return tuple(sorted(name for name, change in last.items() if change.index > index))
 
 
 def plan_restore(index: int) -> ChangePlan:
     """Bring everything back to how it was after the entry at `index`. Raises like `plan_revert`."""
-    plan = _going_back(*records.restoring(index))
+    plan = _with_ends(_going_back(*records.restoring(index)), Earlier(index + 1))
     given = {field.name: getattr(plan, field.name) for field in fields(plan)}
     return Restoration(**given, index=index)
+
+
+def _with_ends(plan: ChangePlan, earlier: Earlier) -> ChangePlan:
+    """The values that were temporary get their ends again."""
+    resumes = {name: end for name in plan.values if (end := earlier.resumable_end(name))}
+    if not (resumes and get_node().all_speak(NEST_VERSION)):
+        return plan
+    # A change that is made in several parts has no place for them.
+    size = sum(len(name) + len(text_to_show(name, value)) for name, value in plan.values.items())
+    is_one_entry = 2 * size < get_config().timing.max_command_bytes
+    return replace(plan, resumes=resumes) if is_one_entry else plan
 
 
 def _going_back(

@@ -5,6 +5,7 @@ Each is one entry of the log. A running temporary value has the number of its en
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field, fields, replace
 from datetime import datetime, timezone
@@ -15,9 +16,11 @@ from django.utils.translation import gettext as _
 
 from .. import history
 from ..exceptions import ConflictError, InvalidCommandError, NotPendingError, noop
+from ..history.forecast import Timeline
+from ..history.states import current_states
 from ..history.timeline_text import PLAIN, Wording
 from ..live.cache import latest
-from ..live.setting_state import SettingState, setting_state_of, state_in
+from ..live.setting_state import SettingState, state_in
 from ..live.tracebacks import hides_secrets
 from ..schema import Conditional, declared
 from ..state_machine import (
@@ -25,19 +28,20 @@ from ..state_machine import (
     Answer,
     CancelSchedule,
     Command,
+    Note,
     Origin,
     Scheduled,
     TemporaryEnd,
     read_scheduled,
 )
 from . import delivery
-from .change_effects import effects_of_cancelling
+from .change_effects import compared_with, effects_of_cancelling
 from .command_builder import Author, changeable_setting, check_together
 from .consequences import Effects, if_approval_needed
 from .from_python import Options, answer_of
+from .gate import WITHOUT_APPROVAL
 from .plan import ChangePlan, Encoded
-from .reverts import plan_revert
-from .trial import Clash, Present
+from .trial import Present
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -50,6 +54,8 @@ class Cancellation:
     schedule_id: int
     texts: Mapping[str, str | None] = field(repr=False)
     """What the scheduled change would set. It is empty if this node knows no such change."""
+    earlier: Mapping[str, Timeline] = field(default_factory=dict, repr=False)
+    """As for a `ChangePlan`."""
     is_empty = False
 
     @property
@@ -58,12 +64,15 @@ class Cancellation:
 
     def only(self, names: Collection[str]) -> Cancellation:
         """For showing it to somebody who sees only these settings. It is cancelled as a whole."""
-        return replace(self, texts={name: self.texts[name] for name in self.texts.keys() & names})
+        texts = {name: self.texts[name] for name in self.texts.keys() & names}
+        earlier = {name: self.earlier[name] for name in self.earlier.keys() & names}
+        return replace(self, texts=texts, earlier=earlier)
 
     def effects(
         self, _reader: Any = None, wording: Wording = PLAIN, present: Present | None = None
     ) -> Effects:
-        return effects_of_cancelling(self.schedule_id, self.texts, present or Present(), wording)
+        effects = effects_of_cancelling(self.schedule_id, self.texts, present or Present(), wording)
+        return compared_with(self.earlier, effects, wording)
 
     def dry_run(self, _reader: Any = None) -> Effects:
         differences, consequences = self.effects()
@@ -90,19 +99,27 @@ class Replacement(ChangePlan):
     """A change that takes the place of scheduled ones. It must name all of their settings."""
 
     replaces: tuple[int, ...] = ()
+    reason: str = ""
+    """The comment of the plan that it edits. It stays, unless the author gives another one."""
 
     @classmethod
-    def of(cls, plan: ChangePlan, replaces: Collection[int]) -> Replacement:
+    def of(cls, plan: ChangePlan, replaces: Collection[int], reason: str = "") -> Replacement:
         given = {part.name: getattr(plan, part.name) for part in fields(ChangePlan)}
         ids = tuple(sorted({*replaces, *getattr(plan, "replaces", ())}))
-        summary = " ".join(_("Replaces scheduled change %d.") % number for number in ids)
-        return cls(**{**given, "summary": summary}, replaces=ids)
+        return cls(**given, replaces=ids, reason=reason or getattr(plan, "reason", ""))
+
+    def limited_to(self, user: Any = None) -> ChangePlan:
+        """All of it or nothing: the settings that are left out would lose their plan."""
+        limited = super().limited_to(user)
+        return limited if limited.names == self.names else limited.only(())
 
     @hides_secrets
     def make(self, author: Author) -> Answer:
         """Raises NotPendingError if a change that it replaces was made or cancelled meanwhile."""
         try:
-            return super().make(author)
+            is_kept = self.reason and not author.comment
+            # As a summary, because a request for approval needs a reason of its own.
+            return ChangePlan.make(replace(self, summary=self.reason) if is_kept else self, author)
         except ConflictError as error:
             if error.names != (NOT_PENDING,):
                 raise
@@ -113,7 +130,7 @@ class Replacement(ChangePlan):
 
 
 @dataclass(frozen=True)
-class EarlyEnd(ChangePlan):
+class EarlyEnd(Replacement):
     """Brings back the values from before a temporary change, exactly as they were stored."""
 
     def encoded(self) -> Encoded:
@@ -154,10 +171,17 @@ def plan_keep(schedule_id: int) -> Cancellation:
 
 def plan_end(schedule_id: int) -> ChangePlan:
     """Do now what the end of a temporary value would do. Raises like `plan_keep`."""
-    returning = _find_end(schedule_id).values
-    plan = plan_of_texts(returning)
-    expected = dict.fromkeys(returning, schedule_id)
-    return EarlyEnd({}, plan.reset, texts=plan.texts, expected=expected, summary=_("Ended early."))
+    row = _find_end(schedule_id)
+    pending = {other.schedule_id for other in history.scheduled()}
+    plan = replace(
+        plan_of_texts(row.values),
+        expected=_in_force(row),
+        nests=_is_interrupted(row),
+        resumes={name: id_ for name, id_ in row.interrupts.items() if id_ in pending},
+        summary=_("Ended early."),
+    )
+    # Otherwise the end stays in the schedule without effect, and an undo can bring it back.
+    return EarlyEnd.of(plan, [schedule_id] if plan.nests else [])
 
 
 @hides_secrets
@@ -175,8 +199,27 @@ def plan_edit(
     start, end = start if apply_at is ... else apply_at, end if expires_at is ... else expires_at
     if is_end(row) and start:
         raise InvalidCommandError(noop("This value is in force already, so it has no start."))
-    states = planned_states(row)
-    new = {name: _edited(states.get(name), value) for name, value in values.items()}
+    plan = plan_of_states(planned_states(row), start, end, values, reset)
+    is_interrupted = is_end(row) and _is_interrupted(row)
+    plan = replace(
+        plan,
+        expected=_in_force(row) if is_end(row) else {},
+        nests=is_interrupted or bool(end and row.interrupts),
+    )
+    is_kept = is_end(row) and not (end or is_interrupted)  # as in `plan_end`, its end may stay
+    return Replacement.of(plan, [] if is_kept else [schedule_id], reason_of(row.note))
+
+
+@hides_secrets
+def plan_of_states(
+    states: Mapping[str, SettingState],
+    start: datetime | None,
+    end: datetime | None,
+    values: Mapping[str, Any] | None = None,
+    reset: Collection[str] = (),
+) -> ChangePlan:
+    """A plan with the values of `states`, except for those in `values` and `reset`."""
+    new = {name: _edited(states.get(name), value) for name, value in (values or {}).items()}
     resets = {*reset, *(name for name in states.keys() - new.keys() if states[name].is_default)}
     for name in states.keys() - new.keys() - resets:
         new[name] = _edited(states[name], _kept_value(states[name]))
@@ -184,52 +227,14 @@ def plan_edit(
         new |= {
             name: _edited(state_in(name, None), changeable_setting(name).default) for name in resets
         }
-    plan = ChangePlan(
-        new,
-        () if end else tuple(sorted(resets)),
-        expected=dict.fromkeys(states, schedule_id) if is_end(row) else {},
-        apply_at=start,
-        expires_at=end,
+    return ChangePlan(new, () if end else tuple(sorted(resets)), apply_at=start, expires_at=end)
+
+
+def reason_of(note: Note) -> str:
+    """The comment that the author of a plan gave, without what an approval has put before it."""
+    return re.sub(r"^Approved by .*? \(request \d+\): ", "", note.comment).removeprefix(
+        WITHOUT_APPROVAL
     )
-    return Replacement.of(plan, [schedule_id])
-
-
-def plan_undo(index: int) -> ChangePlan | Cancellation:
-    """Undo the entry at `index`. If it has scheduled a change, that is cancelled.
-
-    Raises HistoryUnavailableError, InvalidCommandError.
-    """
-    for row in history.scheduled():
-        if row.schedule_id == index and not is_end(row):
-            return Cancellation(index, row.values)
-    plan = plan_revert(index)
-    entry: dict[str, Any] = {"after_index": index - 1, "before_index": index + 1}
-    if plan.is_empty and any(history.plans(**entry)) and not history.changes(**entry):
-        problem = noop(
-            "Index %(index)d changed only the schedule, and nothing of it is pending. If a value "
-            "was set since, find that change in the history and revert it."
-        )
-        raise InvalidCommandError(problem, index=index)
-    return plan
-
-
-def plan_continuations(plan: ChangePlan, clash: Clash) -> list[ChangePlan]:
-    """The changes that bring a value back whenever one that interrupts it has ended.
-
-    `plan` is the change whose trial has found the clash.
-    """
-    name, text = clash.plan.state.name, clash.plan.state.value_text
-    if clash.is_own:
-        again = ChangePlan({name: plan.values[name]}) if name in plan.values else None
-    else:
-        again = ChangePlan({}, texts={name: text}) if text else None
-    if again is None or clash.plan.until is None:
-        return []
-    gaps = [gap for gap in clash.gaps if gap.is_return]
-    return [
-        replace(again, apply_at=datetime_of(gap.start), expires_at=datetime_of(gap.end))
-        for gap in gaps
-    ]
 
 
 def planned_times(row: Scheduled) -> tuple[datetime | None, datetime | None]:
@@ -241,8 +246,23 @@ def planned_times(row: Scheduled) -> tuple[datetime | None, datetime | None]:
 def planned_states(row: Scheduled) -> dict[str, SettingState]:
     """The values that a plan sets or, for a running temporary one, has set."""
     if is_end(row):
-        return {name: setting_state_of(name, latest().stored) for name in row.values}
+        return {
+            name: value
+            for name, state in current_states(row.values).items()
+            for value, end in state.running
+            if end.schedule_id == row.schedule_id
+        }
     return {name: state_in(name, text) for name, text in row.values.items()}
+
+
+def _in_force(end: Scheduled) -> dict[str, int]:
+    """The expected indexes of the values that have this end, and are not interrupted."""
+    names = [name for name in end.values if latest().index_of(name) == end.schedule_id]
+    return dict.fromkeys(names, end.schedule_id)
+
+
+def _is_interrupted(end: Scheduled) -> bool:
+    return len(_in_force(end)) < len(end.values)
 
 
 def _find_end(schedule_id: int) -> Scheduled:
@@ -305,9 +325,9 @@ def edit_schedule(
 ) -> Answer:
     """Replace a scheduled change, or a running temporary value, in one change.
 
-    What is not given stays as planned. `apply_at=None` makes the change now, and `expires_at=None`
-    makes it permanent. The index of the answer is the new `schedule_id`. It takes the options of
-    `cancel_schedule`, and raises as that does.
+    What is not given stays as planned, the comment too. `apply_at=None` makes the change now, and
+    `expires_at=None` makes it permanent. The index of the answer is the new `schedule_id`. It takes
+    the options of `cancel_schedule`, and raises as that does.
     """
     return _up_to_date(
         lambda: plan_edit(schedule_id, values, apply_at=apply_at, expires_at=expires_at), options

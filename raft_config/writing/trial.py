@@ -7,6 +7,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from functools import cached_property
+from itertools import takewhile
 from typing import NamedTuple
 
 from django.db import Error as DatabaseFailure
@@ -21,8 +22,10 @@ from ..state_machine import (
     CancelSchedule,
     ChangePart,
     Command,
+    Origin,
     Pending,
     Plan,
+    State,
     Value,
     apply,
     read_scheduled,
@@ -58,6 +61,11 @@ class Present:
     @cached_property
     def is_muted(self) -> bool:
         return is_node_muted()
+
+    @cached_property
+    def whole(self) -> State:
+        """With the ends that no longer apply, which an undo may bring back."""
+        return records.whole_state()
 
     def setting_state_of(self, name: str) -> SettingState:
         """A setting with its schedule."""
@@ -95,32 +103,25 @@ class Trial(NamedTuple):
 
     timeline: Timeline
     without: Timeline
-    place: int
-    """Which of `timeline.changes` the change makes."""
+    own: Span
+    """The value that the change gives the setting."""
+    before: SettingState
+    """The setting as the change finds it."""
     schedule_id: int
     """The number that the change has in the trial, if it makes a plan."""
-
-    @property
-    def own(self) -> Span:
-        return self.timeline.changes[self.place]
-
-    @property
-    def before(self) -> SettingState:
-        """The setting as the change finds it."""
-        return (
-            self.timeline.changes[self.place - 1] if self.place else self.without.changes[0]
-        ).state
 
     def clashes(self, replaced: Collection[int]) -> Iterator[Clash]:
         """The change itself if it does not hold, and the plans that lose time because of it."""
         own = self.own
-        if own.schedule_id == self.schedule_id and (gaps := self.timeline.gaps(own)):
+        is_plan = own.schedule_id == self.schedule_id and (own.start or own.until)
+        if is_plan and (gaps := self.timeline.gaps(own)):
             rivals = frozenset(gap.schedule_id for gap in gaps if gap.schedule_id)
             yield Clash(own, gaps, is_own=True, rivals=rivals)
         for plan in self.without.plans:
-            # Changing a running value is not a clash, unless that also brings its end forward.
+            # Changing a running value is not a clash, unless another one ends sooner than it.
             is_corrected = plan.start is None and own.start is None
-            is_corrected &= own.until is None or own.until >= (plan.until or 0)
+            is_sooner = own.until is not None and own.until < (plan.until or 0)
+            is_corrected &= not is_sooner or own.state.has_value_of(plan.state)
             if is_corrected or plan.schedule_id in replaced:
                 continue
             gaps = self.timeline.gaps(plan)
@@ -136,20 +137,45 @@ def _lost(plan: Span, gaps: list[Span]) -> float:
     return round(sum((gap.end or plan.until) - (gap.start or 0) for gap in gaps), 3)
 
 
+def state_about(name: str, state: State) -> State:
+    """The part of a state that is about one setting."""
+    rows = {
+        schedule_id: replace(row, values={name: row.values[name]})
+        for schedule_id, row in state.scheduled.items()
+        if name in row.values and row.note.origin != Origin.PART
+    }
+    return State({name: state.values[name]} if name in state.values else {}, {}, rows)
+
+
 def tried(command: Command | CancelSchedule, name: str, present: Present) -> Trial:
     """Try the part of a command that is about one setting."""
     state, now = machine_state_of(present.setting_state_of(name)), get_node().clock()
-    without = timeline_in(state, name, now)
-    index = 1 + max([state.index_of(name), *state.scheduled])
+    without, replaced = timeline_in(state, name, now), ()
     if isinstance(command, Command):
+        if name in command.resumes:
+            state = state_about(name, present.whole)
         command = replace(
             command,
             values={name: command.values[name]} if name in command.values else {},
             reset=(name,) if name in command.reset else (),
             switch={name: command.switch[name]} if name in command.switch else {},
-            replaces=tuple(state.scheduled.keys() & command.replaces),
+            replaces=(replaced := tuple(state.scheduled.keys() & command.replaces)),
+            resumes={name: command.resumes[name]} if name in command.resumes else {},
         )
-    state.apply_changes("", index, apply(state, command, index))
+    index = 1 + max([state.index_of(name), *state.scheduled, *getattr(command, "encloses", ())])
+    lasting, changes = state.lasting_text(name), apply(state, command, index)
+    state.apply_changes("", index, changes)
     timeline = timeline_in(state, name, now)
-    places = (place for place, span in enumerate(timeline.changes) if span.schedule_id == index)
-    return Trial(timeline, without, next(places, 0), index)
+    own = next((plan for plan in timeline.plans if plan.schedule_id == index), timeline.changes[0])
+    before = without.changes[0].state
+    if own.start:
+        earlier = takewhile(lambda span: span is not own, timeline.changes)
+        before = [span for span in earlier if (span.start or 0) <= own.start][-1].state
+    elif (
+        isinstance(command, Command) and command.nests and not (changes.values or command.apply_at)
+    ):
+        # It changes a value that is interrupted, or the one that returns last.
+        states = (plan.state for plan in without.waiting if plan.schedule_id in replaced)
+        before = next(states, state_in(name, lasting))
+        own = Span(None, None, state_in(name, command.values.get(name)), index, command.expires_at)
+    return Trial(timeline, without, own, before, index)

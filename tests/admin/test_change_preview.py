@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from datetime import timedelta
 
 import pytest
@@ -24,7 +25,7 @@ def review(editor, **typed):
 
 def test_temporary_value_over_another_goes_back_to_the_lasting_one(editor):
     config.set("LIMIT", 20, expires_at=hours(2))
-    assert "Then back to 10," in text_of(editor.send(LIMIT, LIMIT="30", expires_at=moment(hours=1)))
+    assert "Then back to 10." in text_of(editor.send(LIMIT, LIMIT="30", expires_at=moment(hours=3)))
 
 
 def test_change_that_is_scheduled_during_a_rollout_is_shown_without_its_step(editor):
@@ -32,20 +33,20 @@ def test_change_that_is_scheduled_during_a_rollout_is_shown_without_its_step(edi
     assert "keeps its conditions" in review(editor, LIMIT="8")
     page = review(editor, LIMIT="8", apply_at=moment(hours=2))
     assert "keeps its conditions" not in page
-    assert "Else: 10. 8 In force from" in page
+    assert "Else: 10. 8 This change ends the roll-out" in page
 
 
 def test_later_change_is_compared_with_the_value_that_it_will_find(editor):
     config.set("LIMIT", 6, apply_at=hours(1))
     page = review(editor, LIMIT="8", apply_at=moment(hours=2), expires_at=moment(hours=3))
     assert "LIMIT 6 8" in page
-    assert "Then back to 6," in page
+    assert re.search(r" 8 from [^|]*? 6 from ", page)
 
 
 def test_change_that_another_will_replace_promises_no_return(editor):
     config.set("LIMIT", 6, apply_at=hours(1))
     page = review(editor, LIMIT="8", expires_at=moment(hours=2))
-    assert "Another scheduled change sets LIMIT to 6" in page
+    assert "The value 8 of LIMIT was to last until" in page
     assert "Then back" not in page
 
 
@@ -74,7 +75,7 @@ def test_default_can_apply_temporarily(editor):
     config.LIMIT = Conditional(20, {"staff": 50})
     editor.send(LIMIT, reset__LIMIT="on", expires_at=moment(hours=1))
     assert config.context(staff=True).LIMIT == 10
-    assert "LIMIT Added staff: 50; for everybody else: 10 → to 20" in editor.text(SCHEDULES)
+    assert "LIMIT Removed staff; 20 → to 10" in editor.text(SCHEDULES)
 
 
 @pytest.mark.parametrize(("values", "before"), [([20], 10), ([15, 20], 15)])
@@ -90,7 +91,7 @@ def test_end_of_a_temporary_value_can_be_moved(editor):
     config.set("LIMIT", 20, expires_at=hours(1))
     editor.send(LIMIT, expires_at="2101-01-01T00:00")
     page = editor.text(SCHEDULES)
-    assert (page.count("LIMIT 20 → to 10"), "2101" in page) == (1, True)
+    assert (page.count("LIMIT 10 (default) → to 20"), "2101" in page) == (1, True)
 
 
 def test_present_value_can_be_planned_to_return(editor):
@@ -122,12 +123,12 @@ def test_conditions_can_be_scheduled(editor):
 )
 def test_asking_for_the_sentence_saves_nothing(editor, page, field):
     asked = {"status": 200, "_effect": "1", "expires_at": moment(hours=1)}
-    assert "Then back to 10," in text_of(editor.send(page, **asked, **{field: "8"}))
+    assert "Then back to 10." in text_of(editor.send(page, **asked, **{field: "8"}))
     assert text_of(editor.send(page, **asked, **{field: "many"})) == "LIMIT: Enter a whole number."
     assert history.changes() == []
 
 
 def test_times_work_in_a_project_without_time_zones(editor, settings):
     settings.USE_TZ = False
-    assert "Then back to 10," in text_of(editor.send(LIMIT, LIMIT="8", expires_at=moment(hours=1)))
+    assert "Then back to 10." in text_of(editor.send(LIMIT, LIMIT="8", expires_at=moment(hours=1)))
     assert "LIMIT default 8" in editor.text(f"{HISTORY}diff/?then={moment(hours=-1)}")

@@ -96,7 +96,7 @@ def test_an_offer_is_not_taken_without_a_token(editor, arguments, settings):
     url = f"{LIST}edit/?name=LOOSE"
     times = {"apply_at": moment(hours=1), "expires_at": moment(hours=3)}
     start = timezone.now() + timedelta(minutes=90)
-    config.set("LOOSE", 40, apply_at=start, expires_at=start + timedelta(minutes=10))
+    config.set("LOOSE", 40, apply_at=start, expires_at=start + timedelta(hours=10))
     review = editor.send(url, 200, LOOSE="30", **times)
     form = read_form(review.content.decode()) | {"_offer": review.context["offers"][0].key}
     before = written()

@@ -54,7 +54,9 @@ def test_own_page_tells_the_last_changes_and_how_code_reads_it(editor, elsewhere
     elsewhere(LIMIT=20)
     elsewhere(LIMIT=30, OPEN=False, user="carol")
     page = editor.text(LIMIT)
-    assert re.search(rf"carol today {TIME} 20 → to 30 Undo \d+ bob today {TIME} 10 \(default", page)
+    assert re.search(
+        rf"carol today {TIME} 20 → to 30 Undo today {TIME} bob today {TIME} 10 \(default", page
+    )
     assert "config.LIMIT" in page
     assert re.search(r"Changed from the default \(carol, today [^)]*\) &middot; Default: 10", page)
     assert "The default in the code" in editor.text(f"{EDIT}?name=NOTE")
@@ -336,24 +338,18 @@ def test_preview_tells_old_and_new_and_stores_nothing_until_it_is_confirmed(edit
     ("typed", "expected"),
     [
         ({}, "In force at once."),
-        ({"apply_at": "2101-01-01T12:00"}, "In force from 01/01/2101 noon."),
+        ({"apply_at": "2101-01-01T12:00"}, "20 now 30 from 01/01/2101 noon"),
         (
             {"expires_at": "2101-01-01T13:00"},
-            (
-                "In force at once, until 01/01/2101 1 p.m. "
-                "Then back to 20, unless somebody has changed it."
-            ),
+            "30 now 20 from 01/01/2101 1 p.m.",
         ),
         (
             {"apply_at": "2101-01-01T12:00", "expires_at": "2101-01-02T12:00", "OPEN": None},
-            (
-                "In force from 01/01/2101 noon until 01/02/2101 noon. "
-                "Then LIMIT goes back to 20, unless somebody has changed it. LIMIT is 20 until"
-            ),
+            "LIMIT 20 now 30 from 01/01/2101 noon 20 from 01/02/2101 noon OPEN on now",
         ),
     ],
 )
-def test_review_tells_in_a_sentence_what_will_happen(editor, elsewhere, typed, expected):
+def test_review_tells_once_what_will_happen(editor, elsewhere, typed, expected):
     elsewhere(LIMIT=20)
     assert expected in text_of(editor.send(ORDERS, status=200, LIMIT="30", _preview="x", **typed))
 

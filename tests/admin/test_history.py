@@ -59,13 +59,13 @@ def test_empty_history_says_so(editor):
 
 
 def test_entry_tells_who_when_from_where_why_and_what(editor):
-    index = proposals.propose(
+    proposals.propose(
         {"LIMIT": 20, "OPEN": False}, user="bob", origin="api", comment="A <b>sale</b>"
-    ).index
+    )
     page = editor.get(HISTORY)
     expected = text_of(page)
     assert "bob today" in expected
-    assert f"API, index {index}" in expected
+    assert "API &middot; Compare" in expected
     assert "A &lt;b&gt;sale&lt;/b&gt;" in expected
     assert "LIMIT 10 (default) → to 20" in expected
     assert "OPEN on (default) → to off" in expected
@@ -218,7 +218,7 @@ def test_temporary_change_and_its_cancelled_end_are_shown_as_such(editor):
     index = proposals.propose({"LIMIT": 30}, expires_at=timezone.now() + timedelta(hours=1)).index
     assert "LIMIT 10 (default) → to 30 until to" in editor.text(HISTORY)
     cancel_schedule(index)
-    assert "Cancelled the end of a temporary change: LIMIT stays 30" in editor.text(HISTORY)
+    assert "Kept for good: LIMIT 30" in editor.text(HISTORY)
 
 
 def test_cancelled_end_of_a_change_that_was_scheduled_is_shown(editor):
@@ -226,7 +226,7 @@ def test_cancelled_end_of_a_change_that_was_scheduled_is_shown(editor):
     plan = proposals.propose({"LIMIT": 30}, apply_at=start, expires_at=start + timedelta(hours=1))
     delivery.submit(FireSchedule.of(plan.index, start.timestamp()))
     cancel_schedule(records.scheduled()[0].schedule_id)
-    assert "Cancelled the end of a temporary change: LIMIT stays 30" in editor.text(HISTORY)
+    assert "Kept for good: LIMIT 30" in editor.text(HISTORY)
 
 
 def test_plan_is_shown_to_its_end_behind_many_changes(editor, elsewhere, monkeypatch):
@@ -288,7 +288,7 @@ def test_revert_tells_of_what_was_changed_again_since(editor, elsewhere):
 
 def test_revert_suggests_a_comment(editor, elsewhere):
     index = elsewhere(LIMIT=20)
-    assert editor.form(revert(index))["comment"] == f"Undoes the change at index {index}."
+    assert editor.form(revert(index))["comment"].startswith("Undoes the change of ")
 
 
 def test_revert_is_only_made_by_post(editor, elsewhere):

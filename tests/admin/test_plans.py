@@ -9,11 +9,10 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
-from raft_config import Setting, config, history
-from raft_config.exceptions import UnavailableError
+from raft_config import Conditional, Setting, config, history
+from raft_config.node.node import get_node
 from raft_config.proposals import cancel_schedule
 from raft_config.writing import proposals
-from raft_config.writing.plan import ChangePlan
 from raft_config.writing.reverts import plan_restore, plan_revert
 
 from .conftest import HISTORY, LIMIT, LIST, SCHEDULES, changed, text_of
@@ -64,42 +63,72 @@ def test_the_page_draws_a_bar_only_where_there_is_a_plan(editor):
     assert "10 · 35 from" in editor.text(LIST)
 
 
-@pytest.mark.parametrize(("first", "second"), [((20, 1, 9), (50, 2, 3)), ((50, 2, 3), (20, 1, 9))])
-def test_the_longer_sale_can_go_on_afterwards(editor, first, second):
+@pytest.mark.parametrize(
+    ("first", "second", "expected"),
+    [
+        ((20, 1, 9), (50, 2, 3), [(1, 20), (2, 50), (3, 20), (9, 10)]),
+        ((50, 2, 3), (20, 1, 9), [(1, 20), (2, 50), (3, 20), (9, 10)]),
+        ((20, 1, 9), (50, 1, 3), [(1, 50), (3, 20), (9, 10)]),
+        ((50, 1, 3), (20, 1, 9), [(1, 50), (3, 20), (9, 10)]),
+        ((20, 1, 9), (50, 8, 9), [(1, 20), (8, 50), (9, 10)]),
+        ((50, 8, 9), (20, 1, 9), [(1, 20), (8, 50), (9, 10)]),
+    ],
+)
+def test_the_longer_sale_goes_on_without_a_question(editor, first, second, expected):
     plan(*first)
-    page = review(editor, *second)
-    assert "was to last until" in text_of(page)
+    value, start, end = second
 
-    saved = editor.send_again(page, _offer=offers(page)["Save, and let 20 go on afterwards"])
+    saved = editor.send(LIMIT, LIMIT=value, apply_at=typed(start), expires_at=typed(end))
 
+    assert (served(), len(history.scheduled())) == ([(None, 10), *expected], 2)
+    assert 'class="warning"' not in saved.content.decode()
+    assert "raft-plan-warning" not in editor.get(SCHEDULES).content.decode()
+
+
+def test_beside_a_node_of_0_2_0_the_review_says_that_the_longer_sale_ends(editor, monkeypatch):
+    monkeypatch.setattr(type(get_node()), "all_speak", lambda _node, version: version < 5)
+    plan(20, None, 9)
+
+    page = review(editor, 50, 2, 3)
+
+    assert "The value 20 of LIMIT was to last until" in text_of(page)
+    assert "only when all nodes run this release" in text_of(page)
+    editor.send_again(page)
+    assert served() == [(None, 20), (2, 50), (3, 10)]
+
+
+def test_a_copy_that_0_2_0_stored_goes_on_and_is_named_when_its_sale_is_shortened(editor):
+    sale = plan(20, 1, 9)
+    plan(50, 2, 3)
+    plan(20, 3, 9)
     assert served() == [(None, 10), (1, 20), (2, 50), (3, 20), (9, 10)]
-    assert "was to last" not in text_of(saved)
 
+    saved = editor.send(f"{SCHEDULES}{sale}/edit/", expires_at=typed(5))
 
-def test_a_continuation_that_fails_is_reported(editor, monkeypatch):
-    plan(20, 1, 9)
-    page, make = review(editor, 50, 2, 3), ChangePlan.make
-
-    def fail_later(change, author):
-        if change.texts:
-            raise UnavailableError("No quorum.")
-        return make(change, author)
-
-    monkeypatch.setattr(ChangePlan, "make", fail_later)
-    saved = editor.send_again(page, _offer=offers(page)["Save, and let 20 go on afterwards"])
-
-    assert "may not go on afterwards: No quorum." in text_of(saved)
-    assert "was to last until" in text_of(saved)
+    assert "Another scheduled change sets LIMIT to 20" in text_of(saved)
 
 
 def test_the_other_plan_can_be_replaced_or_left(editor):
     plan(20, 1, 9)
-    page = review(editor, 35, 1, 8)
+    page = review(editor, 35, 2, 10)
+    assert "all nodes" not in text_of(page)
     editor.send_again(page, _offer=offers(page)["Save, and replace the other plan"])
-    assert (served(), len(history.scheduled())) == ([(None, 10), (1, 35), (8, 10)], 1)
+    assert (served(), len(history.scheduled())) == ([(None, 10), (2, 35), (10, 10)], 1)
 
-    editor.send_again(review(editor, 50, 2, 3))
+    editor.send_again(review(editor, 50, 3, 11))
     assert len(history.scheduled()) == 2
+
+
+def test_the_undo_of_a_replacement_says_that_two_plans_do_not_come_back(editor):
+    plan(20, 1, 3)
+    plan(30, 4, 6)
+    page = review(editor, 35, 2, 5)
+    saved = editor.send_again(page, _offer=offers(page)["Save, and replace the other plans"])
+    (url,) = re.findall(r'class="raft-undo" href="(.*?)"', saved.content.decode())
+
+    page = editor.get(editor.get(url, 302).url)
+
+    assert "does not bring back all of the earlier plan, which was: LIMIT is 10" in text_of(page)
 
 
 def test_an_offer_that_is_out_of_date_saves_nothing(editor):
@@ -115,7 +144,41 @@ def test_an_offer_that_is_out_of_date_saves_nothing(editor):
 
 def test_a_plan_with_other_settings_is_not_offered_for_replacement(editor):
     plan(20, 1, 9, SITE_NAME="Sale")
-    assert [*offers(review(editor, 50, 2, 3))] == ["Save, and let 20 go on afterwards"]
+    assert offers(review(editor, 50, 2, 10)) == {}
+
+
+def test_an_overlap_of_two_settings_has_their_bars_and_one_warning(editor):
+    plan(20, 1, 9, SITE_NAME="Sale")
+    times = {"apply_at": typed(2), "expires_at": typed(10)}
+
+    page = editor.send(f"{SCHEDULES}{plan(50, 11, 12, SITE_NAME='Flash')}/edit/", 200, **times)
+
+    assert page.content.decode().count("raft-note") == 1
+    assert re.findall(r'<li>(\w*)<ol class="raft-plan-bar"', page.content.decode()) == [
+        "LIMIT",
+        "SITE_NAME",
+    ]
+    assert "In force" not in text_of(page)
+
+
+def test_a_plan_is_edited_with_its_rules_and_keeps_its_reason(editor):
+    planned = Conditional(20, {"staff": 1})
+    url = f"{SCHEDULES}{config.set('LIMIT', planned, apply_at=at(1), comment='Sale')}/edit/"
+    assert [editor.form(url)[key] for key in ("if-0", "then-0", "comment")] == [
+        "staff",
+        "1",
+        "Sale",
+    ]
+
+    editor.send(url, then__0="2", comment="")
+
+    (row,) = history.scheduled()
+    assert (history.timeline("LIMIT").spans[1].state.cases, row.note.comment) == (
+        (("staff", 2),),
+        "Sale",
+    )
+    editor.send(f"{SCHEDULES}{row.schedule_id}/edit/", comment="Summer sale")
+    assert [row.note.comment for row in history.scheduled()] == ["Summer sale"]
 
 
 def test_edit_is_prefilled_and_replaces_the_plan(editor):
@@ -141,7 +204,7 @@ def test_a_running_sale_ends_now_or_stays_as_its_page_says(editor, verb, value):
     plan(0, None, 2)
     (url,) = re.findall(f'href="([^"]*)">{verb}<', editor.get(LIMIT).content.decode())
     page = editor.get(url)
-    assert f"LIMIT stays {value}." in text_of(page)
+    assert "raft-note" not in page.content.decode()
 
     editor.send_again(page)
 
@@ -280,7 +343,7 @@ def test_a_sale_under_a_former_name_keeps_its_end_on_the_page(editor, settings):
     page = editor.get(f"{LIST}edit/?name=CAP")
 
     assert re.findall(r"raft-width.*?<bdi>\W*(\d+)", page.content.decode()) == ["20", "10"]
-    assert "Then back to 10," in text_of(editor.send_again(page, **{"value-CAP": "21"}))
+    assert "Then back to 10." in text_of(editor.send_again(page, **{"value-CAP": "21"}))
 
 
 @pytest.mark.parametrize(("verb", "typed"), [("edit", {"LIMIT": "7"}), ("end", {})])

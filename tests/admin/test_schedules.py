@@ -99,12 +99,12 @@ def test_node_that_nothing_drives_tells_why_a_change_is_late(editor, plan, setti
     assert "Start raft_node" not in editor.text(SCHEDULES)
 
 
-def test_end_of_a_temporary_change_is_listed_as_such(editor):
+def test_running_temporary_change_is_one_row(editor):
     later = timezone.now() + timedelta(hours=1)
     proposals.propose({"LIMIT": 30}, expires_at=later)
     page = editor.text(SCHEDULES)
-    assert "a temporary change ends" in page
-    assert "LIMIT 30 → to 10 (default)" in page
+    assert "Running until" in page
+    assert "LIMIT 10 (default) → to 30" in page
 
 
 def test_each_row_starts_from_what_the_row_before_it_leaves(editor):
@@ -116,11 +116,7 @@ def test_each_row_starts_from_what_the_row_before_it_leaves(editor):
     page = editor.text(SCHEDULES)
     assert "LIMIT 10 (default) → to 6" in page
     assert "LIMIT 6 → to 8" in page
-    assert "stays 8" not in page  # the end of the 6, which changes nothing any more
-    proposals.propose(
-        {"OPEN": False}, apply_at=now + timedelta(hours=1), expires_at=now + timedelta(hours=3)
-    )
-    assert "Cancel the change that it ends." in editor.text(SCHEDULES)
+    assert page.count("Edit") == 2  # an end has no row of its own
 
 
 def test_end_of_a_temporary_value_that_was_changed_since_announces_no_change(editor, elsewhere):
@@ -136,7 +132,7 @@ def test_end_of_a_temporary_value_that_was_changed_since_announces_no_change(edi
 def test_cancel_asks_first_and_then_cancels(editor, plan):
     schedule_id = plan(LIMIT=30)
     page = editor.get(cancel(schedule_id))
-    assert "will not be set: LIMIT 30 LIMIT stays 10." in text_of(page)
+    assert "will not be set: LIMIT 30 Comment" in text_of(page)
     assert len(history.scheduled()) == 1
     response = editor.send_again(page, comment="Rain")
     assert "Cancelled the scheduled change of LIMIT." in text_of(response)

@@ -3,6 +3,7 @@
 import json
 import time
 from dataclasses import replace
+from dataclasses import replace
 from importlib import import_module
 from types import SimpleNamespace
 
@@ -232,7 +233,7 @@ def test_migration_keeps_the_plans_that_only_the_log_had():
     PlanRecord.objects.all().delete()
     migration = import_module("raft_config.migrations.0010_plan_record")
     migration.copy_from_log(apps, SimpleNamespace(connection=connection))
-    assert list(history.plans()) == plans
+    assert list(history.plans()) == [replace(plan, replaced=()) for plan in plans]
 
 
 # -- what must be said

@@ -10,6 +10,7 @@ from copy import deepcopy
 from typing import NamedTuple
 
 from raft_config import Conditional
+from raft_config.writing.consequences import OF_OVERLAPS
 
 from .comparison import seconds
 
@@ -58,8 +59,13 @@ def check_consequences(said, before, after, setting, *, is_cancellation):
         for consequence in said
         if consequence.at and consequence.then
     ]
-    expected = [] if is_cancellation else following[:1]
-    assert predicted == expected, f"what follows: it says {predicted}, and not {expected}"
+    assert all(one in following for one in predicted), f"it says {predicted}, of {following}"
+    is_temporary = new_plans[0].until if new_plans else after.end_of(setting)
+    lasting = [plan for plan in after.data.plans if not (plan.until or plan.ends_change)]
+    if not (is_cancellation or is_temporary or setting in after.data.off):
+        replaced_at = [seconds(plan.at) for plan in lasting if seconds(plan.at) > start]
+        assert not replaced_at or kinds & OF_OVERLAPS, "it does not say that the value is replaced"
+    assert sum(one.kind in OF_OVERLAPS for one in said) <= 1, f"it warns twice: {kinds}"
 
     _check_timeline(said, before, after, setting)
     ends = {firing.at for firing in future if firing.is_end}
@@ -69,12 +75,13 @@ def check_consequences(said, before, after, setting, *, is_cancellation):
         f"it says that an end is dropped: {announced}"
     )
     announced |= {seconds(plan.until) for plan in before.data.plans if plan not in after.data.plans}
+    # A temporary change has an end of its own. Of a sale within a sale, the last end counts.
     missed = [
         firing
-        for firing in dropped
+        for firing in (() if is_temporary else dropped[-1:])
         if firing.new not in (firing.old, made) and firing.at not in announced
     ]
-    assert not missed, f"it does not say that an end is dropped: {missed}"
+    assert not missed or "cut_short" in kinds, f"it does not say that an end is dropped: {missed}"
 
     if not start and not is_cancellation:
         _check_rollout(said, before, after, setting)
@@ -115,18 +122,27 @@ def _check_timeline(said, before, after, setting):
 
 
 def _lost_times(model, setting):
-    """For each scheduled temporary value, the times within it at which another one is set."""
-    future = future_of(model, setting)
-    return {
-        (plan.at, plan.until): [
-            event.at
-            for event in future
-            if seconds(plan.at) < event.at < seconds(plan.until)
-            if event.new != model.meaning_of(setting, plan.values[setting])
-        ]
+    """For each scheduled temporary value, the times within it at which another one is set.
+
+    Those do not count that are meant to interrupt it, if it is in force just before its end.
+    """
+    future, lost = future_of(model, setting), {}
+    meant = [
+        (seconds(plan.at), seconds(plan.until))
         for plan in model.data.plans
-        if plan.until and setting in plan.values
-    }
+        if setting in plan.interrupts
+    ]
+    for plan in (plan for plan in model.data.plans if plan.until and setting in plan.values):
+        own = model.meaning_of(setting, plan.values[setting])
+        events = [event for event in future if seconds(plan.at) < event.at < seconds(plan.until)]
+        goes_on = events and events[-1].new == own
+        lost[plan.at, plan.until] = [
+            event.at
+            for event in events
+            if event.new != own
+            if not (goes_on and any(start <= event.at < end for start, end in meant))
+        ]
+    return lost
 
 
 def check_promise(interface, spans, now, got):

@@ -142,7 +142,9 @@ def _press_save(page, typed=None, *, shown=None):
 
 def _admin(page, typed=None, **options):
     response = _press_save(page, typed, **options)
-    if b'name="_offer"' in response.content:  # the review warns of another plan: save as it is
+    if (
+        b'name="_reviewed"' in response.content and b"raft-plan-bar" in response.content
+    ):  # the review warns of another plan: save as it is
         response = _press_save(page, shown=response)
     assert response.status_code == 302, response.content.decode().partition('id="content"')[2]
 
@@ -354,6 +356,22 @@ def go_back(interface, action, index):
         _api("POST", f"{action}/", {"index": index, **force})
     else:
         _cli(action, str(index), *(f"--{option}" for option in force))
+
+
+def undo_last(interface):
+    """Undo the last entry. Return False instead if that is refused, or warns of a difference."""
+    index = config.meta.index
+    try:
+        plan = import_module("raft_config.writing.undo").plan_undo(index)
+    except exceptions.InvalidCommandError:
+        return False
+    if plan.is_empty or any(one.kind == "not_restored" for one in plan.effects().consequences):
+        return False
+    if interface == "admin":
+        _admin(client.get(f"{HISTORY}{index}/revert/", follow=True).wsgi_request.get_full_path())
+    else:
+        go_back("cli" if interface == "python" else interface, "revert", index)
+    return True
 
 
 def request(interface, values, at, until):

@@ -91,6 +91,10 @@ class Plan:
     values: Values
     until: int | None = None
     ends_change: int | None = None
+    interrupts: set[str] = field(default_factory=set)
+    """The settings whose longer temporary value goes on after it."""
+    resumes: dict[str, int] = field(default_factory=dict)
+    """For an end: the changes whose values come back."""
 
 
 @dataclass
@@ -114,6 +118,8 @@ class Change:
     was_off: dict[str, bool]
     """The settings that it has switched off or resumed."""
     off_after: frozenset[str]
+    set_by_before: dict[str, int]
+    set_by_after: dict[str, int]
     index: int | None = None
     """The number that the nodes have given it."""
 
@@ -195,7 +201,7 @@ class Model:
         return {
             setting: value
             for setting, value in plan.values.items()
-            if plan.ends_change in (None, self.data.set_by.get(setting))
+            if plan.ends_change is None or plan in self.ends_of(setting)
         }
 
     def rollouts(self):
@@ -206,10 +212,30 @@ class Model:
             if value.under_way and setting in self.declared and not self.declared[setting].is_secret
         }
 
+    def ends_of(self, setting, change=None):
+        """The plan that ends its value, and those of the values that this one interrupts."""
+        change = change or self.data.set_by.get(setting)
+        for end in self.data.plans:
+            if change and end.ends_change == change and setting in end.values:
+                longer = end.resumes.get(setting)
+                return [end, *(self.ends_of(setting, longer) if longer else ())]
+        return []
+
     def end_of(self, setting):
         """The plan that ends its value, if that is temporary."""
-        ends = (plan for plan in self.data.plans if plan.ends_change is not None)
-        return next((plan for plan in ends if setting in self.still_wanted(plan)), None)
+        return next(iter(self.ends_of(setting)), None)
+
+    def nest(self, settings, at, until):
+        """What the admin makes of a temporary value. Return the settings that it interrupts."""
+        is_within = False
+        for plan in self.data.plans if until else ():
+            shared = self.still_wanted(plan).keys() & settings
+            start, end = (0, plan.at) if plan.ends_change else (plan.at, plan.until)
+            if shared and end:
+                is_within |= start <= (at or 0) and until < end
+                if start > (at or 0) and end < until:
+                    plan.interrupts |= shared
+        return {*settings} if is_within else set()
 
     def is_temporary_while_off(self, setting):
         """It was switched off during a temporary value, so everybody has that one. No flag has."""
@@ -256,8 +282,9 @@ class Model:
         """
         declared, present = self.settings[setting], self.when_on(setting)
         if at and when is None:
-            lasting, end = self._lasting_value(setting), self.end_of(setting)
-            kept = self.meaning_of(setting, lasting) if end and end.at <= at else present
+            over = [end for end in self.ends_of(setting) if end.at <= at]
+            kept = self.meaning_of(setting, over[-1].values[setting]) if over else present
+            lasting = self._lasting_value(setting)
             if kept.when and lasting and lasting.under_way:
                 kept = self.meaning_of(setting, lasting.under_way.before)
             when, present = kept.when, kept if _has_share(kept) else present
@@ -269,18 +296,27 @@ class Model:
             present.rollout if _has_share(present) else next(numbers),
         )
 
-    def change(self, values, at=None, until=None, *, switch=(), was_planned=False):
-        data, switch = self.data, dict(switch)
+    def change(
+        self,
+        values,
+        at=None,
+        until=None,
+        *,
+        switch=(),
+        was_planned=False,
+        interrupts=(),
+        resumes=(),
+    ):
+        data, switch, set_by_before = self.data, dict(switch), dict(self.data.set_by)
         if at is not None:
-            data.plans.append(Plan(at, values, until))
+            data.plans.append(Plan(at, values, until, interrupts={*interrupts}))
             return
         old = {setting: data.values.get(setting) for setting in values}
         number = next(numbers)
         if until is not None:
-            lasting = {setting: self._lasting_value(setting) for setting in values}
-            data.plans.append(Plan(until, lasting, ends_change=number))
+            data.plans.append(self._end(values, until, number, interrupts))
         data.values = {setting: value for setting, value in (data.values | values).items() if value}
-        data.set_by |= dict.fromkeys(values, number)
+        data.set_by |= dict.fromkeys(values, number) | dict(resumes)
         old = {
             setting: was
             for setting, was in old.items()
@@ -295,10 +331,22 @@ class Model:
                 del data.off[setting]
         if old or switch:
             was_off = {setting: not is_off for setting, is_off in switch.items()}
-            data.history.append(Change(old, data.values, was_off, frozenset(data.off)))
+            set_by = set_by_before, dict(data.set_by)
+            data.history.append(Change(old, data.values, was_off, frozenset(data.off), *set_by))
             data.changed_at |= dict.fromkeys({*old, *switch}, self.now)
         for request in data.requests:
             request.is_outdated |= not request.plan.values.keys().isdisjoint({*old, *switch})
+
+    def _end(self, settings, until, number, interrupts):
+        end = Plan(until, {}, ends_change=number)
+        for setting in settings:
+            end.values[setting] = self.data.values.get(setting)
+            for other in self.ends_of(setting):
+                if setting in interrupts and other.at > until:
+                    end.resumes[setting] = other.ends_change
+                    break
+                end.values[setting] = other.values[setting]
+        return end
 
     def take_step(self, setting, rollout=None):
         """The first one of `rollout`, or else the next one. Earlier conditions stay."""
@@ -321,8 +369,8 @@ class Model:
 
     def _lasting_value(self, setting):
         """Two temporary values that overlap both end at what was there before the first."""
-        end = self.end_of(setting)
-        return end.values[setting] if end else self.data.values.get(setting)
+        ends = self.ends_of(setting)
+        return ends[-1].values[setting] if ends else self.data.values.get(setting)
 
     def pass_time(self, now):
         """What would be over by now is not begun."""
@@ -333,9 +381,19 @@ class Model:
             for setting in self.still_wanted(plan) if is_made else ():
                 if self.is_temporary_while_off(setting):  # it must not last
                     self.change({setting: self._lasting_value(setting)})
+            values = self.still_wanted(plan)
             self.data.plans.remove(plan)
+            resumes = {
+                setting: number for setting, number in plan.resumes.items() if setting in values
+            }
             if is_made:
-                self.change(self.still_wanted(plan), until=plan.until, was_planned=True)
+                self.change(
+                    values,
+                    until=plan.until,
+                    was_planned=True,
+                    interrupts=plan.interrupts,
+                    resumes=resumes,
+                )
         for setting, at in self.timed_steps().items():
             if at <= now:
                 self.take_step(setting)

@@ -155,6 +155,31 @@ class ShortStories(LocalSteps):
         orders = permutations(others, count)
         self._try_each(dict(enumerate([*chain(*order)] for order in orders)))
 
+    def undo_each(self, beginning, actions):
+        """After each action and its undo, the timeline is what it was, or the undo has warned.
+
+        Return the actions whose undo was refused or has warned.
+        """
+        if not self._tell([*BEGINNINGS[self.setting], *beginning]):
+            return set()
+        saved, others = self._save(), set()
+        for action, steps in actions.items():
+            with self._noting_failure():
+                self._load(saved)
+                if not (steps and steps[-1][0] in (*CHANGES, "answer") and self._tell(steps[:-1])):
+                    continue
+                name = self.model.settings[self.setting].name
+                before = self.nodes[0].read_timeline("python", name)
+                if not self._tell(steps[-1:]):
+                    continue
+                self.count += 1
+                if self.nodes[0].undo_last(next(self.interfaces)):
+                    after = self.nodes[0].read_timeline("python", name)
+                    assert after == before, f"after its undo: {after}, and not {before}"
+                elif self.nodes[0].read_timeline("python", name) != before:
+                    others.add(action)
+        return others
+
     def _try_each(self, actions):
         saved = self._save()
         for steps in actions.values():

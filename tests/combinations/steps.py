@@ -112,7 +112,7 @@ class Steps:
             values = {
                 setting: self.model.value_for(setting, new, at=at) for setting, new in plain.items()
             }
-            self.model.change(values, at, until)
+            self._plan(interface, values, at, until)
 
     @step(
         INTERFACES,
@@ -137,7 +137,7 @@ class Steps:
             assert self._node(node).is_refused("set_conditions", *given)
             return
         self._node(node).set_conditions(*given)
-        self.model.change({setting: self.model.value_for(setting, plain, when)}, at, until)
+        self._plan(interface, {setting: self.model.value_for(setting, plain, when)}, at, until)
 
     @step(INTERFACES, NUMBERS, SETTINGS, HOURS, needs=lambda self: self.model.data.values)
     def reset(self, interface, node, settings, starts):
@@ -219,13 +219,14 @@ class Steps:
         given = seconds(plan.at), self._by_name({"limit": new}), seconds(until)
         self._node(node).edit_plan(interface, *given)
         self.model.data.plans.remove(plan)
-        self.model.change({"limit": replace(plan.values["limit"], plain=new)}, plan.at, until)
+        values = {"limit": replace(plan.values["limit"], plain=new)}
+        self._plan(interface, values, plan.at, until, plan.interrupts)
 
     @step(INTERFACES, NUMBERS, needs=lambda self: self._running_plan())
     def end_now(self, interface, node):
         end = self._running_plan()
         self._node(node).end_now(interface, seconds(end.at))
-        self.model.change(self.model.still_wanted(end))
+        self.model.change(self.model.still_wanted(end), resumes=end.resumes)
 
     def _editable_plans(self):
         limit = self.model.declared.get("limit")
@@ -258,14 +259,26 @@ class Steps:
                 return  # It may be set again: telling that two secrets are equal would reveal one.
         off_then = {setting: setting in change.off_after for setting in self.model.settings}
         switch = self.model.switches(change.was_off if action == "revert" else off_then)
+        set_by = change.set_by_before if action == "revert" else change.set_by_after
+        ends = {
+            setting: self.model.ends_of(setting, set_by.get(setting, -1))
+            for setting in self._declared(wanted)
+        }
+        for setting, found in ends.items():
+            is_same_value = setting not in values and wanted[setting]
+            if is_same_value and action == "revert" and found != self.model.ends_of(setting):
+                return  # Only its end would change, which tests/writing/test_undo.py has.
+            if found and not all(map(self._can_be_resumed, found)):
+                return
         if not (change.index and (values or switch) and self._can_be_set(values)):
             return
+        resumes = {setting: set_by[setting] for setting in values if ends[setting]}
         values = self._encrypted(values)
         for setting, value in values.items():
             if value and value.under_way:
                 values[setting] = replace(value, under_way=replace(value.under_way, is_paused=True))
         self._node(node).go_back(interface, action, change.index)
-        self.model.change(values, switch=switch)
+        self.model.change(values, switch=switch, resumes=resumes)
 
     @step(INTERFACES, NUMBERS)
     def export(self, interface, node):
@@ -316,6 +329,8 @@ class Steps:
         at, until = self._period(*period)
         if self._would_hide_an_end(plain, at, until):
             return
+        if interface == "admin" and until and self.model.data.plans:
+            interface = "api"  # The model's requests do not nest; test_undo.py has one that does.
         declared = self.model.settings[min(plain)]
         self._declare(min(plain), needs_approval=True)
         self._restart()
@@ -458,6 +473,20 @@ class Steps:
         self.comparison.forget_signals(self.nodes)
 
     # -- what the steps share
+
+    def _plan(self, interface, values, at, until, interrupts=()):
+        """Only in the admin does a longer temporary value go on after a shorter one."""
+        nested = self.model.nest(values, at, until) if interface == "admin" else ()
+        self.model.change(values, at, until, interrupts={*interrupts, *nested})
+
+    def _can_be_resumed(self, end):
+        """Otherwise it depends on what maintenance has done to an end that had no effect."""
+        is_whole = all(self.model.ends_of(*longer) for longer in end.resumes.items())
+        is_plain = all(
+            self.model.can_read(setting, value) and not self._is_secret(setting)
+            for setting, value in end.values.items()
+        )
+        return is_whole and is_plain
 
     def _node(self, which):
         return pick(self.nodes, which)

@@ -74,6 +74,33 @@ def test_visitors_get_what_was_said_of_overlapping_plans_in_each_order(
     assert stories.count >= 3
 
 
+BEFORE_UNDO = {"nothing": [], **STATES, **PLANS}
+
+
+def undo_each(tmp_path, setting, names, interfaces):
+    with closing(LocalNode(tmp_path)) as node:
+        stories = ShortStories(node, setting, interfaces)
+        beginning = [step for name in names for step in BEFORE_UNDO[name]]
+        others = stories.undo_each(beginning, ACTIONS | MORE_ACTIONS)
+    report(stories)
+    return stories.count, others
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("state", BEFORE_UNDO)
+def test_after_each_action_and_its_undo_the_timeline_is_what_it_was(tmp_path, state):
+    count, others = undo_each(tmp_path, "limit", [state], ALL_INTERFACES)
+    assert (count >= 5, others) == (True, set())
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("second", [*STATES, "a flash sale within it"])
+@pytest.mark.parametrize("first", [*STATES, "a weekend sale", "a running sale"])
+def test_in_each_pair_of_states_an_undo_restores_the_timeline_or_says_so(tmp_path, first, second):
+    _count, others = undo_each(tmp_path, "limit", [first, second], ("admin", "api", "admin"))
+    print(others)  # noqa: T201 - for `pytest -s`
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("first", ["", *STATES])
 @pytest.mark.parametrize("setting", ["limit", "flag", "note"])
@@ -130,7 +157,7 @@ PLANTED = {
         ("scheduled with an end", "renamed", "schedule"),
     ),
     "no warning says that an end is dropped": (
-        ("raft_config.writing.change_effects._Change.dropped_ends", lambda *_: ()),
+        ("raft_config.writing.change_effects._Change.dropped_end", lambda *_: ()),
         ("temporary", "scheduled", "set"),
     ),
 }

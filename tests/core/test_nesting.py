@@ -80,6 +80,14 @@ def test_only_a_shorter_value_that_nests_interrupts(shop, nests, end, expected):
     assert shop.future() == {0: "5", 10: "20", **expected}
 
 
+def test_a_plan_for_the_last_day_leaves_the_longer_value_to_go_back_to(shop):
+    sale = shop.plan(end=90, X="20")
+    shop.fire(shop.plan(80, 90, X="50", nests=True), 80)
+
+    assert [end.schedule_id for end in shop.state.ends_of("X")] == [shop.index, sale]
+    assert shop.future() == {0: "50", 90: "5"}
+
+
 def test_a_longer_plan_encloses_only_its_own_settings(shop):
     shop.plan(end=90, Y="long")
     short = shop.plan(20, 30, X="50", Y="short")
@@ -119,6 +127,8 @@ def test_a_longer_plan_with_the_same_start_waits(shop, nests, start, end, expect
         ({"end": 60, "nests": True, "replaces": (2,)}, {0: "50", 30: "7", 60: "5"}),
         ({"end": 30, "nests": True, "replaces": (2,)}, {0: "50", 30: "5"}),
         ({"nests": True, "replaces": (2,)}, {0: "50", 30: "7"}),
+        ({"end": 30, "nests": True}, {0: "7", 30: "20", 90: "5"}),
+        ({"end": 60, "nests": True, "encloses": (3,)}, {0: "50", 30: "7", 60: "20", 90: "5"}),
         ({"resumes": {"X": 2}}, {0: "7", 90: "5"}),
     ],
 )

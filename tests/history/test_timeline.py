@@ -320,9 +320,10 @@ def test_reverting_a_plan_that_is_over_is_refused():
 def test_a_restore_says_which_later_plans_it_keeps():
     make(20, 1)
     index = config.set("OPEN", True)
-    later = make(30, 2)
+    assert "what was scheduled" not in run("restore", index).out
+    make(30, 2)
 
-    assert f"what was scheduled for FEE since ({later})." in run("restore", index).out
+    assert "what was scheduled for FEE since." in run("restore", index).out
 
 
 @pytest.mark.parametrize("words", ["set FEE 7", "cancel {}", "edit {} FEE=7"])

@@ -91,6 +91,12 @@ def test_step_that_will_never_pass_says_so(case):
     assert (found.sentence.startswith(start), found.is_futile) == (True, True), found
 
 
+def test_quiet_hours_do_not_show_that_a_step_will_never_pass():
+    points = [needs.point_of(Tally(), at) for at in (0, DAY - 3600)]
+    found = needs.estimate(Tally(), ROLLOUT, 0.5, points)
+    assert found == ("No request has come in the last 23 hours.", False)
+
+
 def test_figures_that_may_be_harm_are_no_reason_to_stop_waiting():
     worse = Tally(new=group(range(9), requests=20, failed=2), old=old(9, requests=20, failed=1))
     assert estimate(both(2), worse) == ("If these figures stay, the step will never pass.", False)
@@ -107,7 +113,8 @@ def test_first_quiet_moments_of_a_step_are_not_taken_for_its_rate(duration, thre
     rollout = Rollout("id", "", None, (Step("50 %", duration),))
     for seconds in (threshold - 1, threshold):
         points = [needs.point_of(Tally(), at) for at in (0, seconds)]
-        assert needs.estimate(Tally(), rollout, 0.5, points).is_futile is (seconds == threshold)
+        found = needs.estimate(Tally(), rollout, 0.5, points)
+        assert (bool(found.sentence), found.is_futile) == (seconds == threshold, False)
 
 
 def test_nothing_is_estimated_without_two_points_of_this_step_and_release():

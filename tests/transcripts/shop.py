@@ -9,7 +9,7 @@
     api METHOD PATH [JSON]
 
 `set` and `click` fill in NAME=VALUE, --from WHEN, --until WHEN and --why TEXT, and press the page's
-default button until it is saved. --review presses Preview first, and --press LABEL another button.
+default button until it is saved. --review presses Review first, and --press LABEL another button.
 
 WHEN is a day of the week that begins on Monday, 7 January 2030, like Fri or Fri-18:00; or +88s.
 In the words of `cli` and `api` it is written @Fri, and so is each ISO time in the output.
@@ -166,7 +166,7 @@ class Shop:
             else:
                 yield "review", [line for line in page.lines if not line.startswith(PREAMBLES)]
             buttons = [one for one in page.controls if one.tag != "a"]
-            wanted = "Preview" if is_editor and typed.review else typed.press
+            wanted = "Review" if is_editor and typed.review else typed.press
             chosen = [one for one in buttons if wanted and one.label.startswith(wanted)]
             chosen += [one for one in buttons if one.has(".default")]
             if not chosen or response.status_code != 200 or page.all(".errorlist"):

@@ -111,8 +111,8 @@ KEPT, HIDDEN = ("conditions_kept", None), ("hidden", None)
         ([], lasting, []),
         ([left_over_part], lasting, []),
         ([sale], lasting, [DROPPED]),
-        ([sale], later, [PERIOD, DROPPED, CUT]),
-        ([sale], temporary, [PERIOD, ("returns", 5), DROPPED, CUT]),
+        ([sale], later, [PERIOD, CUT]),
+        ([sale], temporary, [PERIOD, ("returns", 5), CUT]),
         ([sale], plan_cancel, [("cancels", None), DROPPED]),
         ([sale], plan_revert, []),
         ([scheduled], lasting, [("overwritten", 9)]),
@@ -154,7 +154,7 @@ def test_python_finds_the_list_in_the_log_also_for_a_plain_value(caplog):
     config.OPEN = True
     config.FEE = 7
 
-    assert "This value stays: FEE no longer goes back to 6" in caplog.text
+    assert "FEE no longer goes back to 6" in caplog.text
 
 
 def test_a_change_from_python_is_made_although_its_consequences_cannot_be_found(

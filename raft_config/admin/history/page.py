@@ -6,7 +6,7 @@ confirmed. It touches only what they may change; what they may not see is not me
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from itertools import islice
 from typing import Any
@@ -19,21 +19,27 @@ from django.utils.translation import gettext as _
 from ... import permissions
 from ...approvals import requests
 from ...conf import get_config
+from ...exceptions import InvalidCommandError
 from ...history import records
+from ...history.timeline_text import without_double_stop
 from ...models import ScheduledChange
 from ...permissions import visible_names
+from ...schema import present_names
 from ...schema.strict_json import MAX_INTEGER
+from ...state_machine import Note
 from ...storage import stored_version
 from ...writing import gate
+from ...writing.earlier_state import Earlier
 from ...writing.plan import ChangePlan
-from ...writing.reverts import plan_restore, plan_revert
-from ...writing.schedule_changes import plan_cancel
+from ...writing.reverts import plan_restore
+from ...writing.schedule_changes import Cancellation, Replacement
+from ...writing.undo import plan_undo
 from ..base import PageAdmin
 from ..changes import ChangeRow, author_of, made_rows, named, planning_rows, request_rows, step_of
 from ..csrf import accepts_continuation
 from ..plan_review import PlanReview
 from ..problems import bad_request, error_page_if_forgotten, not_found
-from ..times import in_words
+from ..times import in_words, moment, with_date
 from .filters import DiffForm, HistoryForm
 
 PAGE_SIZE = 50
@@ -45,6 +51,26 @@ def _changes_at(index: int, visible: Collection[str] | None) -> list[records.Cha
     if index == 0:
         return []
     return records.changes(names=visible, after_index=index - 1, before_index=index + 1)
+
+
+def _point(index: int, found: Sequence[records.Change]) -> str:
+    """The time of the changes at an index. If the user may see none, only the index is known."""
+    if found:
+        return _("After the change of %s") % author_of(found[0].note).when
+    return _("After index %d") % index
+
+
+def _undo_of(earlier: Earlier) -> ChangePlan | Cancellation | None:
+    try:
+        return plan_undo(earlier.index, earlier)
+    except InvalidCommandError:
+        return None
+
+
+def _made_at(note: Note) -> str:
+    """For a comment, which is read on other days too."""
+    made_at = moment(note.changed_at)
+    return with_date(made_at) if made_at else ""
 
 
 class HistoryPages(PageAdmin):
@@ -117,51 +143,50 @@ class HistoryPages(PageAdmin):
                 for name, texts in found.items()
                 if names is None or name in names
             ],
-            "before": in_words(then) or self._point(first, names),
-            "after": in_words(later) or (_("Now") if is_now else self._point(last, names)),
+            "before": in_words(then) or _point(first, _changes_at(first, names)),
+            "after": in_words(later)
+            or (_("Now") if is_now else _point(last, _changes_at(last, names))),
             "restore_index": first if is_now and permissions.changeable(request.user) else None,
         }
-
-    def _point(self, index: int, visible: Collection[str] | None) -> str:
-        """An index, with the time of its change if the user may see it."""
-        found = _changes_at(index, visible)
-        when = author_of(found[0].note).when if found else ""
-        point = _("After index %d") % index
-        return f"{point} ({when})" if when else point
 
     @accepts_continuation
     def revert(self, request: HttpRequest, index: int) -> HttpResponseBase:
         """Undo what the entry at `index` changed, or `?name=` alone, and nothing else."""
         self._require_index(index)
-        note = _("Undoes the change at index %d.") % index
-        found = _changes_at(index, visible_names(request.user))
-        if not found:
-            if any(permissions.may_see(request.user, name) for name in plan_cancel(index).names):
-                if url := self.link(ScheduledChange, "cancel", schedule_id=index):
-                    return HttpResponseRedirect(url)
-                raise PermissionDenied
-            with error_page_if_forgotten():
-                plan_revert(index)
-            raise not_found(_("You can see no change at index %d.") % index)
-        only = request.GET.getlist("name")
-        title = _("Undo: %s") % named(
-            change.name for change in found if not only or change.name in only
-        )
+        earlier, visible = Earlier(index), visible_names(request.user)
+        with error_page_if_forgotten():
+            undo = _undo_of(earlier)
+        entry = earlier.made[0] if earlier.made else earlier.planned
+        names = {present_names().get(change.name, change.name) for change in earlier.made}
+        names.update(earlier.planned.values if earlier.planned else ())
+        if not (entry and (names := names if visible is None else names & {*visible})):
+            raise not_found(_("There is no such change, or you may not see it."))
+        if isinstance(undo, Cancellation):
+            if url := self.link(ScheduledChange, "cancel", schedule_id=index):
+                return HttpResponseRedirect(f"{url}?undo" if undo.earlier else url)
+            raise PermissionDenied
+        if undo is None and not request.POST:  # a second click is answered like the first
+            raise not_found(_("This can no longer be undone. Set the value that you want."))
+        # A plan comes back as a whole.
+        only = [] if isinstance(undo, Replacement) else request.GET.getlist("name")
 
         def make_plan() -> ChangePlan:
-            plan = plan_revert(index)
+            plan = _undo_of(Earlier(index)) if request.POST else undo
+            plan = plan if isinstance(plan, ChangePlan) else ChangePlan({})
             return (plan.only(only) if only else plan).limited_to(request.user)
 
+        title = _("Undo: %s") % named(names.intersection(only or names))
+        note = without_double_stop(_("Undoes the change of %s.") % _made_at(entry.note))
         return PlanReview(self, request, title, _("Undo"), note, make_plan).respond()
 
     @accepts_continuation
     def restore(self, request: HttpRequest, index: int) -> HttpResponseBase:
         """Bring everything back to how it was after the entry at `index`."""
         self._require_index(index)
-        title = _("Restore everything to how it was after index %d") % index
-        if found := _changes_at(index, visible_names(request.user)):
-            title += f" ({author_of(found[0].note).when})"
-        note = _("Restores what was in force after index %d.") % index
+        found = _changes_at(index, visible_names(request.user))
+        title = _("Restore everything: %s") % _point(index, found)
+        note = _("Restores the settings as of %s.") % _made_at(found[0].note) if found else ""
+        note = without_double_stop(note)
 
         def make_plan() -> ChangePlan:
             return plan_restore(index).limited_to(request.user)

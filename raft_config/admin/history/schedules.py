@@ -19,6 +19,7 @@ from ...node.node import get_node
 from ...state_machine import Scheduled
 from ...writing.consequences import ConsequenceKind
 from ...writing.schedule_changes import Cancellation, find_scheduled, is_end, plan_end
+from ...writing.undo import plan_undo
 from ..base import PageAdmin
 from ..carried_input import fields_of
 from ..change_preview import WORDING, missing_driver
@@ -39,13 +40,9 @@ class ScheduledPages(PageAdmin):
     def page(self, request: HttpRequest) -> HttpResponseBase:
         """What is pending, the next one first."""
         stored = stored_values()
-        # The end of a temporary change does nothing if its settings were all changed since.
-        rows = [
-            row
-            for row in scheduled_rows(stored, request.user)
-            if row.kind != "expiry" or any(step.is_change for step in row.steps)
-        ]
-        pages = Paginator(rows, PAGE_SIZE).get_page(request.GET.get("page"))
+        pages = Paginator(scheduled_rows(stored, request.user), PAGE_SIZE).get_page(
+            request.GET.get("page")
+        )
         names = sorted({step.name for row in pages for step in row.steps})
         shown = {row.index for row in pages}
         now, notes = get_node().clock(), dict[int, list[str]]()
@@ -58,7 +55,7 @@ class ScheduledPages(PageAdmin):
             request,
             "schedules",
             _("Scheduled changes"),
-            plans=[(row, notes.get(row.index, ()) if row.is_pending else ()) for row in pages],
+            plans=[(row, notes.get(row.index, ())) for row in pages],
             pages=pages,
             page_numbers=pages.paginator.get_elided_page_range(pages.number),
             missing_driver=missing_driver(),
@@ -133,7 +130,12 @@ class CancelPage(SavingView):
         return super().next_url(names) if is_from_list else self.page.url("changelist")
 
     def show(self, problem: PageProblem | None = None) -> HttpResponseBase:
-        differences, consequences = self.plan.effects(self.request.user, WORDING)
+        # The undo of a change that replaced other plans says that these do not come back.
+        is_undo = "undo" in self.request.GET and not is_end(self.row)
+        undo = plan_undo(self.schedule_id) if is_undo else None
+        plan = undo if isinstance(undo, Cancellation) else self.plan
+        differences, consequences = plan.effects(self.request.user, WORDING)
+        said_by_page = ConsequenceKind.CANCELS, ConsequenceKind.END_DROPPED
         keep = _("Keep for good: %s") % named(self.plan.names)
         return self.render(
             "cancel",
@@ -142,9 +144,7 @@ class CancelPage(SavingView):
             is_end=is_end(self.row),
             due_at=with_zone(self.row.apply_at),
             steps=[coming_step(*difference) for difference in differences],
-            consequences=[
-                effect for effect in consequences if effect.kind is not ConsequenceKind.CANCELS
-            ],
+            consequences=[effect for effect in consequences if effect.kind not in said_by_page],
             review=self.review_of(self.plan.names),
         )
 

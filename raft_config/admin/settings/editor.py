@@ -21,18 +21,20 @@ from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect
 from django.utils.translation import gettext as _
 
 from ... import history, permissions
-from ...conf.translation import localized_message
 from ...exceptions import CommandError, ConflictError, NotPendingError, RaftConfigError
 from ...history.states import current_states
 from ...live.cache import latest
 from ...live.setting_state import before_and_after, state_in
+from ...node.node import get_node
 from ...schema import Conditional, Setting, label_of, labels_of
 from ...schema.files import StoredFile
+from ...state_machine import NEST_VERSION
 from ...writing import delivery
 from ...writing.differences import text_to_show
 from ...writing.files import store_contents
-from ...writing.outcomes import Outcome
+from ...writing.overlaps import nested
 from ...writing.plan import ChangePlan
+from ...writing.trial import Present
 from ..base import PageAdmin
 from ..carried_input import SEALED, fields_of, fits, sealed
 from ..change_preview import ASKS_FOR_EFFECT, ChangePreview, EffectsInWords, plain_text, quoted
@@ -83,7 +85,6 @@ class Editor(SavingView):
 
     form_class: type[SettingsForm] = SettingsForm
     form: SettingsForm
-    afterwards: Sequence[ChangePlan] = ()
 
     def __init__(self, page: PageAdmin, request: HttpRequest, target: Target) -> None:
         super().__init__(page, request)
@@ -167,32 +168,20 @@ class Editor(SavingView):
 
     def _save_or_ask(self, preview: ChangePreview, request_id: str) -> HttpResponseBase:
         offers, chosen = offers_for(preview), self.request.POST.get(CHOSEN_OFFER)
-        is_reviewed = self._is_reviewed(preview, has_offers=bool(offers))
+        is_reviewed = self._is_reviewed(preview, has_question=bool(offers or preview.clashes))
         if is_reviewed and not chosen:
             return self.save(lambda: preview.plan, preview.plan.names, request_id)
         if is_reviewed and (offer := next((it for it in offers if it.key == chosen), None)):
-            self.afterwards = offer.afterwards
             return self.save(lambda: offer.plan, preview.plan.names, request_id)
         overtaken = self.form.overtaken(preview.plan.names)
         return self._conflict(overtaken) if overtaken else self._preview(preview, offers)
 
-    def _is_reviewed(self, preview: ChangePreview, *, has_offers: bool) -> bool:
+    def _is_reviewed(self, preview: ChangePreview, *, has_question: bool) -> bool:
         """Whether the change may be saved without showing it first."""
         posted, names = self.request.POST, preview.plan.names
         if "_reviewed" in posted:
             return self.has_reason(names)
-        return not ("_preview" in posted or has_offers or self.review_of(names))
-
-    def say_saved(self, outcome: Outcome) -> None:
-        try:
-            for plan in self.afterwards:
-                comment = self.form.cleaned_data["comment"]
-                plan.propose(user=self.request.user, comment=comment, origin=self.origin)
-                outcome = replace(outcome, consequences=())
-        except (RaftConfigError, ValidationError) as error:
-            text = _("The change is saved, but the other value may not go on afterwards: %s")
-            messages.error(self.request, text % localized_message(error))
-        super().say_saved(outcome)
+        return not ("_preview" in posted or has_question or self.review_of(names))
 
     def _nothing_to_save(self) -> HttpResponseBase:
         form = self.form
@@ -263,7 +252,9 @@ class Editor(SavingView):
     def _build_preview(self, plan: ChangePlan, period: Period) -> ChangePreview:
         """Raises ValidationError or CommandError for values that a save would refuse."""
         if not plan.is_empty:
-            replace(plan, **period._asdict()).encoded()
+            plan = replace(plan, **period._asdict())
+            plan.encoded()
+            plan = nested(plan, Present(self.stored)) if period.expires_at else plan
         return ChangePreview(plan, period, self.stored, self.request.user)
 
     def effect(self, preview: EffectsInWords) -> str:
@@ -323,6 +314,7 @@ class Editor(SavingView):
             effect=self._present_value_ends(preview) or ("" if any(preview.period) else at_once),
             consequences=preview.consequences,
             offers=offers,
+            lacks_upgrade=preview.clashes and not get_node().all_speak(NEST_VERSION),
             typed=self._carried(but=["comment"] if review else []),
             review=review,
             comment=self.form.cleaned_data.get("comment"),

@@ -18,7 +18,8 @@ from ...rollouts.progress import RolloutStatus
 from ...schema import Conditional, Setting, brief, display
 from ...schema.conditions.summary import audiences
 from ...schema.formatting import MAX_BRIEF
-from ...state_machine import CancelSchedule, ChangeRequest
+from ...state_machine import CancelSchedule, ChangeRequest, Note
+from ...writing.schedule_changes import reason_of
 from ..change_preview import WORDING
 from .details import SettingDetails
 
@@ -156,8 +157,10 @@ class Summary:
         return [*map(self._request, state.requests), *map(self._plan, plans)]
 
     @cached_property
-    def _planners(self) -> dict[int, str]:
-        return {row.schedule_id: row.note.user for row in self.details.state.planned}
+    def _notes(self) -> dict[int, Note]:
+        state = self.details.state
+        running = {end.schedule_id: end.note for _value, end in state.running}
+        return running | {row.schedule_id: row.note for row in state.planned}
 
     @property
     def offered_facts(self) -> list[Fact]:
@@ -181,23 +184,23 @@ class Summary:
         return Fact(text % facts, RowButton("request", label, request.number), request.note.comment)
 
     def _plan(self, plan: Span) -> Fact:
-        state, timeline = self.details.state, self.timeline
-        facts = {"value": BRIEF.quoted(plan.state), **BRIEF.period(plan.start, plan.end)}
+        facts = {"value": BRIEF.quoted(plan.state), **BRIEF.period(plan.start, plan.until)}
         verbs = [Verb("edit", _("Edit")), Verb("cancel", _("Cancel"))]
         if plan.start is None:
             text = _("%(value)s until %(end)s")
             keep = _("Keep %s for good") % facts["value"]
             verbs = [verbs[0], Verb("end", _("End now")), Verb("cancel", keep)]
-        elif plan.end and plan.until and not plan.is_empty:
+        elif plan.until:
             text = _("%(value)s from %(start)s until %(end)s")
         else:
             text = _("%(value)s from %(start)s")
-        if warning := gaps_in_words(plan, timeline.gaps(plan), BRIEF):
-            text = _("%(value)s (replaced)") if plan.is_empty else text
-        elif plan.start and plan.state.is_off:
+        warning = gaps_in_words(plan, self.timeline.gaps(plan), BRIEF)
+        if not warning and plan.start and plan.state.is_off:
             warning = _("Visitors get it only once the setting is resumed.")
-        user = self._planners.get(plan.schedule_id, state.end.note.user if state.end else "")
-        return Fact(text % facts, None, "", user, plan.schedule_id, tuple(verbs), warning)
+        note = self._notes[plan.schedule_id]
+        return Fact(
+            text % facts, None, reason_of(note), note.user, plan.schedule_id, tuple(verbs), warning
+        )
 
     @property
     def switch(self) -> RowButton | None:

@@ -14,7 +14,7 @@ from django.utils.translation import ngettext
 from ...live.rollout import Step
 from ...live.setting_state import before_and_after
 from ...rollouts.guard import GuardOutcome
-from ...rollouts.progress import FINISHED, STATES, TAKEN_BACK, RolloutStatus, status
+from ...rollouts.progress import FINISHED, INTERRUPTED, STATES, TAKEN_BACK, RolloutStatus, status
 from ...schema.conditions import parse_condition
 from ...schema.conditions.localized import phrase
 from ...state_machine import Record
@@ -104,6 +104,8 @@ def _note(found: RolloutStatus) -> Note:
     if found.is_over:
         text = found.progress.verdict or str(found)
         return Note("stopped" if found.state == TAKEN_BACK else "plain", text)
+    if found.state == INTERRUPTED:
+        return Note("waiting", _("It goes on when the temporary value has ended."))
     if verdict.outcome is GuardOutcome.FAILS:
         headline = _("The guard cannot take it back:") if found.waiting_for else ""
         return Note("stopped", verdict.reason, f"{headline} {found.waiting_for}".strip())

@@ -12,11 +12,12 @@ from django.utils.translation import gettext as _
 from ... import history
 from ...cluster.report.status import is_single_site
 from ...exceptions import noop
-from ...history.records import Change
+from ...history.records import Change, plan_at
 from ...writing.differences import Difference
 from ...writing.plan import ChangePlan
 from ...writing.reverts import plan_restore
-from ...writing.schedule_changes import Cancellation, plan_undo
+from ...writing.schedule_changes import Cancellation
+from ...writing.undo import plan_undo
 from .command import Subcommand, require_setting
 from .diffs import difference_lines, pair_data
 from .terminal import Exit, Terminal, json_option, local_time, one_line, utc_time
@@ -122,7 +123,9 @@ def _revert(terminal: Terminal, options: Namespace) -> Exit:
             )
         return _possible(plan)
 
-    options.comment = options.comment or title
+    planned = plan_at(options.index)
+    if not (planned and planned.replaced):  # a plan that comes back keeps its own reason
+        options.comment = options.comment or title
     return write_plan(terminal, options, make_plan, title)
 
 

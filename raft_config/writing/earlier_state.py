@@ -1,0 +1,104 @@
+"""The settings and the schedule as they were just before an entry: what an undo has to bring back.
+
+A change leaves the end of a temporary value in the schedule until its time, and the history of
+plans has the rows that an entry removed. So nothing else is stored for this.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from functools import cached_property
+
+from ..history import records
+from ..history.forecast import Timeline, timeline_in
+from ..live.setting_state import before_and_after, state_in
+from ..node.node import get_node
+from ..state_machine import Origin, Plan, Scheduled, State, Value
+from .trial import state_about
+
+
+class Earlier:
+    """The time just before the entry at `index`. Each part is read once, when it is needed."""
+
+    def __init__(self, index: int) -> None:
+        self.index, self.now = index, get_node().clock()
+        self.present = records.whole_state()
+        self._indexes: dict[str, int] = {}
+
+    @cached_property
+    def made(self) -> list[records.Change]:
+        """What the entry has changed."""
+        return records.changes(after_index=self.index - 1, before_index=self.index + 1)
+
+    @cached_property
+    def planned(self) -> Plan | None:
+        """What the entry has planned or cancelled."""
+        return records.plan_at(self.index)
+
+    @cached_property
+    def state(self) -> State:
+        """The present state without the entry."""
+        state = State(dict(self.present.values), {}, dict(self.present.scheduled))
+        state.scheduled.pop(self.index, None)
+        for row in self.planned.replaced if self.planned else ():
+            if (row.expires_at or row.apply_at) > self.now:
+                state.scheduled[row.schedule_id] = row
+        temporary = _with_an_end(state)
+        texts = records.under_present_names({change.name: change.old for change in self.made})
+        for name, text in texts.items():
+            if text is None:
+                state.values.pop(name, None)
+            else:
+                state.values[name] = Value(text, self._index_of(name) if name in temporary else 0)
+        return state
+
+    def timelines(self, names: Collection[str]) -> dict[str, Timeline]:
+        """Those that these settings would have without the entry, if they had a plan."""
+        planned = {name for row in self.state.scheduled.values() for name in row.values}
+        return {
+            name: timeline_in(state_about(name, self.state), name, self.now)
+            for name in names
+            if name in planned
+        }
+
+    def ends_of(self, name: str) -> list[Scheduled]:
+        """The ends that the setting's value had, as far as they are still in the schedule."""
+        if name not in self._temporary:
+            return []
+        then = State({name: Value("", self._index_of(name))}, {}, self.present.scheduled)
+        return then.ends_of(name)
+
+    def resumable_end(self, name: str) -> int:
+        """The id of the value's end if it can apply again, with all that follows it; else 0."""
+        ends = self.ends_of(name)
+        if not ends or ends[0].apply_at <= self.now or ends[-1].interrupts.get(name):
+            return 0
+        # A new key or a new type does not reach an end that has no effect.
+        is_readable = not any(state_in(name, end.values[name]).problem for end in ends)
+        return ends[0].schedule_id if is_readable else 0
+
+    @cached_property
+    def _temporary(self) -> set[str]:
+        return _with_an_end(self.present)
+
+    def _index_of(self, name: str) -> int:
+        """The index that the setting's value had; 0 if it is not known."""
+        if name not in self._indexes:
+            changes = records.changes(names=[name], before_index=self.index)
+            index = next((change.index for change in changes if _gives_index(change)), 0)
+            # A temporary value that has come back has the index of its plan.
+            resumed = records.plan_at(index) if index not in self.present.scheduled else None
+            is_resumed = resumed and name in resumed.values
+            self._indexes[name] = resumed.schedule_id if resumed and is_resumed else index
+        return self._indexes[name]
+
+
+def _with_an_end(state: State) -> set[str]:
+    return {name for row in state.scheduled.values() if row.end_of for name in row.values}
+
+
+def _gives_index(change: records.Change) -> bool:
+    """A switch and maintenance leave the value its index."""
+    old, new = before_and_after(change)
+    is_switch = old.is_off != new.is_off and old.value_text == new.value_text
+    return not (is_switch or change.note.origin == Origin.MAINTENANCE)

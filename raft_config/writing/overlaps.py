@@ -1,0 +1,71 @@
+"""What editors mean by two temporary values of one setting: the longer one goes on afterwards.
+
+Programs keep the plain rule, by which the later value ends the earlier one. So this applies only
+where the admin asks for it.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from ..live.setting_state import SettingState
+from ..node.node import get_node
+from ..state_machine import NEST_VERSION
+from .plan import ChangePlan
+from .schedule_changes import Replacement, reason_of
+from .trial import Present
+
+
+def nested(plan: ChangePlan, present: Present) -> ChangePlan:
+    """The plan, so that it interrupts longer temporary values, and shorter ones interrupt it.
+
+    While a member runs an earlier release, it stays as it is, and warns of what it cuts short.
+    """
+    states = [present.setting_state_of(name) for name in plan.names] if plan.expires_at else []
+    if not any(state.end or state.planned for state in states):
+        return plan
+    if _only_moves_end(plan, states):
+        return _as_edit(plan, states, present)
+    return _among(plan, states)
+
+
+def _among(plan: ChangePlan, states: list[SettingState]) -> ChangePlan:
+    start = plan.apply_at.timestamp() if plan.apply_at else 0.0
+    end = plan.expires_at.timestamp() if plan.expires_at else 0.0
+    periods = {
+        schedule_id: period
+        for state in states
+        for schedule_id, period in _periods(state).items()
+        if schedule_id not in getattr(plan, "replaces", ()) and period != (start, end)
+    }
+    nests = any(first <= start and end <= last for first, last in periods.values())
+    # A change that begins now corrects a running value which ends sooner.
+    shorter = [
+        id_ for id_, (first, last) in periods.items() if first and start <= first and last <= end
+    ]
+    if not ((nests or shorter) and get_node().all_speak(NEST_VERSION)):
+        return plan
+    return replace(plan, nests=plan.nests or nests, encloses=tuple(sorted(shorter)))
+
+
+def _periods(state: SettingState) -> dict[int, tuple[float, float]]:
+    """The start and the end of each temporary value, by id. A running one starts at 0."""
+    running = {end.schedule_id: (0.0, end.at) for _value, end in state.running}
+    return running | {
+        plan.schedule_id: (plan.at, plan.until) for plan in state.planned if plan.until
+    }
+
+
+def _only_moves_end(plan: ChangePlan, states: list[SettingState]) -> bool:
+    if plan.apply_at or isinstance(plan, Replacement):
+        return False
+    return all(state.end and plan.values.get(state.name) == state.value for state in states)
+
+
+def _as_edit(plan: ChangePlan, states: list[SettingState], present: Present) -> ChangePlan:
+    """Another end for the running value does not interrupt it. If it can, it edits its plan."""
+    ids = {state.index for state in states}
+    for row in present.schedule:
+        if ids == {row.schedule_id} and row.values.keys() == {*plan.names}:
+            return _among(Replacement.of(plan, ids, reason_of(row.note)), states)
+    return plan

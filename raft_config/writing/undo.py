@@ -1,0 +1,96 @@
+"""The undo of one entry: afterwards its settings have the timeline that they had before it.
+
+    the entry                              its undo
+    set a value, or ended one              sets the earlier value, with its end if it had one
+    scheduled a change                     cancels that
+    edited or cancelled a plan             makes the plan again as it was, with its reason
+    kept a temporary value for good        schedules the value that was to return
+
+Where that is not enough, as for an entry that replaced two plans, a warning says what differs.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from ..exceptions import InvalidCommandError, noop
+from ..live.setting_state import state_in
+from ..node.node import get_node
+from ..state_machine import NEST_VERSION, Scheduled, State
+from .earlier_state import Earlier
+from .plan import ChangePlan
+from .reverts import changed_since, plan_revert
+from .schedule_changes import Cancellation, Replacement, datetime_of, plan_of_states, reason_of
+
+
+def plan_undo(index: int, earlier: Earlier | None = None) -> ChangePlan | Cancellation:
+    """Raises HistoryUnavailableError, InvalidCommandError."""
+    earlier = earlier or Earlier(index)
+    own = _pending(earlier.present.scheduled.get(index), earlier.present)
+    if row := _replaced_by(earlier, own):
+        return _plan_again(row, own, earlier)
+    if own and not own.end_of:
+        has_replaced = earlier.planned and earlier.planned.replaced
+        return Cancellation(
+            index, own.values, earlier.timelines(own.values if has_replaced else ())
+        )
+    plan = plan_revert(index, earlier)
+    if earlier.planned and not earlier.made:
+        problem = noop(
+            "Index %(index)d changed only the schedule, and that cannot be undone any more. Set "
+            "or schedule the value that you want."
+        )
+        raise InvalidCommandError(problem, index=index)
+    return plan
+
+
+def _pending(row: Scheduled | None, state: State) -> Scheduled | None:
+    """The row with the settings that it still applies to, if there are any."""
+    values = state.still_wanted(row) if row else {}
+    return replace(row, values=values) if row and values else None
+
+
+def _replaced_by(earlier: Earlier, own: Scheduled | None) -> Scheduled | None:
+    """The one plan that the entry has removed, if one change can put it in the place of `own`."""
+    planned, present = earlier.planned, earlier.present
+    if not (planned and planned.replaced):
+        return None
+    removed = [row for id_, row in earlier.state.scheduled.items() if id_ not in present.scheduled]
+    if len(removed) != 1 or not (row := _pending(removed[0], earlier.state)):
+        return None
+    if own:
+        is_alike = bool(own.end_of) == bool(row.end_of) and own.values.keys() == row.values.keys()
+        return row if is_alike else None
+    if not planned.is_cancelled:
+        return row if row.end_of and not planned.expires_at else None  # it was ended
+    # The stored value cannot get an end again, but a scheduled change does the same.
+    row = replace(row, end_of=0, interrupts={}) if row.end_of else row
+    is_back = any(
+        (other.apply_at, other.expires_at, other.values.keys())
+        == (row.apply_at, row.expires_at, row.values.keys())
+        for other in present.scheduled.values()
+        if other.schedule_id > earlier.index
+    )
+    # A plan is made from values and conditions, and would lose a roll-out.
+    has_rollout = any(state_in(name, text).rollout for name, text in row.values.items())
+    return None if is_back or has_rollout else row
+
+
+def _plan_again(row: Scheduled, own: Scheduled | None, earlier: Earlier) -> ChangePlan:
+    before = earlier.state
+    texts, start, end = row.values, row.apply_at, row.expires_at
+    if row.end_of:
+        texts, start, end = {name: before.temporary_text(row, name) for name in texts}, 0, start
+    states = {name: state_in(name, text) for name, text in texts.items()}
+    is_begun = start <= earlier.now
+    plan = plan_of_states(states, None if is_begun else datetime_of(start), datetime_of(end))
+    shorter = (before.end_before(name, [row.schedule_id]) for name in texts)
+    if get_node().all_speak(NEST_VERSION):
+        encloses = tuple(sorted({end.schedule_id for end in shorter if end}))
+        plan = replace(plan, nests=bool(row.interrupts or encloses), encloses=encloses)
+    if before.scheduled[row.schedule_id].end_of:  # it is about the values in force
+        expected = {name: earlier.present.index_of(name) for name in texts}
+        later = () if own else changed_since(texts, earlier.index)
+        plan = replace(plan, expected=expected, changed_since=later)
+    plan = replace(plan, earlier=earlier.timelines(plan.names))
+    return Replacement.of(plan, [own.schedule_id] if own else [], reason_of(row.note))

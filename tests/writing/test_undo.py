@@ -1,0 +1,336 @@
+"""After an action and its undo the timeline is what it was; and a sale stays one plan."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+import pytest
+import time_machine
+from django.contrib.auth.models import User
+from django.utils import timezone
+
+from raft_config import Conditional, approvals, config, history, proposals, rollouts
+from raft_config.approvals import requests
+from raft_config.exceptions import AwaitingApprovalError, InvalidCommandError
+from raft_config.history.timeline_text import Wording, timeline_in_words
+from raft_config.node.node import get_node
+from raft_config.rollouts.changes import plan_rollout
+from raft_config.schema import Setting
+from raft_config.writing.command_builder import Author
+from raft_config.writing.from_python import answer_of
+from raft_config.writing.overlaps import nested
+from raft_config.writing.plan import ChangePlan
+from raft_config.writing.reverts import plan_restore
+from raft_config.writing.schedule_changes import plan_edit, plan_end, plan_keep
+from raft_config.writing.trial import Present
+from raft_config.writing.undo import plan_undo
+
+START = timezone.now().replace(microsecond=0)
+HOURS = Wording(time=lambda at: f"{(at - START.timestamp()) / 3600:g}h")
+
+
+@pytest.fixture(autouse=True)
+def deploy(settings, tmp_path, transactional_db):
+    def deploy(**declared):
+        declared = {"FEE": Setting(5), "BANNER": Setting("none"), **declared}
+        settings.RAFT_CONFIG = {
+            "SETTINGS": {name: setting for name, setting in declared.items() if setting},
+            "VERSION_FILE": str(tmp_path / "version"),
+        }
+
+    deploy()
+    return deploy
+
+
+@pytest.fixture(autouse=True)
+def wait():
+    with time_machine.travel(START, tick=False) as clock:
+
+        def wait(hours):
+            clock.move_to(at(hours))
+            get_node().tick()
+
+        yield wait
+
+
+def at(hours):
+    return hours and START + timedelta(hours=hours)
+
+
+def in_admin(value, start=None, end=None, **others):
+    plan = ChangePlan({"FEE": value, **others}, apply_at=at(start), expires_at=at(end))
+    return nested(plan, Present())
+
+
+def save(*arguments, **others):
+    return in_admin(*arguments, **others).propose(comment=f"Sale {arguments[0]}").index
+
+
+def timeline(name="FEE"):
+    return timeline_in_words(history.timeline(name), HOURS).removeprefix(f"{name} ")
+
+
+def warnings(plan):
+    return [one.text for one in plan.effects(None, HOURS).consequences if one.is_warning]
+
+
+def made(plan):
+    return answer_of(lambda: plan, Author()).index
+
+
+def two_sales():
+    """A sale of two settings, and a flash sale of one that interrupts it now."""
+    return save(20, None, 9, BANNER="sale"), save(50, None, 3)
+
+
+VERBS = {
+    "end the long one": (lambda long, _: plan_end(long), "is 50 until 3h, then 5.", "stays none."),
+    "end the short one": (
+        lambda _, short: plan_end(short),
+        "is 20 until 9h, then 5.",
+        "is sale until 9h, then none.",
+    ),
+    "keep the long one": (
+        lambda long, _: plan_keep(long),
+        "is 50 until 3h, then 20.",
+        "stays sale.",
+    ),
+    "edit the long one": (
+        lambda long, _: plan_edit(long, {"FEE": 25}, expires_at=at(6)),
+        "is 50 until 3h, then 25 until 6h, then 5.",
+        "is sale until 6h, then none.",
+    ),
+    "shorten the short one": (
+        lambda _, short: plan_edit(short, expires_at=at(2)),
+        "is 50 until 2h, then 20 until 9h, then 5.",
+        "is sale until 9h, then none.",
+    ),
+    "shorten the short one on its page": (
+        lambda *_: in_admin(50, None, 2),
+        "is 50 until 2h, then 20 until 9h, then 5.",
+        "is sale until 9h, then none.",
+    ),
+    "correct the short one": (
+        lambda *_: in_admin(55, None, 3),
+        "is 55 until 3h, then 20 until 9h, then 5.",
+        "is sale until 9h, then none.",
+    ),
+    "interrupt both": (
+        lambda *_: in_admin(70, None, 1),
+        "is 70 until 1h, then 50 until 3h, then 20 until 9h, then 5.",
+        "is sale until 9h, then none.",
+    ),
+}
+
+
+@pytest.mark.parametrize("verb", VERBS)
+def test_a_verb_acts_on_all_of_an_interrupted_sale_and_is_undone(verb):
+    make_plan, *expected = VERBS[verb]
+    plan = make_plan(*two_sales())
+    before = [timeline(), timeline("BANNER")]
+    assert "keep" in verb or warnings(plan) == []
+
+    index = made(plan)
+    assert [timeline(), timeline("BANNER")] == expected
+
+    undo = plan_undo(index)
+    assert warnings(undo) == []
+    undo.propose()
+    assert [timeline(), timeline("BANNER")] == before
+
+
+@pytest.mark.parametrize("verb", ["end the long one", "edit the long one", "interrupt both"])
+def test_an_approved_verb_does_the_same(deploy, verb):
+    make_plan, *expected = VERBS[verb]
+    sales = two_sales()
+    deploy(FEE=Setting(5, approval=True))
+    mira, otto = (User.objects.create_superuser(name) for name in ("mira", "otto"))
+    with pytest.raises(AwaitingApprovalError) as waiting:
+        make_plan(*sales).propose(user=mira, comment="Second thoughts")
+    told = requests.consequences_of(waiting.value.number, wording=HOURS)
+
+    approvals.approve(waiting.value.number, user=otto)
+
+    assert [timeline(), timeline("BANNER")] == expected
+    assert f"FEE {expected[0]}" in [consequence.text for consequence in told]
+
+
+def test_a_sale_that_goes_on_has_its_number_and_its_reason(wait):
+    long, _short = two_sales()
+    wait(4)
+    assert [(row.schedule_id, row.note.comment) for row in history.scheduled()] == [
+        (long, "Sale 20")
+    ]
+
+    plan_undo(config.set("FEE", 7)).propose()
+    assert timeline() == "is 20 until 9h, then 5."
+    edited = proposals.edit_schedule(long, {"FEE": 21}).index
+    assert [(row.schedule_id, row.note.comment) for row in history.scheduled()] == [
+        (edited, "Sale 20")
+    ]
+
+
+def test_keeping_the_short_sale_warns_that_the_long_one_does_not_go_on():
+    _long, short = two_sales()
+
+    assert warnings(plan_keep(short)) == ["The value 20 of FEE was to last until 9h, but ends now."]
+
+
+def test_a_program_ends_both_sales_and_says_so_once():
+    two_sales()
+    plan = ChangePlan({"FEE": 7}, apply_at=at(1), expires_at=at(2))
+
+    assert warnings(plan) == [
+        "The value 50 of FEE was to last until 3h, but ends 1h. 1 other plan loses time too."
+    ]
+    plan.propose()
+    assert timeline() == "is 50 until 1h, then 7 until 2h, then 5."
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda _sale: config.set("FEE", 7),
+        lambda _sale: config.set("FEE", 20),
+        lambda _sale: config.set("FEE", 20, expires_at=at(12)),
+        lambda _sale: config.reset("FEE"),
+        lambda sale: proposals.edit_schedule(sale, expires_at=None).index,
+    ],
+)
+def test_an_undo_gives_a_sale_its_end_again_also_after_a_switch(change):
+    config.FEE = 6
+    sale = config.set("FEE", Conditional(20, {"staff": 1}), expires_at=at(9))
+    config.switch_off("FEE")
+    config.resume("FEE")
+    before, undo = timeline(), plan_undo(change(sale))
+
+    assert warnings(undo) == []
+    undo.propose()
+    assert (timeline(), history.scheduled()[0].schedule_id) == (before, sale)
+
+
+def test_a_permanent_value_gets_no_end_from_an_equal_temporary_one():
+    save(20, None, 9)
+    config.FEE = 20
+
+    plan_undo(config.set("FEE", 7)).propose()
+
+    assert timeline() == "stays 20."
+
+
+def test_a_restore_gives_a_running_sale_its_end_again():
+    sale = save(20, None, 9)
+    config.FEE = 7
+
+    plan_restore(sale).propose()
+
+    assert timeline() == "is 20 until 9h, then 5."
+
+
+def test_an_undo_brings_back_a_sale_under_a_former_name(deploy):
+    save(20, None, 9)
+    index = config.set("FEE", 7)
+    deploy(FEE=None, COST=Setting(5, renamed_from="FEE"))
+
+    plan_undo(index).propose()
+
+    assert timeline("COST") == "is 20 until 9h, then 5."
+
+
+@pytest.mark.parametrize("cause", ["an older node", "another type", "too large"])
+def test_an_undo_that_cannot_give_the_end_again_says_so(deploy, monkeypatch, cause):
+    deploy(FEE=Setting("free"))
+    if cause == "another type":
+        config.FEE = "dear"
+    deploy()
+    save(20, None, 9)
+    index = config.set("FEE", 7)
+    if cause == "an older node":
+        monkeypatch.setattr(type(get_node()), "all_speak", lambda _node, version: version < 5)
+    elif cause == "too large":
+        monkeypatch.setattr("raft_config.writing.reverts.text_to_show", lambda *_: "x" * 10**7)
+
+    (warning,) = warnings(plan_undo(index))
+    assert warning.startswith(
+        "This does not bring back all of the earlier plan, which was: FEE is 20 until 9h, then "
+    )
+
+
+def test_a_cancelled_plan_comes_back_and_begins_at_once_if_it_is_due(wait):
+    save(20, None, 9)
+    index = proposals.cancel_schedule(save(50, 2, 4)).index
+    wait(3)
+
+    plan_undo(index).propose()
+
+    assert timeline() == "is 50 until 4h, then 20 until 9h, then 5."
+    assert history.scheduled()[0].note.comment == "Sale 50"
+
+
+def test_a_cancellation_is_undone_only_once_and_only_in_time(wait):
+    index = proposals.cancel_schedule(save(50, 2, 4)).index
+    plan_undo(index).propose()
+    with pytest.raises(InvalidCommandError, match="cannot be undone any more"):
+        plan_undo(index)
+
+    wait(5)
+    with pytest.raises(InvalidCommandError, match="cannot be undone any more"):
+        plan_undo(index)
+
+
+def test_the_undo_of_a_keep_overrides_no_later_change():
+    index = proposals.keep_for_good(save(20, None, 9)).index
+    assert plan_undo(index).changed_since == ()
+    config.FEE = 7
+
+    with pytest.raises(InvalidCommandError, match="cannot be undone any more"):
+        plan_undo(index)
+
+
+def test_a_plan_comes_back_whole_or_not_at_all(deploy, monkeypatch):
+    edit = proposals.edit_schedule(save(20, 1, 9, BANNER="sale"), {"FEE": 25}).index
+    monkeypatch.setenv("SHOP_BANNER", "fixed")
+    undo = plan_undo(edit)
+    assert undo.limited_to(None).names == ["BANNER", "FEE"]
+
+    deploy(BANNER=Setting("none", env="SHOP_BANNER"))
+
+    assert undo.limited_to(None).is_empty
+
+
+def test_an_edit_keeps_the_reason_without_the_words_of_its_approval():
+    for comment in ("Approved by otto (request 5): Sale", "Without approval: Sale"):
+        index = config.set("FEE", 20, apply_at=at(1), comment=comment)
+        assert plan_edit(index, {"FEE": 25}).reason == "Sale"
+
+
+# -- a roll-out
+
+
+def test_a_sale_interrupts_a_rollout_which_can_be_taken_back_meanwhile(wait):
+    config.FEE = 6
+    config.set("FEE", 20, apply_at=at(1), expires_at=at(2))
+    plan = plan_rollout("FEE", 3, [("50 %", "1d")])
+    assert "That interrupts the roll-out, which goes on afterwards." in warnings(plan)[-1]
+    plan.propose()
+    wait(1.5)
+    found = rollouts.status("FEE")
+    assert (found.state, found.is_over, found.waiting_for) == ("interrupted", False, "")
+    with pytest.raises(InvalidCommandError, match="can only be taken back"):
+        rollouts.next_step("FEE")
+
+    rollouts.take_back("FEE")
+
+    assert (timeline(), rollouts.status("FEE").state) == ("is 20 until 2h, then 6.", "taken back")
+
+
+def test_a_rollout_that_a_sale_interrupted_ends_if_the_sale_is_kept():
+    rollouts.start("FEE", 3, [("50 %", "1d")])
+    keep = plan_keep(config.set("FEE", 20, expires_at=at(2)))
+    assert "This change ends the roll-out of FEE, and its guard." in warnings(keep)
+
+    index = made(keep)
+
+    assert rollouts.status("FEE").state == "ended"
+    with pytest.raises(InvalidCommandError, match="cannot be undone any more"):
+        plan_undo(index)
