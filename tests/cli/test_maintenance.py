@@ -3,7 +3,6 @@
 import json
 import time
 from dataclasses import replace
-from dataclasses import replace
 from importlib import import_module
 from types import SimpleNamespace
 

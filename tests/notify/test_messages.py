@@ -231,7 +231,7 @@ def test_request_says_if_it_schedules_cancels_or_resumes(hook, ask):
     opened, approved, cancel, _off, resume = (message["data"] for message in hook.taken)
     assert opened["apply_at"] == approved["apply_at"] == NOON.isoformat()
     assert "old" not in approved["changes"][0]
-    assert f"To cancel: the scheduled change {planned.schedule_id}" in cancel["text"]
+    assert f"Cancels scheduled change {planned.schedule_id}" in cancel["text"]
     assert resume["text"].splitlines()[2] == "To resume: NEW_CART"
 
 

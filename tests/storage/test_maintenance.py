@@ -179,7 +179,8 @@ def test_plans_and_cancellations_are_kept_but_not_the_parts_of_a_large_change():
     part = replace(put(X="3", apply_at=7.0), note=Note(origin=Origin.PART))
     commands = [put(X="1", apply_at=5.0, expires_at=6.0), put(X="2", expires_at=9.0), part]
     machine = after([*commands, *(CancelSchedule("", schedule_id) for schedule_id in (1, 2, 3))])
-    assert machine.state.plans == [
+    assert [len(plan.replaced) for plan in machine.state.plans] == [0, 0, 1, 1]
+    assert [replace(plan, replaced=()) for plan in machine.state.plans] == [
         Plan(1, 1, {"X": "1"}, 5.0, 6.0, is_cancelled=False, note=Note()),
         Plan(2, 2, {"X": "2"}, None, 9.0, is_cancelled=False, note=Note()),
         Plan(4, 1, {"X": "1"}, 5.0, 6.0, is_cancelled=True, note=Note()),
