@@ -102,7 +102,7 @@ def _spot(overview: ClusterOverview, seen: MemberOverview, place: int) -> Spot:
     angle = math.tau * place / max(count, 1) - math.pi / 2
     is_single = count == 1
     kind, role = _kind(seen, is_leader=seen.node_id == overview.leader_id)
-    is_unsure = bool(overview.doubt) and kind != "down"
+    is_unsure = overview.is_out_of_contact and bool(overview.doubt) and kind != "down"
     return Spot(
         seen=seen,
         x=CENTRE_X if is_single else round(CENTRE_X + RADIUS_X * math.cos(angle), 1),
