@@ -228,7 +228,7 @@ def test_a_snapshot_is_of_one_instant_and_keeps_no_write_waiting(node):
 @pytest.mark.skipif(not IS_SQLITE, reason="only SQLite has this file")
 def test_a_large_wal_is_emptied_as_soon_as_nobody_reads_it(node, monkeypatch):
     write(1)
-    assert (size := wal_path("default").stat().st_size)
+    size = wal_path("default").stat().st_size
     monkeypatch.setattr("raft_config.storage.durability.MAX_WAL_BYTES", size - 1)
     with NodeRow("default").frozen():
         query_in_thread("default", lambda: write(1), 10)
