@@ -1,8 +1,8 @@
 """The part of `growth` about old sites: real nodes on SQLite, whose history is at its limit.
 
-"Memory" is how far the peak of any process has risen since its first transaction; for a command,
-above that of `manage.py check`. "Lock" is the longest transaction of any process, and in brackets
-the most processor time of one. It needs Linux, and 9 GB of disk.
+"Memory" is the most that a transaction of any process has added to that process; for a command, its
+peak above that of `manage.py check`. "Lock" is the longest transaction, and in brackets the most
+processor time of one. It needs Linux, and 15 GB of disk.
 """
 
 from __future__ import annotations
@@ -25,16 +25,18 @@ PICTURES = 156
 JOIN_SECONDS = 900.0
 
 
-def show_sites(sites: Iterable[str], sizes: Iterable[int], changes: int) -> None:
+def show_sites(
+    sites: Iterable[str], sizes: Iterable[int], changes: int, *, only_writes: bool
+) -> None:
     """Print a table of these sites, with each number of nodes."""
     print(f"\n| after {changes:,} changes | | memory | lock | takes |\n|---|---|---|---|---|")
     for site in sites:
         for size in sizes:
             with running(size, spare=1, settings_module="benchmarks.age_settings") as nodes:
-                _show_site(nodes, site, changes)
+                _show_site(nodes, site, changes, only_writes=only_writes)
 
 
-def _show_site(nodes: Nodes, site: str, changes: int) -> None:
+def _show_site(nodes: Nodes, site: str, changes: int, *, only_writes: bool) -> None:
     members, writer = nodes.cluster.nodes, nodes.cluster.node(nodes.wait_for_leader())
     title = f"{SITES[site]}, {len(members)} node(s)"
 
@@ -47,6 +49,8 @@ def _show_site(nodes: Nodes, site: str, changes: int) -> None:
     change(0, changes)
     size = sum(file.stat().st_size for file in writer.folder.glob("*.sqlite3"))
     print(f"| {title}: {size / 1e6:.0f} MB | a write | {_costs(members)} | |", flush=True)
+    if only_writes:
+        return
 
     def has_joined() -> bool:
         change(changes, changes + 1)
@@ -106,7 +110,7 @@ def _manage(nodes: Nodes, node: Node, *words: str) -> tuple[float, float]:
     with subprocess.Popen(  # noqa: S603 - our own command
         [sys.executable, str(processes.ROOT / "manage.py"), *words],
         cwd=node.folder,
-        env={**os.environ, **nodes.cluster.environment(node)},
+        env={**os.environ, **nodes.cluster.environment(node), "NO_PROBE": "1"},
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,

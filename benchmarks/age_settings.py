@@ -2,7 +2,6 @@
 
 import json
 import os
-import resource
 import threading
 import time
 from pathlib import Path
@@ -28,29 +27,35 @@ INSTALLED_APPS = [*DEMO_APPS, "benchmarks.age_settings.Probe"]
 
 
 class Probe(AppConfig):
-    """Appends a line to the node's file `costs` for each transaction that took a while."""
+    """Appends a line to the node's file `costs` for each transaction."""
 
     name = "benchmarks"
 
     def ready(self) -> None:
+        if "NO_PROBE" in os.environ:
+            return
         from raft_config.storage import DatabaseStorage  # noqa: PLC0415 - needs the models
 
         begin, commit = DatabaseStorage._begin, DatabaseStorage._commit  # noqa: SLF001
-        locked_at, peaks = threading.local(), []
+        before = threading.local()
 
         def timed_begin(*arguments: Any, **options: Any) -> Any:
-            locked_at.clocks = time.monotonic(), time.thread_time()
+            Path("/proc/self/clear_refs").write_text("5")  # Linux forgets this process's peak
+            before.figures = _figures()
             return begin(*arguments, **options)
 
         def timed_commit(*arguments: Any, **options: Any) -> Any:
             found = commit(*arguments, **options)
-            seconds = time.monotonic() - locked_at.clocks[0]
-            peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1000
-            if seconds > 0.01 or peak not in peaks:  # noqa: PLR2004
-                peaks[1:] = [peak]
-                costs = [peak - peaks[0], seconds, time.thread_time() - locked_at.clocks[1]]
-                with Path(os.environ["DATA_DIR"], "costs").open("a") as file:
-                    print(json.dumps(costs), file=file)
+            costs = [now - then for now, then in zip(_figures(), before.figures, strict=True)]
+            with Path(os.environ["DATA_DIR"], "costs").open("a") as file:
+                print(json.dumps(costs), file=file)
             return found
 
         DatabaseStorage._begin, DatabaseStorage._commit = timed_begin, timed_commit  # type: ignore[method-assign]  # noqa: SLF001
+
+
+def _figures() -> tuple[float, float, float]:
+    """The process's peak of memory in MB, the clock, and the thread's processor time."""
+    status = Path("/proc/self/status").read_text()
+    kilobytes = int(status.partition("VmHWM:")[2].split()[0])
+    return kilobytes / 1000, time.monotonic(), time.thread_time()

@@ -33,6 +33,7 @@ def main() -> None:
     parser.add_argument("--sites", nargs="*", choices=SITES, default=list(SITES))
     parser.add_argument("--nodes", type=int, nargs="*", default=[1, 3])
     parser.add_argument("--changes", type=int, default=10_600, help="past the history's limit")
+    parser.add_argument("--only-writes", action="store_true", help="no join, backup or restore")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
         set_up(Path(folder), {})
@@ -40,7 +41,7 @@ def main() -> None:
         for kind, text in KINDS.items():
             for size in vars(options)[kind]:
                 show(text.format(size), **{kind: size})
-    show_sites(options.sites, options.nodes, options.changes)
+    show_sites(options.sites, options.nodes, options.changes, only_writes=options.only_writes)
 
 
 KINDS = {
