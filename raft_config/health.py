@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import logging
 from dataclasses import dataclass
-from datetime import datetime, timezone
+from datetime import timezone
 from http import HTTPStatus
 from typing import Final, TypeVar
 
@@ -25,6 +25,7 @@ from django.utils.log import log_response
 from django.views.decorators.cache import never_cache
 from django.views.decorators.http import require_safe
 
+from ._time import datetime_at
 from .exceptions import RaftConfigError
 from .live.freshness import EVIDENCE, Freshness, Reason, Verdict, freshness
 from .node.node import get_node
@@ -128,7 +129,7 @@ def values(request: HttpRequest) -> HttpResponse:
     if warnings := [reason.value for reason in found.reasons if reason not in decisive]:
         more["warnings"] = warnings
     if found.since is not None:
-        more["since"] = datetime.fromtimestamp(found.since, timezone.utc).isoformat("T", "seconds")
+        more["since"] = datetime_at(found.since, timezone.utc).isoformat("T", "seconds")
     if found.verdict is not Verdict.BEHIND:
         return JsonResponse({"status": "has values", **more})
     content = {"status": "no values", "problems": problems, **more}

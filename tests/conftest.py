@@ -3,7 +3,7 @@
 import gc
 import re
 import sys
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from pathlib import Path
 
 import pytest
@@ -91,7 +91,8 @@ def _no_file_left_behind():
         folder, stem = Path(str(name)).parent, Path(str(name)).stem
         for kind in ("saves", "version") if name else ():
             for path in folder.glob(f"{stem}*-{kind}"):
-                path.unlink(missing_ok=True)
+                with suppress(PermissionError):  # Windows deletes no file that is still mapped
+                    path.unlink(missing_ok=True)
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -1,10 +1,14 @@
-"""One node works with a Python that lacks what it lacks on Windows. This is no real Windows."""
+"""What differs on Windows, as far as any system can test it. `.ci/more windows` tests the rest."""
 
 import os
 import subprocess
 import sys
+from datetime import datetime, timezone
+from zoneinfo import ZoneInfo
 
 import pytest
+
+from raft_config._time import datetime_at
 
 from .test_docs import ROOT
 
@@ -40,7 +44,8 @@ print("LIMIT is", config.LIMIT)
 
 
 @pytest.mark.slow
-def test_one_node_is_migrated_examined_changed_and_backed_up(tmp_path):
+@pytest.mark.skipif(os.name == "nt", reason="it imitates Windows")
+def test_one_node_works_without_what_python_lacks_there(tmp_path):
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     done = subprocess.run(  # noqa: S603 - our own script
         [sys.executable, "-c", SCRIPT],
@@ -52,3 +57,16 @@ def test_one_node_is_migrated_examined_changed_and_backed_up(tmp_path):
     )
     assert done.returncode == 0, done.stdout + done.stderr
     assert done.stdout.endswith("LIMIT is 30\n")
+
+
+@pytest.mark.parametrize(
+    ("text", "zone"),
+    [
+        ("9998-12-31T23:59:59+00:00", timezone.utc),
+        ("1901-01-01T00:00:00+00:00", timezone.utc),
+        ("2030-10-27T02:30:00.000001+02:00", ZoneInfo("Europe/Zurich")),
+        ("2030-10-27T02:30:00+01:00", ZoneInfo("Europe/Zurich")),
+    ],
+)
+def test_each_time_that_can_be_stored_can_be_shown(text, zone):
+    assert datetime_at(datetime.fromisoformat(text).timestamp(), zone).isoformat() == text

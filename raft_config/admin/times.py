@@ -9,6 +9,7 @@ from django.utils.formats import date_format
 from django.utils.timezone import get_current_timezone, get_current_timezone_name
 from django.utils.translation import gettext as _
 
+from .._time import datetime_at
 from ..schema.wording import clock
 
 DAYS_PER_WEEK: Final = 7
@@ -17,8 +18,8 @@ DAYS_PER_WEEK: Final = 7
 def moment(at: float | None) -> datetime | None:
     """A timestamp as a datetime in the current time zone; None if it is missing or out of range."""
     try:
-        return datetime.fromtimestamp(at, get_current_timezone()) if at else None
-    except (ValueError, OverflowError, OSError):
+        return datetime_at(at, get_current_timezone()) if at else None
+    except (ValueError, OverflowError):
         return None
 
 

@@ -11,6 +11,8 @@ from django.utils.dateparse import parse_datetime
 from django.utils.translation import gettext_lazy as _
 from rest_framework import serializers as s
 
+from .._time import datetime_at
+
 MAX_INDEX: Final = 2**63 - 1
 
 
@@ -121,4 +123,4 @@ class Instant(s.DateTimeField):
         return found
 
     def to_representation(self, value: Any) -> str:
-        return dt.datetime.fromtimestamp(value, dt.timezone.utc).isoformat()
+        return datetime_at(value, dt.timezone.utc).isoformat()

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
-from datetime import datetime, timezone
+from datetime import timezone
 from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
 from django.utils.timezone import get_current_timezone
 from django.utils.translation import gettext as _
 
+from .._time import datetime_at
 from ..live.setting_state import SettingState, state_in
 from ..schema import Conditional, Setting, brief, shorten
 from ..schema.formatting import json_value, quoted, written_text
@@ -23,7 +24,7 @@ MAX_SPANS: Final = 12
 
 
 def _local_time(at: float) -> str:
-    return datetime.fromtimestamp(at, get_current_timezone()).isoformat(timespec="seconds")
+    return datetime_at(at, get_current_timezone()).isoformat(timespec="seconds")
 
 
 class Wording(NamedTuple):
@@ -186,4 +187,4 @@ def _served_data(state: SettingState) -> dict[str, Any]:
 
 
 def _utc(at: float | None) -> str | None:
-    return None if at is None else datetime.fromtimestamp(at, timezone.utc).isoformat()
+    return None if at is None else datetime_at(at, timezone.utc).isoformat()

@@ -6,7 +6,7 @@ import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from datetime import datetime, timezone
+from datetime import timezone
 from hashlib import sha256
 from typing import Any, Final, cast
 
@@ -15,6 +15,7 @@ from django.urls import get_script_prefix
 from django.utils.timezone import localtime
 from django.utils.translation import gettext as _
 
+from .._time import datetime_at
 from ..approvals import requests
 from ..conf import get_config
 from ..conf.notify_target import Target
@@ -348,8 +349,8 @@ def _json(name: str, text: str | None) -> Any:
 
 
 def _iso(at: float | None) -> str | None:
-    return None if at is None else datetime.fromtimestamp(at, timezone.utc).isoformat()
+    return None if at is None else datetime_at(at, timezone.utc).isoformat()
 
 
 def _local(at: float) -> str:
-    return f"{localtime(datetime.fromtimestamp(at, timezone.utc)):%Y-%m-%d %H:%M:%S %Z}"
+    return f"{localtime(datetime_at(at, timezone.utc)):%Y-%m-%d %H:%M:%S %Z}"

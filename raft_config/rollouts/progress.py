@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import time
 from dataclasses import dataclass, field
-from datetime import datetime, timezone
+from datetime import timezone
 from itertools import dropwhile, takewhile
 from typing import Any, Final
 
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
+from .._time import datetime_at
 from ..conf import get_config
 from ..history import records
 from ..history.states import current_state
@@ -209,7 +210,7 @@ class RolloutStatus:
             "steps": [{"if": step.condition, "duration": step.duration} for step in rollout.steps],
             "step": rollout.step + 1,
             "deferred_steps": [step + 1 for step in rollout.deferred_steps],
-            "due_at": due_at and datetime.fromtimestamp(due_at, timezone.utc).isoformat(),
+            "due_at": due_at and datetime_at(due_at, timezone.utc).isoformat(),
             "waiting_for": self.waiting_for,
             "guard": rollout.has_guard,
             "verdict": self.verdict.outcome.value,

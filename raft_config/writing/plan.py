@@ -20,6 +20,7 @@ from datetime import datetime, timezone
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 from .. import permissions
+from .._time import datetime_at
 from ..conf.translation import localized_message
 from ..exceptions import ConflictError, InvalidCommandError, OutcomeUnknownError, noop
 from ..history.forecast import Timeline
@@ -220,7 +221,7 @@ class ChangePlan:
 
     def notices(self, asker: Any = None, *, is_scheduled: bool = False) -> dict[str, str]:
         """By name, the consequences that may surprise. `effects` has all of them."""
-        soon = datetime.fromtimestamp(time.time() + 1, timezone.utc) if is_scheduled else None
+        soon = datetime_at(time.time() + 1, timezone.utc) if is_scheduled else None
         return replace(self, apply_at=self.apply_at or soon).effects(asker).warnings
 
     # -- making it

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 from django.utils.translation import gettext as _
 
 from .. import history
+from .._time import datetime_at
 from ..exceptions import ConflictError, InvalidCommandError, NotPendingError, noop
 from ..history.forecast import Timeline
 from ..history.states import current_states
@@ -294,7 +295,7 @@ def plan_of_texts(texts: Mapping[str, str | None]) -> ChangePlan:
 
 
 def datetime_of(at: float | None) -> datetime | None:
-    return datetime.fromtimestamp(at, timezone.utc) if at else None
+    return datetime_at(at, timezone.utc) if at else None
 
 
 # -- for programs

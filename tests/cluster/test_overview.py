@@ -1,11 +1,12 @@
 """What the pages say of the cluster, from answers that a test gives and from real ones."""
 
 from dataclasses import replace
-from datetime import datetime, timezone
+from datetime import timezone
 
 import pytest
 
 from raft_config import __version__
+from raft_config._time import datetime_at
 from raft_config.admin.cluster import charts, headlines
 from raft_config.cluster import Facts
 from raft_config.cluster.report import overview, status, survey
@@ -370,7 +371,7 @@ def test_node_without_a_majority_is_not_called_up_to_date(node):
 def test_node_that_was_down_is_out_of_contact_since_then_and_not_since_its_start(node, settings):
     settings.TIME_ZONE = "UTC"
     node.receive(from_peer(node, append(1)))
-    heard = datetime.fromtimestamp(node.state.role.heard_at, timezone.utc)
+    heard = datetime_at(node.state.role.heard_at, timezone.utc)
     node.transport.down = {"b", "c"}
     node.clock.skipped += 3600
     node.tick()

@@ -27,6 +27,7 @@ from django.test import Client
 from django.urls import reverse
 
 from raft_config import Conditional, config, exceptions, history, proposals, replicate
+from raft_config._time import datetime_at
 from raft_config.signals import config_changed
 
 from ..support.html_forms import read_form
@@ -181,11 +182,7 @@ def _assignments(given):
 
 def _times(at, until):
     given = {"apply_at": at, "expires_at": until}
-    return {
-        name: datetime.fromtimestamp(moment, timezone.utc)
-        for name, moment in given.items()
-        if moment
-    }
+    return {name: datetime_at(moment, timezone.utc) for name, moment in given.items() if moment}
 
 
 def _times_as_text(at, until):

@@ -1,11 +1,12 @@
 """A node of a resting cluster is healthy, and wakes up for whatever needs a leader."""
 
-from datetime import datetime, timezone
+from datetime import timezone
 
 import pytest
 from django.test import override_settings
 
 from raft_config import config, health, status
+from raft_config._time import datetime_at
 from raft_config.cluster.report.overview import read as read_overview
 from raft_config.core.messages import Rest, WakeUp
 from raft_config.exceptions import NotLeaderError, RaftConfigError, UnavailableError
@@ -137,7 +138,7 @@ def test_cluster_page_wakes_the_other_nodes(node):
 
 def test_follower_wakes_up_shortly_before_a_scheduled_change(node):
     at = node.clock() + INTERVAL - 1
-    config.set("BANNER", "later", apply_at=datetime.fromtimestamp(at, timezone.utc))
+    config.set("BANNER", "later", apply_at=datetime_at(at, timezone.utc))
     let_follower_rest(node)
     node.clock.skipped -= 1
     node.tick()

@@ -11,12 +11,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
-from datetime import datetime
 from typing import Final
 
 from django.utils.timezone import get_current_timezone
 from django.utils.translation import gettext as _
 
+from ..._time import datetime_at
 from ...conf import ETCD
 from ...conf.translation import localized_message
 from ...exceptions import PeerRejectedError
@@ -151,7 +151,7 @@ def _differences(observed: Observation) -> Iterator[Finding]:
 def local_time(at: float | None) -> str:
     if at is None:
         return _("an unknown time")
-    return f"{datetime.fromtimestamp(at, get_current_timezone()):%Y-%m-%d %H:%M:%S %Z}"
+    return f"{datetime_at(at, get_current_timezone()):%Y-%m-%d %H:%M:%S %Z}"
 
 
 def _copy(observed: Observation) -> Finding:

@@ -16,6 +16,7 @@ from django.core.management.base import OutputWrapper
 from django.utils import timezone
 from django.utils.translation import gettext as _
 
+from ..._time import datetime_at
 from .progress import ProgressLine
 
 
@@ -98,12 +99,12 @@ def one_line(text: str) -> str:
 
 def local_time(seconds: float) -> str:
     """An instant in the project's time zone, as `--apply-at` takes it."""
-    moment = dt.datetime.fromtimestamp(seconds, timezone.get_current_timezone())
+    moment = datetime_at(seconds, timezone.get_current_timezone())
     return moment.isoformat(timespec="seconds")
 
 
 def utc_time(seconds: float) -> str:
-    return dt.datetime.fromtimestamp(seconds, dt.timezone.utc).isoformat()
+    return datetime_at(seconds, dt.timezone.utc).isoformat()
 
 
 def prompt(question: str) -> str:

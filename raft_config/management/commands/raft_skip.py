@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from argparse import ArgumentParser, Namespace
-from datetime import datetime, timezone
+from datetime import timezone
 
 from django.utils.translation import gettext as _
 
+from ..._time import datetime_at
 from ...cluster.operate.skip import plan_skip, skip, skipped
 from ...exceptions import noop
 from ...node.node import get_node
@@ -42,7 +43,7 @@ class Command(TerminalCommand):
             skip(node, command, user=user, comment=options.comment, timeout_seconds=seconds)
         found = [record for record in skipped(node) if options.index in (None, record["index"])]
         for record in found:
-            at = datetime.fromtimestamp(record["skipped_at"], timezone.utc)
+            at = datetime_at(record["skipped_at"], timezone.utc)
             record["skipped_at"] = at.isoformat(timespec="seconds")
         line = _(
             "Entry %(index)d (%(machine)s %(command)s) was skipped by %(user)s at %(skipped_at)s. "
