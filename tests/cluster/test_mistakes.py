@@ -266,6 +266,7 @@ def test_new_machine_that_ran_under_the_default_id_takes_its_own(sites):
     start(sites, "ab")
     with sites.on("b") as node:
         assert not [*check_tables_are_our_own(node.config)]
+    assert "its driver renames it" in first(sites, "b").remedy
     assert_all_get_the_value(sites)
 
 

@@ -50,7 +50,7 @@ def configure_web_server(nodes: Cluster, node_id: str, source: str = "") -> None
     ("mistake", "words"),
     [
         ("ALLOWED_HOSTS = ['shop.example.com']", ("status 400, unsigned", "ALLOWED_HOSTS")),
-        (WITHOUT_URLS, ("status 404, unsigned", "Include raft_config.urls")),
+        (WITHOUT_URLS, ("status 404, unsigned", "include raft_config.urls")),
     ],
     ids=["hosts", "urls"],
 )

@@ -176,7 +176,7 @@ def combine(
     found = observe(node.config, here, answers, summary.state.configuration)
     found = replace(found, namesake=namesake)
     if node.config.peers and own.is_blank:
-        known = {*node.config.peers, *own.members}
+        known = {*node.config.peers, *own.members, *found.configuration.removed}
         strangers = (node_id for node_id in node.journal.strangers() if node_id not in known)
         found = replace(found, strangers=tuple(strangers))
     with suppress(ConfigurationError):  # of the declarations; the checks report it

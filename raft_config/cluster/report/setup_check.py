@@ -50,7 +50,11 @@ def _other_node_ids(observed: Observation, answered: dict[str, Facts]) -> Iterat
         if facts.node_id != node_id:
             owner = nodes.get(facts.node_id, observed.namesake)
             is_second_copy = owner and owner.node_id == facts.node_id and not owner.is_blank
-            remedy = findings.NEEDS_OWN_DATABASE if is_second_copy or not facts.is_in_use else ""
+            remedy = ""
+            if facts.is_blank and facts.members == (facts.node_id,):
+                remedy = findings.DRIVER_RENAMES_IT
+            elif is_second_copy or not facts.last_log_index:
+                remedy = findings.NEEDS_OWN_DATABASE
             subject = "node" if facts is observed.own else f"node {node_id}"
             yield findings.OTHER_NODE_ID(subject, remedy=remedy, node=node_id, stored=facts.node_id)
 

@@ -51,7 +51,11 @@ settings.
 """
 NEEDS_OWN_DATABASE: Final = noop(
     "Stop node %(node)s, give it an empty database of its own, run `migrate` for that, and start "
-    "it again. Do not delete a database that another node uses."
+    "it again. Do not delete a database that the site or another node uses."
+)
+DRIVER_RENAMES_IT: Final = noop(
+    "It has no settings, so its driver renames it: start `raft_node` there. If that refuses, give "
+    "the node an empty database of its own."
 )
 LEFT_OUT_OF_PEERS: Final = error(
     "left-out-of-peers",
