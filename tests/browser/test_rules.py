@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from django.contrib.auth.models import Group, User
 
-from raft_config import config, history
+from raft_config import Conditional, config, history
 from raft_config.live.cache import latest
 from raft_config.schema import Setting
 
@@ -115,3 +115,20 @@ def test_feature_goes_to_staff_to_a_tenth_is_stopped_resumed_and_given_to_all(vi
     follow("CHECKOUT")
     ada.press("Give it to everybody")
     assert (len(having()), config.CHECKOUT) == (len(users), True)
+
+
+def test_rule_whose_group_is_gone_is_marked_and_a_test_for_a_value_needs_no_input(
+    visit, declare, settings
+):
+    declare(CHECKOUT=Setting(default=False), TITLE=Setting("Shop"))
+    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"CONTEXT": lambda _request: {"company": None}}
+    config.CHECKOUT = Conditional(value=False, when={"group is Earlybirds": True})
+    ada = visit()
+    ada.goto(LIST)
+    assert "groups that do not exist on this site: “Earlybirds”" in ada.text()
+    ada.edit("name=CHECKOUT")
+    row = add_rule(ada, "company")
+    row.get_by_label("Comparison").select_option(label="has a value")
+    assert row.get_by_label("Compared with").count() == 0
+    ada.press("Save")
+    assert latest().conditional["CHECKOUT"].cases[1] == ("company has a value", True)
