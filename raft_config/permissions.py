@@ -89,6 +89,11 @@ def views_all(user: Any) -> bool:
     return any(user.has_perm(f"{APP}.{action}_storedvalue") for action in _VIEWING)
 
 
+def changes_all(user: Any) -> bool:
+    """Whether this user may change every setting, and so could export any masked value."""
+    return bool(user.has_perm(f"{APP}.{CHANGE}_storedvalue"))
+
+
 def visible_names(user: Any) -> Collection[str] | None:
     """The names that this user may see; None for all, including those no longer declared."""
     return None if views_all(user) else viewable(user).keys()
@@ -106,9 +111,7 @@ def may_change_all(user: Any, names: Iterable[str]) -> bool:
     """
     settings = schema.declared()
     return all(
-        may_change(user, settings[name])
-        if name in settings
-        else user.has_perm(f"{APP}.{CHANGE}_storedvalue")
+        may_change(user, settings[name]) if name in settings else changes_all(user)
         for name in names
     )
 

@@ -59,6 +59,10 @@ class Shop(Settings, prefix="S_", group="Shop"):
     ANYTHING = Setting(None, type="JSON")
     MODE = Setting(Mode.SAFE)
     NEXT_MODE = Setting(None, type=Mode)
+    BLOCKED = Setting([], type=list[int])
+    DAYS = Setting((), "help", type=list[dt.date])
+    MODES = Setting(None, type=list[Mode])
+    COPIES = Setting([], type="list[email]")
 
     @classmethod
     def clean(cls, values: Mapping[str, Any]) -> None: ...
@@ -81,6 +85,10 @@ assert_type(Shop.LOGO, StoredFile | None)
 assert_type(Shop.ANYTHING, Any)
 assert_type(Shop.MODE, Mode)
 assert_type(Shop.NEXT_MODE, Mode | None)
+assert_type(Shop.BLOCKED, list[int])
+assert_type(Shop.DAYS, list[dt.date])
+assert_type(Shop.MODES, list[Mode] | None)
+assert_type(Shop.COPIES, list[str])
 assert_type(Setting(20), Setting[int])
 assert_type(Setting(20).clean("5"), int)
 assert_type(config.set("A", 1, user="eve", expires_at=dt.datetime.max, expected_index=3), int)
@@ -117,6 +125,7 @@ DECLARED = {
     "PRICE": Setting(Decimal(1)),
     "DAY": Setting(dt.date(2024, 1, 1)),
     "TAGS": Setting(["a"]),
+    "DAYS": Setting([], type=list[dt.date]),
     "SIZES": Setting(["s"], choices=[("s", "Small"), ("l", "Large")]),
     "ANYTHING": Setting({}, type="JSON"),
     "SENDER": Setting("", type="email", secret=True),
@@ -136,6 +145,7 @@ assert_type(config.LIMIT, int | None)
 assert_type(config.PRICE, Decimal)
 assert_type(config.DAY, dt.date)
 assert_type(config.TAGS, list[Any])
+assert_type(config.DAYS, list[dt.date])
 assert_type(config.SIZES, list[str])
 assert_type(config.ANYTHING, Any)
 assert_type(config.SENDER, str)

@@ -28,12 +28,14 @@ from ..cluster.report.status import is_single_site
 from ..health import log_quietly
 from ..live.tracebacks import hides_secrets
 from ..models import Change, Node, ScheduledChange, StoredValue
+from ..schema.masking import revealing_unknown
 from ..writing import gate
 from . import problems
 from .carried_input import fields_of, fits, is_upload, sealed, take_uploads, unseal
 from .csrf import Continuation, csrf_refusal, lacks_only_token, renew_token
 from .forms.media import media_of
 from .index import CLUSTER_PAGE_NAME, ReadOnlyAdmin, Request
+from .large_forms import limits_for_script, read_form
 from .problems import PageError, PageProblem, lost_files
 from .unanswered_saves import cluster_problem, show_notices
 
@@ -57,6 +59,16 @@ class Tab(NamedTuple):
     """How many requests wait for this user."""
 
 
+class PageResponse(TemplateResponse):
+    """Django renders it after the view has returned, and the templates write values too."""
+
+    @hides_secrets
+    def render(self) -> Any:
+        user = self._request.user
+        with revealing_unknown(is_allowed=permissions.changes_all(user)):
+            return super().render()
+
+
 class PageAdmin:
     """The pages below one entry of the admin's index. `model_admins` has their URLs."""
 
@@ -78,7 +90,8 @@ class PageAdmin:
                 raise PermissionDenied
             request.current_app = self.admin_site.name
             try:
-                return view(request, **captured)
+                with revealing_unknown(is_allowed=permissions.changes_all(request.user)):
+                    return view(request, **captured)
             except PermissionDenied:
                 problem = problems.FORBIDDEN
             except PageError as error:
@@ -86,6 +99,10 @@ class PageAdmin:
             page = self.render(request, "problem", _("Not possible"), problem=problem)
             return log_quietly(request, page)
 
+        if problem := read_form(request, is_trusted=self.admin_site.has_permission(request)):
+            request.current_app = self.admin_site.name
+            sidebar = {"is_nav_sidebar_enabled": False}  # django-unfold's fails without a user
+            return self.render(request, "problem", _("Not possible"), problem=problem, **sidebar)
         refusal = csrf_refusal(request)
         if refusal and not lacks_only_token(request):
             return refusal
@@ -154,11 +171,12 @@ class PageAdmin:
             "widget_media": media_of(
                 context.get("form", context.get("starting")), self.model_admin
             ),
+            "form_limits": limits_for_script(),
             "is_single_site": is_single_site(),
             "time_zone": timezone.get_current_timezone_name(),
             "and_list": f"&{urlencode({'list': query})}" if query else "",
         }
-        return TemplateResponse(
+        return PageResponse(
             request,
             f"raft_config/admin/{template}.html",
             {**frame, **context},

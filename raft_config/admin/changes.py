@@ -16,6 +16,7 @@ from .. import permissions
 from ..approvals import requests
 from ..history import records
 from ..history.change_summary import summarize
+from ..history.comments import comment_in_words
 from ..history.forecast import forecast
 from ..history.timeline_text import PLAIN
 from ..live.setting_state import state_in
@@ -156,7 +157,7 @@ class Author:
     @property
     def reason(self) -> str:
         """The comment without the prefix WITHOUT_APPROVAL, which is not translated."""
-        return self.comment.removeprefix(WITHOUT_APPROVAL)
+        return comment_in_words(self.comment.removeprefix(WITHOUT_APPROVAL))
 
     @property
     def origin_name(self) -> str:
@@ -310,7 +311,8 @@ def stored_values() -> dict[str, Value]:
 
 
 def author_of(note: Note) -> Author:
-    return Author(note.user, moment(note.changed_at), note.origin, note.node, note.comment)
+    comment = comment_in_words(note.comment)
+    return Author(note.user, moment(note.changed_at), note.origin, note.node, comment)
 
 
 def named(names: Iterable[str]) -> str:

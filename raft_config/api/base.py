@@ -10,7 +10,7 @@ from __future__ import annotations
 import logging
 import time
 from collections.abc import Mapping
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, ExitStack
 from http import HTTPStatus
 from typing import Any, Final
 
@@ -34,6 +34,7 @@ from ..live import wait_until_applied
 from ..live.tracebacks import hides_secrets
 from ..live.visitors import for_everybody
 from ..schema import declared
+from ..schema.masking import revealing_unknown
 from ..storage import exempt_from_atomic_requests
 from ..storage.write_faults import is_fault_of_database
 from ..writing import delivery
@@ -74,6 +75,8 @@ class SettingsView(APIView):
 
     query: Mapping[str, Any]
     """The parameters of the URL, checked and converted by the handler's serializer."""
+    for_reader: ExitStack
+    """What holds from the authentication until the answer is made."""
 
     @classmethod
     def as_view(cls, **initkwargs: Any) -> Any:
@@ -82,7 +85,7 @@ class SettingsView(APIView):
     @hides_secrets
     def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> Any:
         """Keep what was sent out of Django's error reports: it may be a secret."""
-        with self.visitor_context():
+        with self.visitor_context(), ExitStack() as self.for_reader:
             return super().dispatch(request, *args, **kwargs)
 
     def visitor_context(self) -> AbstractContextManager[object]:
@@ -94,6 +97,8 @@ class SettingsView(APIView):
 
     def initial(self, request: Request, *args: Any, **kwargs: Any) -> None:
         super().initial(request, *args, **kwargs)
+        is_allowed = request.user is not None and permissions.changes_all(request.user)
+        self.for_reader.enter_context(revealing_unknown(is_allowed=is_allowed))
         self.handler: Any = getattr(self, str(request.method).lower(), None)
         shape = getattr(self.handler, "query", StrictSerializer)
         self.query = self.read(shape, request.query_params)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from django.core.checks import CheckMessage, Error, Warning  # noqa: A004
+from django.core.checks import CheckMessage, Error, Info, Warning  # noqa: A004
 from django.core.exceptions import ValidationError
 from django.urls import NoReverseMatch, reverse
 
@@ -144,6 +144,19 @@ def check_plain_attributes(_config: RaftConfig) -> Iterator[CheckMessage]:
                 hint=f"Write {name} = Setting(default). If it is meant to be a constant, "
                 f"annotate it: {name}: Final = ...",
                 id="raft_config.W056",
+            )
+
+
+@checks.add
+def check_item_types(_config: RaftConfig) -> Iterator[CheckMessage]:
+    """I057: a list whose default is empty, so that nothing says whether 17 is a number or text."""
+    for name, setting in () if schema.problems() else schema.declared().items():
+        if setting.lacks_item_type:
+            yield Info(
+                f"{name} is a list, and neither its default nor its type says what its items are.",
+                hint="Add type=list[int], list[str] or the like, and each item is checked. For "
+                "any JSON, add type=list[Any].",
+                id="raft_config.I057",
             )
 
 

@@ -46,6 +46,8 @@ class GivenValue:
     """The name without its section, if no other section has the same."""
     is_off: bool | None = None
     """Whether it is to be switched off for everybody; None leaves that as it is."""
+    item_texts: tuple[str | None, ...] = ()
+    """The items of a list as they were written, in a format that does not tell "17" from 17."""
     problem: SchemaError | ValidationError | None = None
     """Why it cannot be read. That matters only if its name is a setting."""
 
@@ -55,16 +57,24 @@ class GivenValue:
 
     def read_as(self, setting: Setting) -> Any:
         """The value for this setting. Raises SchemaError, ValidationError."""
+        setting.require_room(self.item_texts or self.value)
+        if self.item_texts and setting.items.is_declared:  # they have one meaning for this type
+            return setting.clean(list(self.item_texts))
         if self.problem:
             raise self.problem
         is_number = setting.kind.stored in {"float", "decimal"}
         if self.is_exact and is_number and re.fullmatch(r"-?\d+\.\d+", str(self.value)):
             return setting.clean(Decimal(str(self.value)))
-        if not self.is_stored_form:
-            # In JSON, "[1]" is a text for a setting that may be any JSON, and a list for a list.
-            if isinstance(self.value, str) and (self.is_text or setting.kind_name != "json"):
-                return setting.parse(self.value)
-            return setting.clean(self.value)
+        if self.is_stored_form:
+            return self._decoded_as(setting)
+        # In JSON, "[1]" is a text for a setting that may be any JSON, and a list for a list.
+        if isinstance(self.value, str) and (self.is_text or setting.kind_name != "json"):
+            return setting.parse(self.value)
+        if setting.kind_name == "list" and isinstance(self.value, list):
+            return setting.clean(setting.items.converted(self.value, self.item_texts))
+        return setting.clean(self.value)
+
+    def _decoded_as(self, setting: Setting) -> Any:
         try:
             # The same text on every Python; what cannot be one is refused by `decode_given`.
             return setting.clean(setting.decode_given(json.dumps(self.value)))

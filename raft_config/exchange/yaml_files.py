@@ -1,14 +1,16 @@
 """YAML, with its values as they were typed.
 
 To YAML 1.1, NO is false, 18:30 is 1110 and 01234 is 668. So only its structure is taken from the
-library. The value of a setting is text, which the setting reads. Within a list or a mapping nothing
-says the type: numbers, true, false and null are read as in JSON, and the rest is text.
+library. The value of a setting is text, which the setting reads. So are the items of a list whose
+type the setting knows. Elsewhere in a list or a mapping, numbers, true, false and null are read as
+in JSON, and the rest is text.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from itertools import islice
 from typing import Any, Final
 
 import yaml
@@ -17,6 +19,7 @@ from django.utils.translation import gettext as _
 
 from ..conf.translation import localized_message
 from ..exceptions import InvalidImportError
+from ..schema.size import most_items, require_room_for_items
 from ..schema.strict_json import MAX_JSON_DEPTH, too_deep
 from .settings_file import GivenValue, SettingsFile, settings_in, syntax_error, without_repetition
 
@@ -73,7 +76,9 @@ def _document(text: str, lines: dict[str, int]) -> Any:
             is_text = event.tag == f"{_STANDARD}str" or (event.style and not event.tag)
             return event.value if is_text else _Unquoted(event.value)
         if isinstance(event, yaml.SequenceStartEvent):
-            return [build(child, depth + 1) for child in children()]
+            items = [build(child, depth + 1) for child in islice(children(), most_items() + 1)]
+            require_room_for_items(len(items))
+            return items
         pairs: dict[str, Any] = {}
         for key_node in children():
             key = build(key_node, depth + 1)
@@ -112,12 +117,18 @@ def _refused(event: Any, problem: str) -> yaml.MarkedYAMLError:
 
 def _given(value: Any, line: int) -> GivenValue:
     if isinstance(value, str):
-        is_null = isinstance(value, _Unquoted) and value in {"~", "null", "Null", "NULL"}
-        return GivenValue(None if is_null else str(value), line, is_text=True)
+        return GivenValue(_text_of(value), line, is_text=True)
+    is_flat = isinstance(value, list) and all(isinstance(item, str) for item in value)
+    texts = tuple(map(_text_of, value)) if is_flat else ()
     try:
-        return GivenValue(_typed(value), line)
+        return GivenValue(_typed(value), line, item_texts=texts)
     except ValidationError as error:
-        return GivenValue(None, line, problem=error)
+        return GivenValue(None, line, item_texts=texts, problem=error)
+
+
+def _text_of(scalar: str) -> str | None:
+    is_null = isinstance(scalar, _Unquoted) and scalar in {"~", "null", "Null", "NULL"}
+    return None if is_null else str(scalar)
 
 
 def _typed(value: Any, *, is_among_texts: bool = False) -> Any:

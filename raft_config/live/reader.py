@@ -160,7 +160,7 @@ class Reader:
             name: setting for name, setting in declared().items() if group in (None, setting.group)
         }
         return {
-            name: MASK if settings[name].secret else settings[name].to_json(value)
+            name: MASK if settings[name].is_secret else settings[name].to_json(value)
             for name, value in self.get_many(*settings).items()
         }
 

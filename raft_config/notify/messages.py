@@ -22,11 +22,13 @@ from ..conf.notify_target import Target
 from ..conf.site import admin_path, guessed_url
 from ..exceptions import HistoryUnavailableError, noop
 from ..history import records as history
+from ..history.comments import comment_in_words
 from ..history.timeline_text import Wording
 from ..live.setting_state import state_in
 from ..models import Change, PlanRecord
 from ..schema import MASK, label_of, labels_of, present_names, setting_of, shorten
 from ..schema.formatting import written_text
+from ..schema.masking import revealing_unknown
 from ..state_machine import (
     AUDIT_NAME,
     HISTORY_ENTRIES,
@@ -71,6 +73,9 @@ TITLES: Final = {
 }
 """The title for each type of message."""
 
+_for_anybody: Final = revealing_unknown(is_allowed=False)
+"""A command or a page may send a message, but its reader is somebody else."""
+
 Texts = Sequence[str | None]
 """A setting's stored texts: the old and the new one, only one that is to come, or none."""
 
@@ -111,6 +116,7 @@ class Message:
             count, width = max(1, count * 2 // 3), width * 2 // 3
         return text
 
+    @_for_anybody
     def _text(self, count: int, width: int) -> str:
         """The text with at most `count` settings, and values cut to `width` characters."""
         lines = [shorten(self.subject, 4 * width)]
@@ -140,7 +146,7 @@ class Message:
             _("Cancels scheduled change %s"): not request.get("keeps") and request.get("cancels"),
             _("To resume: %s"): labels_of(request.get("resumes", ())),
             _("Who: %s"): note.user,
-            _("Why: %s"): note.comment != request.get("reason") and note.comment,
+            _("Why: %s"): note.comment != request.get("reason") and comment_in_words(note.comment),
             _("From: %s"): ", ".join(filter(None, (note.origin, note.node))),
             _("When: %s"): _local(note.changed_at),
         }
@@ -167,6 +173,7 @@ class Message:
             excess -= len(json.dumps(data["changes"].pop()))
         return json.dumps(body)
 
+    @_for_anybody
     def as_data(self) -> dict[str, Any]:
         """The whole message for programs: the argument of a callable."""
         changes = [
@@ -233,6 +240,7 @@ def messages(target: Target, after: int, last: int) -> Iterator[Message]:
             yield _with_consequences(message)
 
 
+@_for_anybody
 def _with_consequences(message: Message) -> Message:
     if message.request is None or message.request.status != RequestStatus.OPEN:
         return message

@@ -29,7 +29,9 @@ from ..exceptions import SchemaError as SchemaError
 
 if TYPE_CHECKING:
     from . import enums as enums
+    from . import lists as lists
     from . import pictures as pictures
+    from . import size as size
     from . import text as text
     from .conditions import Conditional as Conditional
     from .conditions import for_everybody as for_everybody

@@ -80,6 +80,8 @@ class Codec(Generic[T]):
     @cached_property
     def kind_name(self) -> str:
         """The key in KINDS. Raises SchemaError if the type is unknown or missing."""
+        if self._item_type is not None:
+            return "choices" if self._declares_choices else "list"
         if isinstance(self.type, str):
             return schema.registry.kind_named(self.type, has_choices=self._declares_choices)
         if schema.form_fields.is_factory(self.type):
@@ -102,9 +104,11 @@ class Codec(Generic[T]):
             if self._declares_choices:
                 raise SchemaError("has both choices and a form field; put the choices in the field")
             found = schema.form_fields.kind_with_field(self.type, self.kind_name)
+        if self.items.is_declared:
+            found = self.items.checking(found)
         if self.enum:
             return schema.enums.with_members(found, self.enum)
-        is_container = self.kind_name in {"list", "dict", "json"}
+        is_container = self.kind_name in {"list", "dict", "json"} and not self.items.is_declared
         if is_container and schema.kinds.has_typed_items(self.default):
             return schema.kinds.with_typed_items(found)
         return found
@@ -112,10 +116,10 @@ class Codec(Generic[T]):
     @cached_property
     def enum(self) -> builtins.type[Enum] | None:
         """The Enum whose members are the values, or the items of the list; None if none is."""
-        given = schema.registry.without_none(self.type)
-        if isinstance(given, builtins.type) and issubclass(given, Enum):
+        given: Any = self._item_type or schema.registry.without_none(self.type)
+        if isinstance(given, EnumMeta):
             # A project may have registered a kind for it.
-            return None if schema.registry.is_registered(given) else given
+            return None if schema.registry.is_registered(given) else cast("Any", given)
         items = self.default if isinstance(self.default, list | tuple) else [self.default]
         classes = {type(item) for item in items if item is not None}
         # The keys of Django's own Choices classes are plain values, so there the default decides.
@@ -130,17 +134,19 @@ class Codec(Generic[T]):
         return found if self.type in (None, "choice", "choices") else None
 
     @cached_property
-    def item_kind(self) -> str | None:
-        """For a list, the key in KINDS of its items; None if its default does not tell."""
-        items = self.default if isinstance(self.default, list | tuple) else ()
-        names = {schema.registry.kind_of_value(item) for item in items}
-        return names.pop() if len(names) == 1 else None
+    def items(self) -> schema.lists.Items:
+        """The type of its items, if it is a list. Raises SchemaError if that is not supported."""
+        return schema.lists.items_of(self._item_type, self.default, self.enum)
+
+    @cached_property
+    def _item_type(self) -> object:
+        return schema.registry.item_type_of(self.type)
 
     @property
     def type_name(self) -> str:
         """For programmers: the name of its kind, or of its Enum."""
         if self.enum is None:
-            return self.kind_name
+            return f"list[{self.items.kind}]" if self.items.is_declared else self.kind_name
         return f"list[{self.enum.__name__}]" if self.kind.stored == "json" else self.enum.__name__
 
     @property
@@ -181,7 +187,8 @@ class Codec(Generic[T]):
         if self.secret or self.public:
             return self.secret
         try:
-            if any(self.kind.field is kind.field for kind in schema.kinds.BUILTIN.values()):
+            builtin = schema.kinds.BUILTIN.values()
+            if self.items.is_declared or any(self.kind.field is kind.field for kind in builtin):
                 return False
             with schema.offline.refusing_queries():
                 field = self.kind.field(nullable=False, required=False, help_text="", validators=[])
@@ -337,6 +344,7 @@ class Codec(Generic[T]):
         """The cleaned value from the form that `to_json` writes. Raises ValidationError."""
         is_whole = isinstance(raw, int) and not isinstance(raw, bool)
         stored = "int" if is_whole and "int" in self.kind.reads else self.kind.stored
+        self.require_room(raw)
         with self._masking_errors(raw):
             try:
                 require_json(raw)
@@ -363,7 +371,12 @@ class Codec(Generic[T]):
         It may be what `to_json` gives, what JavaScript makes of such a value, or a typed-in string.
         """
         is_duration = self.kind.stored == "timedelta" and not isinstance(raw, str)
+        self.require_room(raw)
         with self._masking_errors(raw):
+            if self.kind_name == "list" and isinstance(raw, list):
+                if self.items.is_declared:
+                    return self.clean(raw)
+                raw = self.to_json(self.items.converted(raw))
             if is_duration:
                 raw = schema.text.duration_in_json(raw)
             try:
@@ -395,8 +408,7 @@ class Codec(Generic[T]):
         """The value that was typed, as on a command line. Raises ValidationError."""
         with self._masking_errors(text):
             if self.kind.stored == "json":
-                value = schema.fields.JSONField(required=False).clean(text)
-                return self._clean(value, offline=offline)[0]
+                return self._clean(self._parsed_json(text), offline=offline)[0]
             # None is written as an empty string, but people may type the word.
             is_none = (
                 self.nullable
@@ -404,6 +416,16 @@ class Codec(Generic[T]):
                 and text.strip().lower() in ("none", "null")
             )
             return self._clean(None if is_none else text, offline=offline)[0]
+
+    def _parsed_json(self, text: str) -> Any:
+        """A list with a declared type of items can also be written as in the admin."""
+        if self.items.is_declared:
+            field: forms.Field = schema.lists.ListField(self.items, nullable=self.nullable)
+        else:
+            field = schema.fields.JSONField()
+        value = field.to_python(text)
+        is_list = self.kind_name == "list" and isinstance(value, list)
+        return self.items.converted(value) if is_list else value
 
     def formfield(self, **options: Any) -> forms.Field:
         """A new form field; `encode` accepts its cleaned value.
@@ -432,6 +454,7 @@ class Codec(Generic[T]):
 
     def _cleaned_by(self, field: forms.Field, value: Any) -> Any:
         if isinstance(field, schema.fields.JSONField):
+            value = field.with_clean_items(value)
             field.run_validators(value)
             return value
         # A project's choice field takes its keys, although it may give them as strings.
@@ -449,6 +472,7 @@ class Codec(Generic[T]):
             value = schema.form_fields.cleaned_if_valid(self.type, value)
         # Only the type is checked.
         kind = schema.KINDS["list" if self.kind_name == "choices" else self.kind_name]
+        kind = self.items.checking(kind) if self.items.is_declared else kind
         field = kind.field(nullable=self.nullable, required=False)
         return self._cleaned_by(schema.fields.setting_field(field), value)
 
@@ -503,6 +527,11 @@ class Codec(Generic[T]):
         problem = noop("must be of type %(kind)s, not %(type)s")
         found = type(value).__name__
         raise validation_error(SchemaError(problem, kind=self.kind_name, type=found))
+
+    def require_room(self, value: Any) -> None:
+        """Raise ValidationError at once for a value that is far too large, or too deep."""
+        if self.kind.stored != "file":  # its content is stored apart, with a limit of its own
+            schema.size.require_room(value)
 
     def _validate_storable(self, value: Any) -> None:
         try:

@@ -29,6 +29,7 @@ from django.utils.functional import Promise
 from django.utils.translation import gettext_lazy as _
 
 from ..exceptions import SchemaError
+from .size import require_room, require_room_for_json
 from .strict_json import parse_json, plain_value
 from .text import (
     parse_boolean,
@@ -292,10 +293,17 @@ class JSONField(forms.JSONField):
     def to_python(self, value: Any) -> Any:
         if not isinstance(value, str):
             return value
+        require_room_for_json(value)
         try:
-            return parse_json(value) if value.strip() else None
+            found = parse_json(value) if value.strip() else None
         except SchemaError as error:
             raise ValidationError(self.error_messages["invalid"], "invalid") from error
+        require_room(found)
+        return found
+
+    def with_clean_items(self, value: Any) -> Any:
+        """A Python value, ready for the validators. Only a `ListField` has anything to do."""
+        return value
 
     def bound_data(self, data: Any, initial: Any) -> Any:
         try:

@@ -8,7 +8,6 @@ Every read needs the type, so that is found with a `sample_field`, which has no 
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
@@ -51,9 +50,9 @@ _NOT_STORABLE: Final = {
 
 
 def is_factory(given: object) -> TypeGuard[Factory]:
-    if isinstance(given, type):
-        return issubclass(given, forms.Field)
-    return callable(given) and get_origin(given) is None  # Optional[int] is callable too
+    if get_origin(given) is not None:  # Optional[int] is callable, and list[int] a type in 3.10
+        return False
+    return issubclass(given, forms.Field) if isinstance(given, type) else callable(given)
 
 
 def kind_of_factory(factory: Factory, default: object) -> str:
@@ -156,7 +155,9 @@ def cleaned(field: forms.Field, value: object, kind_name: str = "str") -> Any:
             value = [value]  # one key, which the widget shows as chosen
         return field.clean(_whole_value(value, kind_name))
     if isinstance(field, forms.JSONField) and value in ([], (), {}):
-        return field.clean(json.dumps(value))  # it would take the value itself for no input
+        return field.clean(
+            field.prepare_value(value)
+        )  # it would take the value itself for no input
     try:
         return field.clean(value)
     except (AttributeError, TypeError):

@@ -28,8 +28,8 @@ from .fields import NOTHING, are_lazy, choice_pairs
 from .files import StoredFile
 from .form_fields import is_factory, sample_field
 from .kinds import Encoder
-from .lists import quoted_item, write_item
-from .masking import MASK
+from .lists import in_quotes_if_needed
+from .masking import MASK, reveals_unknown
 from .resolution import own, setting_of
 from .setting import Setting
 from .strict_json import parse_json, plain_value
@@ -94,11 +94,9 @@ def _item(setting: Setting, item: object, labels: dict[str, str]) -> str:
     """An item of a list, which must never look like several."""
     plain = plain_value(item)
     if str(plain) in labels or isinstance(item, Enum):
-        return quoted_item(labels.get(str(plain)) or _plain(item))
-    if isinstance(plain, str):
-        return quoted_item(plain, is_text=setting.item_kind == "str" or bool(labels))
-    # As in the input. In words, a date may have a comma of its own.
-    return _plain(plain) if isinstance(plain, dt.timedelta) else write_item(plain)
+        return in_quotes_if_needed(labels.get(str(plain)) or _plain(item))
+    # A date is in figures, as in the input: in words it may have a comma of its own.
+    return _plain(plain) if isinstance(plain, dt.timedelta) else setting.items.write_one(plain)
 
 
 def json_value(setting: Setting, value: Any) -> Any:
@@ -136,7 +134,7 @@ def written_text(
 ) -> T | str:
     """An encoded value as `write` formats it; failing that, the mask or the raw value.
 
-    A raw value is cut to `length`.
+    A raw value is shown only within `revealing_unknown`, and is cut to `length`.
     """
     setting = setting_of(name)
     inner = inner_texts(text)[1] or "null"
@@ -146,6 +144,8 @@ def written_text(
         with suppress(SchemaError):
             value = setting.decode(text) if is_off(text) else setting.decode_given(text)
             return write(setting, value)
+    if not reveals_unknown():
+        return MASK
     return shorten(_raw(inner), length) if length else _raw(inner)
 
 
@@ -167,7 +167,7 @@ def _plain(value: object) -> str:
         case dt.date() | dt.time():
             text = _moment(value)
         case dt.timedelta():
-            text = _duration(value)
+            text = duration_in_words(value)
         case StoredFile():
             text = value.described()
         case dict():
@@ -187,17 +187,19 @@ def _moment(value: dt.date | dt.time) -> str:
     return f"{date_format(value.date())} {clock(value.time())} {value.tzname() or ''}".strip()
 
 
-def _duration(value: dt.timedelta) -> str:
+def duration_in_words(value: dt.timedelta) -> str:
+    """In the largest unit in which it is a whole number, as its input shows it."""
     amount, unit = amount_and_unit(value)
-    count = abs(int(amount)) if amount == int(amount) else 2  # a fraction takes the plural
-    if unit == "s":
-        return ngettext("%(num)s second", "%(num)s seconds", count) % {"num": write(amount)}
+    count = abs(int(amount))
+    if count != abs(amount):
+        return _("%s seconds") % write(amount)
     texts = {
-        "m": ngettext("%(num)d minute", "%(num)d minutes", count),
-        "h": ngettext("%(num)d hour", "%(num)d hours", count),
-        "d": ngettext("%(num)d day", "%(num)d days", count),
+        "s": ngettext("%d second", "%d seconds", count),
+        "m": ngettext("%d minute", "%d minutes", count),
+        "h": ngettext("%d hour", "%d hours", count),
+        "d": ngettext("%d day", "%d days", count),
     }
-    return texts[unit] % {"num": amount}
+    return texts[unit] % int(amount)
 
 
 def _json(value: object) -> str:

@@ -3,18 +3,44 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from contextvars import ContextVar
 from typing import Any, Final
 
 from django.core.exceptions import ValidationError
 from django.utils.translation import gettext_lazy as _
 
+from .. import schema  # its modules are loaded when they are used, not with settings.py
+
 MASK: Final = "********"
 """Shown in place of every secret. Its length says nothing about the secret."""
+REPEATS_A_PART: Final = "invalid_item"
+"""The code of an error that may repeat a part of what was typed, such as one item of a list."""
+
+_reveals: Final[ContextVar[bool]] = ContextVar("raft_config_reveals", default=False)
+
+
+@contextmanager
+def revealing_unknown(*, is_allowed: bool) -> Iterator[None]:
+    """Within the block, show stored values that no declaration of this release can read.
+
+    Only the declaration says that a value is masked. One that is gone, or was another, may have
+    said so. So these values are masked unless the reader may change all settings.
+    """
+    token = _reveals.set(is_allowed)
+    try:
+        yield
+    finally:
+        _reveals.reset(token)
+
+
+def reveals_unknown() -> bool:
+    return _reveals.get()
 
 
 def without_value(error: ValidationError, value: object) -> ValidationError:
     """Replace the messages that repeat a part of the value."""
-    hidden = set(_leaves(value))
+    hidden = {""} if getattr(error, "code", None) == REPEATS_A_PART else set(_leaves(value))
     messages: list[Any] = [
         _("The value is not valid. It is a secret, so it is not repeated here.")
         if any(secret in message for secret in hidden)
@@ -25,13 +51,15 @@ def without_value(error: ValidationError, value: object) -> ValidationError:
 
 
 def _leaves(value: object) -> Iterator[str]:
-    """Every part of the value that a message could repeat."""
-    if isinstance(value, Mapping):
-        for key, inner in value.items():
-            yield from _leaves(key)
-            yield from _leaves(inner)
-    elif isinstance(value, list | tuple):
-        for inner in value:
-            yield from _leaves(inner)
-    elif value not in (None, ""):
-        yield from (str(value), repr(value).strip("'\""))
+    """Every part of the value that a message could repeat, however deep it is."""
+    parts, seen = [value], set()
+    while parts:
+        part = parts.pop()
+        if isinstance(part, Mapping | list | tuple):
+            if id(part) not in seen:  # it may contain itself
+                seen.add(id(part))
+                parts += [*part, *part.values()] if isinstance(part, Mapping) else part
+        elif isinstance(part, schema.Conditional):
+            parts += [part.value, *(case for _condition, case in part.cases)]
+        elif part not in (None, ""):
+            yield from (str(part), repr(part).strip("'\""))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from types import MappingProxyType, NoneType, UnionType
 from typing import Final, Union, get_args, get_origin
@@ -62,6 +63,17 @@ def kind_of_type(python_type: object) -> str:
             f"form field, a callable that makes one, or one of {', '.join(sorted(KINDS))}"
         )
     return _types[python_type]
+
+
+def item_type_of(given: object) -> object:
+    """`int` for `list[int]` and `list[int] | None`, "email" for "list[email]"; otherwise None."""
+    if isinstance(given, str):
+        found = re.fullmatch(r"list\[(\w+)\]", given.lower())
+        return found and found[1]
+    given = without_none(given)
+    if get_origin(given) is not list:
+        return None
+    return get_args(given)[0] if len(get_args(given)) == 1 else given
 
 
 def is_registered(python_type: type) -> bool:

@@ -32,6 +32,7 @@ Listener = Callable[..., object] | str
 """Called after a change; or the dotted path to it."""
 TextKind = Literal["str", "text", "email", "url", "URL", "colour", "choice"]
 """The names of kinds whose values are strings, for type checkers."""
+TextListKind = Literal["list[email]", "list[url]", "list[URL]", "list[colour]"]
 
 
 class ValueReader:
@@ -62,6 +63,7 @@ class Setting(Codec[T]):
 
     `type` is a Python type, the name of a kind ("text", "email", "URL", "colour", "JSON", "choice",
     "choices", ...), or a callable that makes a form field; without it, the default decides.
+    With `list[int]`, or "list[email]" for a kind, each item is checked too.
     An Enum gives its members, and is its own list of choices. `choices` are as in a Django form,
     with keys of that type; a function is called only when a value is entered. With a default of
     None, or a type like `int | None`, None is a value too, and so is an empty form field.
@@ -129,6 +131,15 @@ class Setting(Codec[T]):
             help_text: Text = "",
             *,
             type: Literal["image", "file"],
+            **more: Unpack[Options],
+        ) -> None: ...
+        @overload
+        def __init__(
+            self: Setting[list[str]],
+            default: Sequence[str],
+            help_text: Text = "",
+            *,
+            type: TextListKind,
             **more: Unpack[Options],
         ) -> None: ...
         @overload
@@ -228,6 +239,13 @@ class Setting(Codec[T]):
         """The group's name as the code has it: a translated one differs between visitors."""
         with override(None):
             return str(self.group)
+
+    @property
+    def lacks_item_type(self) -> bool:
+        """Whether it is a list of which neither the type nor the default names the items."""
+        given = schema.registry.without_none(self.type)
+        is_plain = given in (None, list, tuple, "list") and self.kind_name == "list"
+        return is_plain and not (self.default or self.enum)
 
     @property
     def is_overdue(self) -> bool:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import json
 import math
+import re
 from collections.abc import Callable, Sequence
 from enum import Enum
 from typing import Any, Final
@@ -73,7 +74,7 @@ def require_json(value: object, depth: int = 0) -> None:
         for inner in value:
             require_json(inner, depth + 1)
     elif value is not None:
-        _require_scalar(value)
+        _SCALARS.get(type(value), _require_scalar)(value)
 
 
 def too_deep() -> SchemaError:
@@ -100,7 +101,7 @@ def require_text(value: object) -> str:
     """The value, if every database stores it and every browser shows it."""
     if not isinstance(value, str):
         raise SchemaError(noop("must be text"))
-    is_half = not value.isascii() and any("\ud800" <= character <= "\udfff" for character in value)
+    is_half = not value.isascii() and re.search(r"[\ud800-\udfff]", value)
     if is_half or "\0" in value:
         raise SchemaError(noop("contains a NUL or an incomplete character"))
     return value

@@ -41,7 +41,7 @@ from .consequences import (
     of_timeline,
 )
 from .differences import Difference
-from .rule_warnings import redundancy_warnings, rules_matter
+from .rule_warnings import item_warnings, redundancy_warnings, rules_matter
 from .trial import Present, Trial, tried
 
 _rollout_requirement: Callable[[Rollout, str], str] = hook("rollout_requirement")
@@ -260,6 +260,8 @@ class _Change:
         """Why not every visitor gets the value that is set."""
         if not self.sets_value or (self.after.rollout and not self.after.is_off):
             return
+        for text in item_warnings(self.after, self.wording):
+            yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, self.name, text)
         for text in redundancy_warnings(self.name, self.after.conditional, self.wording):
             yield Consequence(ConsequenceKind.REDUNDANT_RULE, self.name, text)
         keeps_conditions = keeps_conditions and rules_matter(self.after.conditional)

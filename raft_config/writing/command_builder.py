@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any
 
+from django.core.exceptions import ValidationError
 from django.utils import timezone
 
 from ..conf import did_you_mean, get_config
@@ -25,6 +26,7 @@ from ..node.upkeep import scheduled_under_former_names
 from ..schema import Conditional, SchemaError, Setting, clean_together, declared, stored_name_of
 from ..schema.conditions import Clause
 from ..schema.resolution import clean_each, declared_salt
+from ..schema.size import TOO_LARGE
 from ..state_machine import REWRITE_VERSION, Note, Origin, Rewrite
 from ..storage.rows import whole_schedule
 
@@ -159,6 +161,21 @@ def _newest_clauses(value: Any) -> set[Clause]:
         rules = value.rules if isinstance(value, Conditional) else ()
         return {clause for rule in rules for clause in rule[1].comparisons if clause.is_newest}
     return set()
+
+
+def require_room(values: Mapping[str, Any]) -> None:
+    """Refuse at once what is far too large, or too deep, with the usual type of error."""
+    for name in values.keys() & declared().keys():
+        try:
+            declared()[name].require_room(values[name])
+        except ValidationError as error:  # noqa: PERF203 - the first one ends the loop
+            if error.code != TOO_LARGE:
+                raise ValidationError({name: error}) from None
+            problem = noop(
+                "The value of %(name)s is too large: it may have at most %(limit)s bytes "
+                "(MAX_COMMAND_BYTES)."
+            )
+            raise InvalidCommandError(problem, name=name, **(error.params or {})) from None
 
 
 def encoded(

@@ -63,6 +63,8 @@ class ConsequenceKind(StrEnum):
     DOUBTFUL_CONDITION = "doubtful_condition"
     REDUNDANT_RULE = "redundant_rule"
     """A rule makes no difference to any visitor."""
+    DOUBTFUL_ITEM = "doubtful_item"
+    """An item of a list has another type than those of the default."""
     NOT_ON_TIME = "not_on_time"
     """No driver runs on this node, so a scheduled change would be late."""
     MUTED = "muted"

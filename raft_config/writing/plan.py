@@ -41,6 +41,7 @@ from .command_builder import (
     involves_conditions,
     move_needed,
     period,
+    require_room,
     with_conditions,
     with_former_names,
 )
@@ -273,6 +274,7 @@ class ChangePlan:
 
     def encoded(self) -> Encoded:
         """Raises InvalidCommandError, or ValidationError with all problems."""
+        require_room(self.values)
         self.require_readable()
         self._refuse_if_switched_off()
         whole, kept = self._with_kept_conditions()

@@ -1,4 +1,4 @@
-"""Warnings about rules that make no difference to anybody.
+"""Warnings about rules that make no difference to anybody, and about items of another type.
 
 The usual mistake is to turn a flag on and to add "Beta testers: on", which gives it to everybody.
 """
@@ -10,6 +10,7 @@ from typing import Any, Final
 from django.utils.translation import gettext as _
 
 from ..history.timeline_text import Wording
+from ..live.setting_state import SettingState
 from ..schema import Conditional, setting_of, shorten
 from ..schema.conditions.localized import audience
 from ..schema.conditions.redundancy import redundant_rules
@@ -40,6 +41,18 @@ def redundancy_warnings(name: str, value: Any, wording: Wording) -> list[str]:
             )
         warnings.append(text % facts)
     return warnings
+
+
+def item_warnings(state: SettingState, wording: Wording) -> list[str]:
+    """A list without a declared type takes any item, but "17" is not 17 to the site's code."""
+    setting = state.setting
+    if setting is None or setting.kind_name != "list" or setting.is_secret:
+        return []
+    lists = (state.value, *(value for _condition, value in state.cases))
+    strangers = [item for items in lists for item in setting.items.strangers(items or ())]
+    text = _("%(name)s: the default has items of type %(kind)s, but these are not: %(items)s.")
+    facts = {"name": wording.name(state.name), "kind": setting.items.kind}
+    return [text % {**facts, "items": wording.value(setting, strangers)}] if strangers else []
 
 
 def rules_matter(value: Any) -> bool:

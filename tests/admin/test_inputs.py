@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import datetime as dt
 import re
+from typing import Any
 
 import pytest
 from django import forms
 from django.contrib.admin.widgets import AdminDateWidget
+from django.db.models import TextChoices
 from django.utils import timezone, translation
 from django.utils.translation import gettext_lazy
 
-from raft_config import config
+from raft_config import Conditional, config
 from raft_config.history.states import current_state
 from raft_config.schema import Setting
 
@@ -20,6 +22,20 @@ from .conftest import EDIT, HISTORY, LIST, markup_of, text_of
 OWN_PAGE = f"{EDIT}?name=KEY"
 UTC = dt.timezone.utc
 HALF_HOUR = dt.timedelta(minutes=30)
+DAY = dt.date(2030, 1, 1)
+
+
+class Size(TextChoices):
+    SMALL = "s"
+    LARGE = "l"
+
+
+class Numbers(forms.JSONField):
+    def prepare_value(self, value):
+        return ",".join(map(str, value)) if isinstance(value, list) else value
+
+    def to_python(self, value):
+        return [int(part) for part in (value if isinstance(value, list) else value.split(","))]
 
 
 @pytest.fixture
@@ -32,49 +48,58 @@ def declare(settings):
 
 
 @pytest.mark.parametrize(
-    ("default", "typed", "expected"),
+    ("setting", "typed", "expected"),
     [
-        (["a"], " ada \r\n\r\nDoe, John\r\n[draft]\r\n7\r\n", ["ada", "Doe, John", "[draft]", "7"]),
-        ([], "[::1]", ["[::1]"]),
-        (["a"], "", []),
-        ([1], "5\n-20\n2,5", [5, -20, 2.5]),
-        ([0.5], "2", [2.0]),
-        (["a"], '["b", 1]', ["b", 1]),
-        ([1], "[2, 3]", [2, 3]),
-        ({"a": 1}, '{"a":2}', {"a": 2}),
+        (Setting(["a"]), ' ada \r\n\r\n"Doe, John"\r\n7\r\n', ["ada", "Doe, John", "7"]),
+        (Setting([], type=list[int]), "17\r\n42, 43", [17, 42, 43]),
+        (Setting([], type=list[int]), '["17"]', [17]),
+        (Setting([DAY]), "2030-12-24", [dt.date(2030, 12, 24)]),
+        (Setting([DAY]), '["2030-12-24"]', [dt.date(2030, 12, 24)]),
+        (Setting([]), "[::1]", ["[::1]"]),
+        (Setting(["a"]), "", []),
+        (Setting(["a"], type=list[str] | None), "", None),
+        (Setting(["a"]), '["b", 1]', ["b", 1]),
+        (Setting({"a": 1}), '{"a":2}', {"a": 2}),
+        (Setting([1], type=forms.JSONField), "2\n3", [2, 3]),
+        (Setting([1], type=Numbers), "10,200,50", [10, 200, 50]),
     ],
 )
-def test_list_takes_one_item_on_each_line_or_json(editor, declare, default, typed, expected):
-    declare(Setting(default))
+def test_list_takes_one_item_on_each_line_or_json(editor, declare, setting, typed, expected):
+    declare(setting)
     editor.send(LIST, KEY=typed)
     assert repr(config.KEY) == repr(expected)
 
 
 @pytest.mark.parametrize(
-    ("value", "shown"),
+    ("setting", "shown", "hint"),
     [
-        (["ada", "bob"], "ada\nbob"),
-        ([5, 1.234], "5\n1.2340"),
-        ([" ada"], '[\n  " ada"\n]'),
-        (["a", ""], '[\n  "a",\n  ""\n]'),
-        (["null"], '[\n  "null"\n]'),
-        ([True], "[\n  true\n]"),
-        ({"ä": [1]}, '{\n  "ä": [\n    1\n  ]\n}'),
+        (Setting(["ada", " bob", "a, b"]), 'ada\n" bob"\n"a, b"', "One text on each line."),
+        (Setting([5, 1.234]), "5\n1.2340", "One number on each line."),
+        (Setting([DAY]), "2030-01-01", "One on each line, like 2030-01-31"),
+        (Setting([], type=list[dt.datetime]), "", "08:30 · Time zone: America/Chicago"),
+        (Setting([], type=list[Size]), "", "One on each line: s, l"),
+        (Setting(["a\nb"]), '[\n  "a\\nb"\n]', ""),
+        (Setting(["null"]), '[\n  "null"\n]', ""),
+        (Setting([], type=list[Any]), "[]", ""),
+        (Setting({"ä": [1]}), '{\n  "ä": [\n    1\n  ]\n}', ""),
     ],
 )
-def test_value_that_lines_would_alter_is_shown_as_indented_json(editor, declare, value, shown):
-    declare(Setting(value))
+def test_value_that_lines_would_alter_is_shown_as_json(editor, declare, setting, shown, hint):
+    declare(setting)
     assert editor.form(LIST)["value-KEY"] == shown
-    assert "Nothing was changed." in text_of(editor.send(OWN_PAGE))
+    page = text_of(editor.send(OWN_PAGE))
+    assert ("Nothing was changed." in page, hint in page) == (True, True)
+    assert ("on each line" in page) == bool(hint)
 
 
 @pytest.mark.parametrize(
     ("default", "typed", "problem"),
     [
-        ([1], "1\n\nmany", "Line 3: “many” is not a number."),
-        ([1], "1,500", "Line 1: “1,500” has two meanings."),
-        (["a"], "ada\tLondon", "Line 1: This has several columns."),
+        ([1], "1\n\nmany", "Line 3: “many”: Enter a whole number."),
+        (["3000"], "3000, 3011, 3012", "Line 1: A comma or a semicolon may separate items"),
+        ([], "17\n42", "Line 1: “17” has two meanings."),
         (["a"], '["ada",\n"bob"', "Line 2: This is not valid JSON."),
+        (["a\nb"], '"ada"\n]', "Line 2: This is not valid JSON."),
         ({}, '{\n"a": 1\n"b": 2}', "Line 3: This is not valid JSON."),
         ({}, '{"a": 1, "a": 2}', "The value has a duplicate key."),
     ],
@@ -84,6 +109,79 @@ def test_mistake_names_its_line_and_stays_as_typed(editor, declare, default, typ
     page = editor.send(LIST, 200, KEY=typed)
     assert problem in text_of(page)
     assert page.context["form"]["value-KEY"].value() == typed
+
+
+def test_list_of_times_is_typed_in_the_zone_of_the_editor(editor, declare):
+    declare(Setting([], type=list[dt.datetime]))
+    with timezone.override("Asia/Tokyo"):
+        editor.send(LIST, KEY="2030-07-01 09:00")
+        assert editor.form(LIST)["value-KEY"] == "2030-07-01 09:00+09:00"
+    assert [dt.datetime(2030, 7, 1, tzinfo=UTC)] == config.KEY
+
+
+def test_item_of_another_type_than_the_default_is_saved_with_a_warning(editor, declare):
+    declare(Setting([1], label="Sizes"))
+    page = text_of(editor.send(LIST, KEY='[2.5, "17"]'))
+    assert "Sizes: the default has items of type int, but these are not: &quot;17&quot;." in page
+    assert config.KEY == [2.5, "17"]
+    assert "but these are not" not in text_of(editor.send(LIST, KEY="2"))
+
+
+class Stars(forms.TextInput):
+    """As projects write it for constance, where an input has the name of its setting."""
+
+    def format_value(self, value):
+        return "*****"
+
+    def value_from_datadict(self, data, files, name):
+        return data[name].replace("*****", config[name]) + data.get(f"{name}_more", "")
+
+
+class StarsAndMore(Stars):
+    def render(self, name, value, *args, **kwargs):
+        more = forms.TextInput().render(f"{name}_more", "")
+        return super().render(name, value, *args, **kwargs) + more
+
+
+def test_widget_that_looks_its_value_up_gets_the_name_of_its_setting(editor, declare):
+    declare(Setting("abc", type=lambda: forms.CharField(widget=Stars)))
+    config.KEY = Conditional("abc", {"language is fr": "oui"})
+    editor.send(f"{EDIT}?group=", LIMIT="11")
+    editor.send(OWN_PAGE, KEY="*****d")
+    assert current_state("KEY").given == Conditional("abcd", {"language is fr": "oui"})
+    assert config.LIMIT == 11
+
+
+def test_widget_with_a_second_input_is_asked_whether_it_was_changed(editor, declare):
+    declare(Setting("abc", type=lambda: forms.CharField(widget=StarsAndMore)))
+    editor.send(LIST, value__KEY_more="d")
+    assert config.KEY == "abcd"
+
+
+def test_validator_of_an_untouched_field_is_not_run(editor, declare):
+    checked = []
+    declare(Setting("abc", validators=[checked.append]))
+    form = editor.form(LIST)
+    checked.clear()
+    editor.post(LIST, {**form, "value-LIMIT": "11"})
+    assert (config.LIMIT, checked) == (11, [])
+
+
+def test_disabled_field_offers_no_way_back_to_the_default(editor, declare):
+    declare(Setting("a", type=lambda: forms.CharField(disabled=True)))
+    config.KEY = "b"
+    assert "Back to the default" not in editor.text(LIST) + editor.text(OWN_PAGE)
+    editor.send(LIST, reset__KEY="on")
+    assert config.KEY == "b"
+
+
+def test_checkboxes_keep_their_own_names_and_help_its_lines(editor, declare):
+    declare(Setting(["s"], "One\n<two>", label="Sizes", choices=Size.choices))
+    for url, groups in {LIST: {"Sizes"}, OWN_PAGE: {"Sizes", "Value"}}.items():
+        page = markup_of(editor.get(url))
+        assert not re.search(r'<input type="checkbox"[^>]*aria-label', page)
+        assert set(re.findall(r'<div role="group" aria-label="(\w+)"', page)) == groups
+        assert "One<br>&lt;two&gt;" in page
 
 
 @pytest.mark.parametrize(

@@ -4,16 +4,24 @@ from __future__ import annotations
 
 from datetime import timedelta
 
+import django
 import pytest
 from django import forms
+from django.apps import apps
 from django.core import checks
 from django.core.management import call_command
 from django.utils import timezone
+from django.views.debug import ExceptionReporter
 
 from raft_config import Conditional, config, history, rollouts
+from raft_config.admin.settings.details import SettingDetails
+from raft_config.approvals import open_requests
 from raft_config.history.states import current_state
 from raft_config.live.setting_state import state_in
-from raft_config.schema import Setting
+from raft_config.notify.messages import Message
+from raft_config.permissions import create_group_permissions
+from raft_config.schema import Setting, display_text
+from raft_config.schema.masking import revealing_unknown
 
 from .conftest import EDIT, HISTORY, LIST, SCHEDULES, SETTINGS, moment
 
@@ -107,3 +115,96 @@ def test_edited_plan_keeps_its_own_conditions_and_shows_none_of_them(editor):
     others = [editor.get(page) for page in (f"{EDIT}?name=KEY", "/api/settings/KEY/timeline/")]
     for page in (review, saved, *others):
         assert PASSWORD not in page.content.decode()
+
+
+def declare(settings, **more):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {**SETTINGS, **more}}
+
+
+def test_as_dict_masks_it():
+    assert config.as_dict()["KEY"] == "********"
+
+
+@pytest.mark.parametrize("successor", [{}, {"KEY": Setting(1)}], ids=["removed", "another type"])
+def test_without_its_declaration_only_who_may_change_all_sees_it(
+    editor, staff, settings, capsys, successor
+):
+    config.set("KEY", f"next-{PASSWORD}", apply_at=timezone.now() + timedelta(days=9))
+    declare(settings, **successor)
+    viewer = staff("view_storedvalue", "change_group_orders")
+    for url in (HISTORY, f"{HISTORY}diff/?from=1", SCHEDULES, "/api/settings/history/"):
+        assert PASSWORD in editor.get(url).content.decode(), url
+        content = viewer.get(url).content.decode()
+        assert (PASSWORD in content, "********" in content) == (False, True), url
+    assert "KEY" not in viewer.text(f"{HISTORY}?q=plum")
+    call_command("raft_config", "history")
+    assert PASSWORD in capsys.readouterr().out
+    assert display_text("KEY", history.changes()[0].new) == "********"
+
+
+def test_notification_masks_a_removed_one_even_if_a_command_sends_it(settings):
+    change = history.changes()[0]
+    declare(settings)
+    message = Message("setting.changed", 1, change.note, {"KEY": (change.old, change.new)})
+    with revealing_unknown(is_allowed=True):
+        assert PASSWORD not in message.text + message.as_json(10_000)
+
+
+@pytest.mark.parametrize("page", ["visitors", "rollout"])
+def test_admin_says_where_its_conditions_and_rollouts_are_changed(editor, page):
+    assert "KEY is masked. Use the command line" in editor.text(f"{LIST}{page}/?name=KEY", 404)
+
+
+@pytest.mark.slow
+def test_every_feature_works_with_it_and_no_page_or_log_has_it(editor, staff, settings, caplog):
+    caplog.set_level("DEBUG", "raft_config")
+    own, pages = f"{EDIT}?name=KEY", []
+
+    def check(expected):
+        urls = [LIST, own, HISTORY, SCHEDULES, f"{LIST}requests/", "/api/settings/change-requests/"]
+        for page in [*pages, *map(editor.get, urls)]:
+            assert PASSWORD not in page.content.decode(), page.wsgi_request.path
+        assert (expected, PASSWORD in caplog.text) == (current_state("KEY").value, False)
+        pages.clear()
+
+    pages += [editor.send(own, KEY=f"{PASSWORD}-1")]
+    check(f"{PASSWORD}-1")
+    undo = f"{HISTORY}{history.changes()[0].index}/revert/"
+    pages += [editor.get(undo), editor.send(undo)]
+    check(PASSWORD)
+    for action in ("switch-off", "resume"):
+        pages += [editor.get(f"{LIST}{action}/?name=KEY"), editor.send(f"{LIST}{action}/?name=KEY")]
+        check(PASSWORD)
+    pages += [editor.send(own, KEY=f"{PASSWORD}-2", expires_at=moment(days=1))]
+    check(f"{PASSWORD}-2")
+    end = f"{SCHEDULES}{history.scheduled()[0].schedule_id}/end/"
+    pages += [editor.get(end), editor.send(end)]
+    check(PASSWORD)
+    rollouts.start("KEY", f"{PASSWORD}-3", [("10 %", timedelta(days=1))])
+    assert "Rolling out ********" in editor.text(LIST)
+    check(PASSWORD)
+    rollouts.take_back("KEY")
+    check(PASSWORD)
+
+    declare(settings, KEY=Setting("", type=password_field, approval=True))
+    create_group_permissions(apps.get_app_config("raft_config"), apps)
+    review = editor.send(own, 200, KEY=f"{PASSWORD}-4")
+    pages += [review, editor.send_again(review, comment="It has expired")]
+    check(PASSWORD)
+    approver, url = staff("approve_storedvalue"), f"{LIST}requests/{open_requests()[0].number}/"
+    pages += [approver.get(url), approver.send(url, _answer="approved")]
+    check(f"{PASSWORD}-4")
+
+
+def test_error_mail_about_a_page_does_not_have_it(editor, settings, mailoutbox, monkeypatch):
+    def fail(state):
+        held = state.value  # noqa: F841 - a report shows variables
+        raise RuntimeError
+
+    settings.ADMINS = [("Ada", "ada@example.com")] if django.VERSION < (6,) else ["ada@example.com"]
+    monkeypatch.setattr(SettingDetails, "reason", property(lambda details: fail(details.state)))
+    with pytest.raises(RuntimeError) as raised:
+        editor.get(f"{EDIT}?name=KEY")
+    frames = ExceptionReporter(None, raised.type, raised.value, raised.tb).get_traceback_frames()
+    assert [frame["vars"] for frame in frames if frame["function"] == "fail"] == [{}.items()]
+    assert PASSWORD not in mailoutbox[0].body

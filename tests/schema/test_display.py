@@ -19,6 +19,7 @@ from raft_config.schema import (
     groups,
     labels_of,
 )
+from raft_config.schema.masking import revealing_unknown
 
 NOTHING = "\N{EN DASH}"
 NOON = dt.datetime(2024, 7, 1, 12, 0, 0, 5, dt.timezone.utc)
@@ -164,7 +165,10 @@ def test_secret_is_masked_with_the_same_length(value):
 @pytest.mark.parametrize("name", ["DECLARED", "UNDECLARED"])
 def test_any_stored_text_can_be_shown(name, text, shown):
     with override_settings(RAFT_CONFIG={"SETTINGS": {"DECLARED": Setting(5)}}):
-        assert display_text(name, text) == shown
+        with revealing_unknown(is_allowed=True):
+            assert display_text(name, text) == shown
+        is_known = text is None or (name, shown) == ("DECLARED", "7")
+        assert display_text(name, text) == (shown if is_known else MASK)
 
 
 def test_groups_keep_the_order_of_declaration():

@@ -7,10 +7,14 @@ browser would then send half a date as an empty one.
 from __future__ import annotations
 
 import re
+from copy import copy
 from typing import Any, Final
 
 from django import forms
+from django.utils.html import format_html
 from django.utils.safestring import SafeString
+
+from ...schema import label_of
 
 _INPUT_TAG: Final = re.compile(r"""<(?:input|select|textarea)\b(?:"[^"]*"|'[^']*'|[^"'>])*>""")
 _QUOTED_OR_REQUIRED: Final = re.compile(r"""("[^"]*"|'[^']*')|\srequired(?:="\w*")?(?=[\s/>])""")
@@ -19,6 +23,19 @@ _QUOTED_OR_REQUIRED: Final = re.compile(r"""("[^"]*"|'[^']*')|\srequired(?:="\w*
 class NeverRequiredBoundField(forms.BoundField):
     """Removes the attribute from the HTML, because a widget's template may have it too."""
 
-    def as_widget(self, *args: Any, **kwargs: Any) -> SafeString:
-        html = super().as_widget(*args, **kwargs)
-        return SafeString(_INPUT_TAG.sub(lambda tag: _QUOTED_OR_REQUIRED.sub(r"\1", tag[0]), html))
+    def as_widget(
+        self, widget: Any = None, attrs: Any = None, *args: Any, **kwargs: Any
+    ) -> SafeString:
+        """A name for a group of checkboxes goes to the group: each has a label of its own."""
+        widget, attrs = copy(widget or self.field.widget), dict(attrs or {})
+        if not isinstance(widget, forms.RadioSelect):  # CheckboxSelectMultiple is one too
+            return _never_required(super().as_widget(widget, attrs, *args, **kwargs))
+        widget.attrs = dict(widget.attrs)
+        usual = widget.attrs.pop("aria-label", None) or label_of(str(self.label))
+        name = attrs.pop("aria-label", usual)
+        html = _never_required(super().as_widget(widget, attrs, *args, **kwargs))
+        return format_html('<div role="group" aria-label="{}">{}</div>', name, html)
+
+
+def _never_required(html: str) -> SafeString:
+    return SafeString(_INPUT_TAG.sub(lambda tag: _QUOTED_OR_REQUIRED.sub(r"\1", tag[0]), html))

@@ -98,6 +98,7 @@ class ConditionsForm(SettingsForm):
     @property
     def blank_rule(self) -> Rule:
         blank = forms.Form(use_required_attribute=False)
+        blank.bound_field_class = self.bound_field_class
         blank.fields = self._row(BLANK, "", self.new_value)
         return Rule(BLANK, *blank)
 
@@ -108,7 +109,12 @@ class ConditionsForm(SettingsForm):
                 key: value
                 for key, value in self.values.items()
                 if is_untouched(
-                    self.setting, value, key, self.data, with_editor=key.startswith(VALUE)
+                    self.name,
+                    self.setting,
+                    value,
+                    key,
+                    self.data,
+                    with_editor=key.startswith(VALUE),
                 )
             }
             self.cleaned_data.update(kept)

@@ -22,6 +22,7 @@ from ...schema.kinds import BUILTIN
 from ...schema.text import parse_duration
 from .datetime_field import LocalDateTimeField
 from .media import is_editor, stand_in
+from .own_widgets import is_back_as_shown, is_of_project, read_under, reads_in_its_own_way
 from .wrapped_fields import DurationField, JSONTextField
 
 _DAY: Final = r"\d{4}-\d\d-\d\d"
@@ -58,9 +59,23 @@ def field_of(
     """
     field = setting.formfield()
     field.label = name
-    if setting.is_secret:
-        return field
-    field.initial = value
+    if not setting.is_secret:
+        field.initial = value
+        field = _with_input(field, setting, key, data, with_editor=with_editor)
+    if reads_in_its_own_way(field.widget):
+        read_under(name, field.widget)
+    return field
+
+
+def _with_input(
+    field: forms.Field,
+    setting: Setting[Any],
+    key: str,
+    data: Mapping[str, Any] | None,
+    *,
+    with_editor: bool,
+) -> forms.Field:
+    value = field.initial
     lacks_editor = not with_editor and is_editor(field.widget)
     if lacks_editor:
         field.widget = stand_in(field.widget)
@@ -82,12 +97,13 @@ def field_of(
 
 
 def _wrapped(field: forms.Field, setting: Setting[Any], key: str) -> forms.Field:
-    """The field in a form that is easier to fill in, unless the project has its own widget."""
+    """The field in a form that is easier to fill in, unless it or its widget is the project's."""
     # With USE_TZ = False, Django ignores the editor's time zone too.
     is_datetime = isinstance(field, forms.DateTimeField | forms.SplitDateTimeField)
     if is_datetime and setting.kind.stored == "datetime" and is_aware(now()):
         return LocalDateTimeField(field, key)
-    if type(field.widget) not in (forms.TextInput, forms.Textarea):
+    is_plain = type(field.widget) in (forms.TextInput, forms.Textarea)
+    if not is_plain or is_of_project(type(field).__bases__[-1]):  # see `setting_field`
         return field
     if isinstance(field, forms.JSONField):
         return JSONTextField(field, setting)
@@ -176,6 +192,7 @@ def _texts(field: forms.Field) -> list[str]:
 
 
 def is_untouched(
+    name: str,
     setting: Setting[Any],
     value: Any,
     key: str,
@@ -188,15 +205,17 @@ def is_untouched(
     The strings are compared first: parsing one may change it (white space at its ends, parts of
     a second), and an untouched field must never be saved.
     """
-    field = field_of("", setting, value, key, with_editor=with_editor)
+    field = field_of(name, setting, value, key, with_editor=with_editor)
     if field.widget.value_omitted_from_data(data, {}, key):
         return True
     if isinstance(field, LocalDateTimeField):
         field.read_extra_inputs(data)
         if field.has_other_fold:
             return False
-    sent = field.widget.value_from_datadict(data, {}, key)
     shown = [re.sub(r"\r\n?", "\n", text) for text in _texts(field)]
+    if reads_in_its_own_way(field.widget) and is_back_as_shown(field, shown[0], key, data):
+        return True
+    sent = field.widget.value_from_datadict(data, {}, key)
     if isinstance(field.widget, forms.MultiWidget):
         # A time input sends 08:00:00 as 08:00.
         parts = zip(sent, shown, strict=True)

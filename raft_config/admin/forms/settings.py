@@ -51,6 +51,7 @@ class SettingsForm(WhenForm):
         super().__init__(None if data is None else self.posted)
         self.settings = settings
         self.stored = stored
+        self._untouched: dict[tuple[str, Shown], bool] = {}
         shown = self.present() if data is None else load_shown(data.get("shown"))
         conflicts = load_shown(self.posted.get("conflicts"))
         self.is_outdated = not shown or conflicts is None or not shown.keys() <= settings.keys()
@@ -92,10 +93,15 @@ class SettingsForm(WhenForm):
     def _add(self, name: str, setting: Setting[Any]) -> None:
         seen = self.seen[name]
         value = value_of(setting, seen.text)
-        self.fields[VALUE + name] = field_of(
+        field = self.fields[VALUE + name] = field_of(
             name, setting, value, VALUE + name, self.posted, with_editor=self.has_editors
         )
-        if seen.index or name in self.conflicting:
+        if self.is_bound and self._came_back_as(name, seen):
+            # The project's field and validators are not run: whatever they make of a value that
+            # nobody has touched, it must not keep another from being saved.
+            kept = None if setting.is_secret else value
+            vars(field)["clean"] = lambda _sent: kept
+        if (seen.index or name in self.conflicting) and not field.disabled:
             self.fields[RESET + name] = forms.BooleanField(
                 required=False, label=_("Back to the default")
             )
@@ -180,9 +186,17 @@ class SettingsForm(WhenForm):
         )
 
     def _is_untouched(self, name: str, shown: Shown) -> bool:
-        setting = self.settings[name]
-        value = value_of(setting, shown.text)
-        return is_untouched(setting, value, VALUE + name, self.data, with_editor=self.has_editors)
+        return self._came_back_as(name, shown)
+
+    def _came_back_as(self, name: str, shown: Shown) -> bool:
+        """Whether the input of the value is as it was shown."""
+        if (name, shown) not in self._untouched:
+            setting = self.settings[name]
+            value = value_of(setting, shown.text)
+            self._untouched[name, shown] = is_untouched(
+                name, setting, value, VALUE + name, self.data, with_editor=self.has_editors
+            )
+        return self._untouched[name, shown]
 
     def _keeps_theirs(self, name: str) -> bool:
         return self.cleaned_data.get(CHOICE + name) == THEIRS

@@ -26,7 +26,8 @@ class Shown:
 
 def dump_shown(shown: Mapping[str, Shown]) -> str:
     """As JSON: {"LIMIT": [5, "..."]}."""
-    return json.dumps({name: [state.index, state.text] for name, state in shown.items()})
+    pairs = {name: [state.index, state.text] for name, state in shown.items()}
+    return json.dumps(pairs, ensure_ascii=False)
 
 
 def load_shown(sent: str | None) -> dict[str, Shown] | None:

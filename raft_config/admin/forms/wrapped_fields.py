@@ -7,30 +7,31 @@ and also takes the string that the wrapped field takes, because programs post th
 from __future__ import annotations
 
 import json
-import re
 from datetime import timedelta
 from typing import Any, Final
 
 from django import forms
 from django.core.exceptions import ValidationError
 from django.utils.safestring import SafeString
+from django.utils.timezone import get_current_timezone
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
 from ...conf.translation import localized_message
-from ...schema import SchemaError, Setting
+from ...schema import SchemaError, Setting, shorten
 from ...schema.kinds import Encoder
+from ...schema.lists import NUMBERS, Items, at_line, is_json
+from ...schema.size import require_room_for_json
 from ...schema.strict_json import parse_json, plain_value
 from ...schema.text import (
     amount_and_unit,
     parse_decimal,
-    parse_float,
-    parse_integer,
     seconds_in,
     write,
 )
 
 MAX_ROWS: Final = 20
+MAX_HINT: Final = 200
 DURATION_UNITS: Final = {
     "s": gettext_lazy("seconds"),
     "m": gettext_lazy("minutes"),
@@ -40,10 +41,6 @@ DURATION_UNITS: Final = {
 """The label of each unit of a duration."""
 
 _SHOWN: Final = "-shown"
-# Also JSON with a mistake, which must not become one item. `[draft]` and `[::1]` are items.
-_BEGINS_LIKE_JSON: Final = re.compile(
-    r"""\s*(\[\s*([-\d"'“„\[\]{]|true\b|false\b|null\b|\Z)|\{\s*["'}]|null\s*\Z)"""
-)
 
 
 class WrappedField(forms.Field):
@@ -76,7 +73,7 @@ class WrappedField(forms.Field):
 
 
 class JSONTextField(WrappedField):
-    """A list of strings or of numbers has one item on each line; other JSON is indented.
+    """A list of simple items has one on each line; other JSON is indented.
 
     The initial value is the raw string, so that submitted input is shown again as it was typed.
     """
@@ -84,29 +81,26 @@ class JSONTextField(WrappedField):
     def __init__(self, inner: forms.Field, setting: Setting[Any]) -> None:
         value = plain_value(inner.initial)
         super().__init__(inner, forms.Textarea(inner.widget.attrs))
-        is_list = setting.kind_name == "list"
-        self.item_type = _item_type(plain_value(setting.default), value) if is_list else None
-        self.nullable = setting.nullable
+        self.items, self.nullable = setting.items, setting.nullable
+        is_simple = bool(self.items.kind) or setting.lacks_item_type
+        self.takes_lines = setting.kind_name == "list" and is_simple
         lines = self._lines(value)
-        self.has_lines = lines is not None
-        """Whether the value is shown by line. One that lines would alter is shown as JSON."""
         if lines is None and value:
-            self.item_type = None  # JSON that has lost its first bracket is a mistake
+            self.takes_lines = False  # JSON that has lost its first bracket is a mistake
         self.initial = _indented(value) if lines is None else lines
         rows = min(self.initial.count("\n") + 2, MAX_ROWS)
         self.widget.attrs |= {"rows": rows, "spellcheck": "false", "dir": "auto"}
-        if not self.has_lines:
+        if lines is None:
             classes = f"{self.widget.attrs.get('class', '')} raft-json".strip()
             self.widget.attrs |= {"class": classes, "dir": "ltr"}
-        elif self.item_type is str:
-            self.hint = _("One text on each line.")
         else:
-            self.hint = _("One number on each line.")
+            self.hint = _hint(self.items)
 
     def _lines(self, value: Any) -> str | None:
-        if self.item_type is None or not isinstance(value, list | tuple | None):
+        """None for a value that lines would alter."""
+        if not self.takes_lines or not isinstance(value, list | tuple | None):
             return None
-        text = "\n".join(map(write, value or ()))
+        text = self.items.write(value or ())
         try:
             return text if _indented(self.to_python(text)) == _indented(value) else None
         except ValidationError:
@@ -114,26 +108,12 @@ class JSONTextField(WrappedField):
 
     def translate(self, data: Any) -> Any:
         text = data or ""
-        if self.item_type is None or _BEGINS_LIKE_JSON.match(text):
-            _require_json(text)
-            return text
-        lines = enumerate((line.strip() for line in text.splitlines()), 1)
-        items = [self._item(number, line) for number, line in lines if line]
-        return "" if self.nullable and not items else json.dumps(items)
-
-    def _item(self, number: int, line: str) -> Any:
-        if "\t" in line:
-            raise _at_line(number, _("This has several columns. Paste only one."))
-        if self.item_type is str:
-            return line
-        try:
-            if self.item_type is int and re.fullmatch(r"[+-]?\d+", line):
-                return parse_integer(line)
-            return parse_float(line)
-        except ValueError as error:
-            raise _at_line(number, _("“%s” is not a number.") % line) from error
-        except ValidationError as error:
-            raise _at_line(number, " ".join(error.messages)) from error
+        if not self.takes_lines or is_json(text):
+            found = _parsed_json(text)
+            is_list = self.takes_lines and isinstance(found, list)
+            return _indented(self.items.converted(found)) if is_list else text
+        items = self.items.parse(text, get_current_timezone())
+        return "" if self.nullable and not items else json.dumps(items, cls=Encoder)
 
     def has_changed(self, initial: Any, data: Any) -> bool:
         try:  # as JSON, because True == 1 in Python, and the order of a dict counts
@@ -142,25 +122,27 @@ class JSONTextField(WrappedField):
             return True
 
 
-def _item_type(default: Any, value: Any) -> type | None:
-    """The type of a list's items: str, float, or int for any number. None if it has others."""
-    lists = (given for given in (default, value) if isinstance(given, list | tuple))
-    types = {type(item) for items in lists for item in items}
-    if types <= {str}:
-        return str
-    if types == {float}:
-        return float
-    return int if types <= {int, float} else None
+def _hint(items: Items) -> str:
+    if items.enum:
+        return _("One on each line: %s") % shorten(", ".join(items.examples), MAX_HINT)
+    if items.kind in (None, "str"):
+        return _("One text on each line.")
+    if items.kind in NUMBERS:
+        return _("One number on each line.")
+    hint = _("One on each line, like %s") % ", ".join(items.examples)
+    zone = _("Time zone: %s") % get_current_timezone()
+    return f"{hint} · {zone}" if items.kind == "datetime" else hint
 
 
 def _indented(value: Any) -> str:
     return json.dumps(plain_value(value), indent=2, ensure_ascii=False, cls=Encoder)
 
 
-def _require_json(text: str) -> None:
+def _parsed_json(text: str) -> Any:
+    """Raises ValidationError, which says where the mistake is."""
+    require_room_for_json(text)
     try:
-        if text.strip():
-            parse_json(text)
+        return parse_json(text) if text.strip() else None
     except SchemaError as error:
         cause = error.__cause__
         if not isinstance(cause, json.JSONDecodeError):
@@ -170,12 +152,7 @@ def _require_json(text: str) -> None:
             "This is not valid JSON. Check the commas, brackets and double quotes at or before "
             "column %d."
         )
-        raise _at_line(cause.lineno, problem % cause.colno) from error
-
-
-def _at_line(number: int, problem: str) -> ValidationError:
-    message = _("Line %(number)d: %(problem)s")
-    return ValidationError(message, code="invalid", params={"number": number, "problem": problem})
+        raise at_line(cause.lineno, ValidationError(problem % cause.colno)) from error
 
 
 class DurationInput(forms.MultiWidget):

@@ -81,7 +81,7 @@ class SettingDetails:
     @cached_property
     def rollout(self) -> RolloutStatus | None:
         """The roll-out that is under way, if any."""
-        return status(self.name) if self.state.rollout and not self.setting.is_secret else None
+        return status(self.name) if self.state.rollout and not self.setting.secret else None
 
     @cached_property
     def taken_back(self) -> Author | None:
@@ -164,7 +164,12 @@ def named_setting(request: HttpRequest, *, for_visitors: bool = False) -> tuple[
     if setting is None:
         raise not_found(_("No setting %r is declared here, or you may not see it.") % name)
     if for_visitors and setting.is_secret:
-        raise not_found(f"{label_of(name)} {_('is secret, and so the same for everybody')}.")
+        if setting.secret:
+            raise not_found(f"{label_of(name)} {_('is secret, and so the same for everybody')}.")
+        raise not_found(
+            _("%(name)s is masked. Use the command line for its conditions and roll-outs.")
+            % {"name": label_of(name)}
+        )
     return name, setting
 
 

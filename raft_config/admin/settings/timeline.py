@@ -4,19 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from datetime import timedelta
 from itertools import groupby
 from typing import Any, Literal, NamedTuple
 
 from django.utils.formats import number_format
 from django.utils.translation import gettext as _
-from django.utils.translation import ngettext
 
+from ...history.comments import comment_in_words
 from ...live.rollout import Step
 from ...live.setting_state import before_and_after
 from ...rollouts.guard import GuardOutcome
 from ...rollouts.progress import FINISHED, INTERRUPTED, STATES, TAKEN_BACK, RolloutStatus, status
 from ...schema.conditions import parse_condition
 from ...schema.conditions.localized import phrase
+from ...schema.formatting import duration_in_words
 from ...state_machine import Record
 from ...storage.tallies import Point
 from ..changes import author_of
@@ -71,7 +73,9 @@ def planned_stops(steps: Sequence[Step], start: float | None) -> list[Stop]:
     stops = []
     for step in steps:
         who = phrase(parse_condition(step.condition))
-        stops.append(Stop(who, _duration(step.seconds), in_words(moment(start))))
+        stops.append(
+            Stop(who, duration_in_words(timedelta(seconds=step.seconds)), in_words(moment(start)))
+        )
         start = start and start + step.seconds
     return [*stops, Stop(_("Everybody"), "", in_words(moment(start)))]
 
@@ -88,21 +92,10 @@ def _stops(found: RolloutStatus) -> list[Stop]:
     return [*done, current._replace(stage="current"), *coming]
 
 
-def _duration(seconds: int) -> str:
-    """The duration in the largest unit that divides it evenly."""
-    if seconds % 86400 == 0:
-        return ngettext("%d day", "%d days", seconds // 86400) % (seconds // 86400)
-    if seconds % 3600 == 0:
-        return ngettext("%d hour", "%d hours", seconds // 3600) % (seconds // 3600)
-    if seconds % 60 == 0:
-        return ngettext("%d minute", "%d minutes", seconds // 60) % (seconds // 60)
-    return ngettext("%d second", "%d seconds", seconds) % seconds
-
-
 def _note(found: RolloutStatus) -> Note:
     verdict = found.verdict
     if found.is_over:
-        text = found.progress.verdict or str(found)
+        text = comment_in_words(found.progress.verdict) or str(found)
         return Note("stopped" if found.state == TAKEN_BACK else "plain", text)
     if found.state == INTERRUPTED:
         return Note("waiting", _("It goes on when the temporary value has ended."))
@@ -124,10 +117,11 @@ def _note(found: RolloutStatus) -> Note:
 def _event(change: Record) -> str:
     """Describe a change for the roll-out's log. Steps and take-backs do so in their comment."""
     before, after = before_and_after(change)
+    comment = comment_in_words(change.note.comment)
     if before.is_off == after.is_off:
-        return change.note.comment or _("The setting was changed.")
+        return comment or _("The setting was changed.")
     what = _("Switched off for everybody.") if after.is_off else _("Resumed.")
-    return f"{what} {change.note.comment}"
+    return f"{what} {comment}"
 
 
 @dataclass(frozen=True, slots=True)

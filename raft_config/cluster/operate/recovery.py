@@ -23,6 +23,7 @@ from ...core.configuration import REMEMBERED_REMOVALS, Configuration, Member
 from ...core.log import Entry
 from ...core.state import NodeState, node_with_snapshot
 from ...exceptions import MembershipError, NotLeaderError, PeerRejectedError, noop
+from ...history.comments import DETACHED, RESTORED
 from ...history.watcher import watcher
 from ...models import MAX_COMMENT_CHARACTERS, MAX_NAME_CHARACTERS
 from ...node.copies import Standing
@@ -65,7 +66,7 @@ def restore_backup(node: Node, backup: Backup, *, user: str = "") -> NodeState:
     """Make this node a new cluster of one with the content of the backup."""
     _refuse_with_etcd(node)
     state = _founder(node, backup.index + 1, backup.term + 1, removed=())
-    comment = f"Restored from the backup of node {backup.node_id}, index {backup.index}."
+    comment = RESTORED % {"node": backup.node_id, "index": backup.index}
     facts = {"event": "restored", "cluster": backup.cluster_id, "index": backup.index}
     entries, muted = _audit(node, state, facts, comment, user), _mark_after_restore(node)
     watcher.listen()  # before the change, so that the listeners of this process hear it too
@@ -258,7 +259,7 @@ def detach(
 ) -> NodeState:
     """Make a copy a cluster of one, with its values and history. The original learns nothing."""
     plan_detaching(node)
-    comment = f"Detached: this database was a copy of that of node {node.state.node_id}."
+    comment = DETACHED % {"node": node.state.node_id}
     state = _continue_alone(node, "detached", comment, user, on_progress)
     _announce(node, state, comment, user)
     return state

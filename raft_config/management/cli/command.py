@@ -40,6 +40,7 @@ from ...live.value_set import Loaded
 from ...live.visitors import for_everybody
 from ...models import Node
 from ...schema import Setting, declared
+from ...schema.masking import revealing_unknown
 from ...storage import stored_version
 from ...writing.consequences import Effects
 from ...writing.gate import without_approval
@@ -92,7 +93,10 @@ class TerminalCommand(TranslatedCommand):
         terminal = Terminal(self.stdout, self.stderr, as_json=bool(options.get("json")))
         reason = options.get("without_approval")
         try:
-            with nullcontext() if reason is None else without_approval(reason):
+            with (
+                nullcontext() if reason is None else without_approval(reason),
+                revealing_unknown(is_allowed=True),  # a shell can read the database too
+            ):
                 code = self.run(terminal, Namespace(**options))
             terminal.out.flush()
         except AwaitingApprovalError as waiting:

@@ -31,6 +31,7 @@ function rememberFilters(query) {
 function filterAsYouType(count) {
   const filters = count.closest("form");
   const { q, group } = filters.elements;
+  let shownGroup = group?.value;
   const hasAll = () => document.getElementById("raft-list").dataset.raftSearched;
   const query = () => `?${new URLSearchParams(new FormData(filters))}`;
   q.addEventListener("input", () => {
@@ -41,6 +42,12 @@ function filterAsYouType(count) {
   whileTyping(filters, () => (hasAll() && !group?.value ? "" : fetchText("text/html", query())), (text) => {
     if (!text || document.querySelector(".raft-changed")) return;
     const page = new DOMParser().parseFromString(text, "text/html");
+    if (page.querySelector("[data-raft-widgets]")) {
+      // A calendar or a colour picker sets itself up when a page loads. A search waits for Enter.
+      if (group && group.value !== shownGroup) location.assign(query());
+      return;
+    }
+    shownGroup = group?.value;
     const form = page.querySelector("[data-raft-console]");
     count.textContent = page.querySelector("[data-raft-count]").textContent;
     document.querySelector("[data-raft-console]").replaceWith(form);
@@ -142,8 +149,30 @@ function previewEffect(sentence) {
     body.set("_edit", "1"); // a node of the first release does not know _effect, and must not save
     body.set("_effect", "1");
     form.querySelectorAll(".raft-times input").forEach((field) => { if (!field.offsetParent) body.delete(field.name); });
-    return fetchText("text/plain", location.href, { method: "POST", body });
+    const plain = form.enctype === "multipart/form-data" ? body : new URLSearchParams(body);
+    return excess(form) ? "" : fetchText("text/plain", location.href, { method: "POST", body: plain });
   }, (text) => { sentence.textContent = text; });
+}
+
+/* The message for a form that the server would refuse for its size; "" for any other. */
+function excess(form) {
+  const hasFiles = form.enctype === "multipart/form-data";
+  const limit = JSON.parse(form.closest("[data-raft-limits]").dataset.raftLimits)[hasFiles ? "multipart" : "plain"];
+  const fields = Array.from(new FormData(form), ([name, value]) => [name, value.name ?? value.replaceAll("\n", "\r\n")]);
+  const bytes = hasFiles ? new Blob(fields.flat()).size + 2 * fields.length : String(new URLSearchParams(fields)).length;
+  return fields.length >= (limit.fields ?? Infinity) || bytes >= (limit.bytes ?? Infinity) ? limit.message : "";
+}
+
+function keepIfTooLarge(form) {
+  const note = Object.assign(document.createElement("p"), { className: "errornote", role: "alert" });
+  form.addEventListener("submit", (event) => {
+    note.textContent = excess(form);
+    if (!note.textContent) return;
+    event.preventDefault();
+    event.stopImmediatePropagation(); // so it does not count as sent
+    form.prepend(note);
+    note.scrollIntoView({ block: "center" });
+  });
 }
 
 function warnOfUnsavedChanges(form) {
@@ -169,6 +198,7 @@ async function loadClusterWarning(note) {
 }
 
 function enhance(form) {
+  keepIfTooLarge(form);
   gatherChanges(form);
   if (!form.noValidate) skipUntouchedConstraints(form);
   form.querySelectorAll(".raft-decide").forEach(omitHiddenTimes);

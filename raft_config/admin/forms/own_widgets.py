@@ -1,0 +1,48 @@
+"""A project's own widgets, which may expect to have the name of their setting.
+
+In our forms an input is `value-TOKEN` or `then-3`. In constance's it is `TOKEN`, so a widget that
+shows stars can look its value up by that name when the stars come back.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from django import forms
+from django.http import QueryDict
+
+
+def is_of_project(code: Any) -> bool:
+    """Whether a class or a function is neither Django's nor ours."""
+    return code.__module__.partition(".")[0] not in ("django", "raft_config")
+
+
+def reads_in_its_own_way(widget: forms.Widget) -> bool:
+    return is_of_project(type(widget).value_from_datadict)
+
+
+def read_under(name: str, widget: forms.Widget) -> None:
+    """Make the widget read what was posted as if its inputs were named after the setting."""
+    read = widget.value_from_datadict
+
+    def read_renamed(data: Any, files: Any, key: str) -> Any:
+        renamed = QueryDict(mutable=True)
+        for posted in data:
+            if key in posted:
+                renamed.setlist(posted.replace(key, name, 1), data.getlist(posted))
+        return read(renamed, files, name)
+
+    widget.value_from_datadict = read_renamed  # type: ignore[assignment,method-assign]
+
+
+def is_back_as_shown(field: forms.Field, shown: str, key: str, data: Mapping[str, Any]) -> bool:
+    """Whether the widget has a single input, which came back with the string that it showed.
+
+    The widget is not asked: for the stars of a rule or a plan, it would look up another value.
+    """
+    if data.get(key) != shown:
+        return False
+    html = field.widget.render(key, field.prepare_value(field.initial))
+    return len(re.findall(r"\sname=", html)) == 1

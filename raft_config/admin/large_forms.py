@@ -1,0 +1,88 @@
+"""Reads a form that is larger than Django's limits, or says what the limit is.
+
+A thousand rules are two thousand fields. A value of 512 KiB is sent with what the page had shown,
+and a browser writes most bytes as three. Django's limits protect the site from strangers, and stay
+as they are: only our pages read more, and only from somebody who may use the admin.
+"""
+
+from __future__ import annotations
+
+import json
+from http import HTTPStatus
+from typing import Final, NamedTuple
+from urllib.parse import parse_qsl
+
+from django.conf import settings  # noqa: TID251 - one of Django's own
+from django.core.exceptions import RequestDataTooBig, TooManyFieldsSent
+from django.http import HttpRequest, QueryDict
+from django.template.defaultfilters import filesizeformat
+from django.utils.translation import gettext as _
+
+from ..conf import get_config
+from .problems import PageProblem, not_stored
+
+MAX_FIELDS: Final = 20_000
+VALUES_IN_A_FORM: Final = 32
+"""A form may have so many times the bytes of the largest value."""
+
+_PLAIN: Final = "application/x-www-form-urlencoded"
+
+
+class Limit(NamedTuple):
+    """How large a form may be; None for no limit."""
+
+    fields: int | None
+    bytes: int | None
+
+    @property
+    def message(self) -> str:
+        text = _(
+            "This form is too large to send: the limit is %(fields)s fields and %(size)s. Remove "
+            "some rules or text, edit each setting on its own page, or import a file."
+        )
+        size = "∞" if self.bytes is None else filesizeformat(self.bytes)
+        return text % {"fields": self.fields or "∞", "size": size}
+
+
+def _djangos_limit() -> Limit:
+    return Limit(settings.DATA_UPLOAD_MAX_NUMBER_FIELDS, settings.DATA_UPLOAD_MAX_MEMORY_SIZE)
+
+
+def _own_limit() -> Limit:
+    """For a form without files. It is never less than what the site allows."""
+    own = MAX_FIELDS, VALUES_IN_A_FORM * get_config().timing.max_command_bytes
+    pairs = zip(_djangos_limit(), own, strict=True)
+    return Limit(*(usual and max(usual, ours) for usual, ours in pairs))
+
+
+def limits_for_script() -> str:
+    """admin.js keeps a form that is too large from being sent, so that the input is not lost."""
+    limits = {"plain": _own_limit(), "multipart": _djangos_limit()}
+    return json.dumps({key: {**it._asdict(), "message": it.message} for key, it in limits.items()})
+
+
+def read_form(request: HttpRequest, *, is_trusted: bool) -> PageProblem | None:
+    """Fill `request.POST`. If the form is too large for that, return the problem to show."""
+    try:
+        request.POST  # noqa: B018 - Django parses it now
+    except (RequestDataTooBig, TooManyFieldsSent):
+        is_ours = is_trusted and request.content_type == _PLAIN
+        limit = _own_limit() if is_ours else _djangos_limit()
+        posted = _parsed(request, limit) if is_ours else None
+        # Else Django would try again when asked for the files, and replace what is set here.
+        request._mark_post_parse_error()  # type: ignore[attr-defined]  # noqa: SLF001
+        if posted is None:
+            advice = _("Go back: your browser should still have what you typed.")
+            return not_stored(limit.message, advice, HTTPStatus.REQUEST_ENTITY_TOO_LARGE)
+        request.POST = posted  # type: ignore[assignment]  # Django's own property takes it
+    return None
+
+
+def _parsed(request: HttpRequest, limit: Limit) -> QueryDict | None:
+    body = request.read() if limit.bytes is None else request.read(limit.bytes + 1)
+    if len(body) > (limit.bytes or len(body)) or body.count(b"&") >= (limit.fields or len(body)):
+        return None
+    posted = QueryDict(mutable=True)
+    for name, value in parse_qsl(body.decode(errors="replace"), keep_blank_values=True):
+        posted.appendlist(name, value)
+    return posted

@@ -1,0 +1,66 @@
+"""Refuses a value that is far too large or too deep, before anything works its way through it.
+
+The exact size is known only once the value is encoded (`writing.large_changes`), and the exact
+depth is checked by `require_json`. What is refused here would be refused there too.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from django.core.exceptions import ValidationError
+from django.utils.translation import gettext as _
+
+from ..conf import get_config
+from ..conf.translation import localized_message
+from .conditions import Conditional
+from .strict_json import MAX_JSON_DEPTH, too_deep
+
+TOO_LARGE: Final = "too_large"
+"""The code of that error."""
+
+_LEAST_ITEM_BYTES: Final = len("0,")
+_MOST_LEVELS: Final = 2 * MAX_JSON_DEPTH
+"""With room for what a condition or a file wraps around a value."""
+
+
+def require_room(value: object) -> None:
+    """Raise ValidationError if no entry of the log can hold it. Counting stops at the limit."""
+    left = get_config().timing.max_command_bytes
+    level = [value.value, *value.cases] if isinstance(value, Conditional) else [value]
+    for _depth in range(_MOST_LEVELS):
+        below: list[object] = []
+        for part in level:
+            if isinstance(part, str):
+                # Only half: a text is quick to encode, and its refusal can then name its size.
+                left -= len(part) // 2
+            elif isinstance(part, list | tuple | dict):
+                left -= _LEAST_ITEM_BYTES * len(part)
+                below += [*part, *part.values()] if isinstance(part, dict) else part
+            if left < 0:
+                raise _too_large()
+        if not (level := below):
+            return
+    problem = _("The value %(problem)s.") % {"problem": localized_message(too_deep())}
+    raise ValidationError(problem, code="invalid")
+
+
+def require_room_for_items(count: int) -> None:
+    """For a value that is not parsed yet, and has at least so many items. Raises likewise."""
+    if count > most_items():
+        raise _too_large()
+
+
+def require_room_for_json(text: str) -> None:
+    """Each comma is stored, whether it is between items or within a text."""
+    require_room_for_items(text.count(",") // _LEAST_ITEM_BYTES)
+
+
+def most_items() -> int:
+    return get_config().timing.max_command_bytes // _LEAST_ITEM_BYTES
+
+
+def _too_large() -> ValidationError:
+    problem = _("The value is too large: it may have at most %(limit)s bytes (MAX_COMMAND_BYTES).")
+    limit = f"{get_config().timing.max_command_bytes:,}"
+    return ValidationError(problem, code=TOO_LARGE, params={"limit": limit})

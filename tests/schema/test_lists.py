@@ -1,0 +1,236 @@
+"""A list has a type, and what people type or paste gives the intended items, or a message."""
+
+import datetime as dt
+import enum
+import json
+import typing
+from decimal import Decimal
+from uuid import UUID
+
+import pytest
+from django.core import checks
+from django.core.exceptions import ValidationError
+from django.db.models import IntegerChoices
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from raft_config.exchange import read_settings
+from raft_config.schema import SchemaError, Setting, declared, display
+from raft_config.schema.lists import is_json
+
+EVE, DAY = dt.date(2030, 12, 24), dt.date(2030, 12, 25)
+
+
+class Mode(enum.Enum):
+    SAFE = "safe"
+    FAST = "fast"
+
+
+class Stars(IntegerChoices):
+    ONE = 1, "Poor"
+    FIVE = 5, "Great"
+
+
+def list_of(item_type, **options):
+    declared_type = f"list[{item_type}]" if isinstance(item_type, str) else list[item_type]
+    return Setting([], type=declared_type, **options)
+
+
+def imported(setting, content, name="a.yaml"):
+    return read_settings(content.encode(), name).values["A"].read_as(setting)
+
+
+def problem_of(action, *arguments):
+    with pytest.raises(ValidationError) as raised:
+        action(*arguments)
+    return " ".join(raised.value.messages)
+
+
+@pytest.mark.parametrize(
+    ("item_type", "text", "item", "wrong"),
+    [
+        (bool, "yes", True, 1),
+        (int, "17", 17, True),
+        (float, "2", 2.0, None),
+        (Decimal, "1.50", Decimal("1.50"), "much"),
+        (str, "17", "17", 17),
+        ("email", "ada@example.com", "ada@example.com", "ada"),
+        ("URL", "example.com/a", "https://example.com/a", "no address"),
+        ("colour", "#FFF", "#ffffff", "red"),
+        (dt.date, "2030-12-24", EVE, dt.datetime(2030, 1, 1, tzinfo=dt.timezone.utc)),
+        (dt.time, "8:30", dt.time(8, 30), ""),
+        (
+            dt.datetime,
+            "2030-12-24 08:30Z",
+            dt.datetime(2030, 12, 24, 8, 30, tzinfo=dt.timezone.utc),
+            EVE,
+        ),
+        (dt.timedelta, "14 days", dt.timedelta(14), 90),
+        (UUID, "0" * 32, UUID(int=0), [1]),
+        (Mode, "fast", Mode.FAST, "slow"),
+        (Stars, "Great", Stars.FIVE, 2),
+    ],
+)
+def test_each_simple_type_is_checked_in_every_form(item_type, text, item, wrong):
+    setting = list_of(item_type)
+    found = [
+        setting.clean([item]),
+        setting.clean((text,)),
+        setting.parse(text),
+        setting.parse(json.dumps([text])),
+        setting.parse(setting.write([item])),
+        setting.parse(setting.items.write([item])),
+        setting.clean_json([text]),
+        setting.clean_json(setting.to_json([item])),
+        setting.decode(setting.encode([item])),
+        imported(setting, f"A: ['{text}']"),
+    ]
+    assert list(map(repr, found)) == [repr([item])] * len(found)
+    assert problem_of(setting.clean, [item, wrong]).startswith("Item 2: ")
+
+
+@pytest.mark.parametrize(
+    ("item_type", "typed", "items"),
+    [
+        (int, "3000, 3011;3012", [3000, 3011, 3012]),
+        (int, "17,42\n3000,3011,3012", [17, 42, 3000, 3011, 3012]),
+        (int, "\ufeff1,\r\n2, ,\r-3\t\n\n", [1, 2, -3]),
+        (int, "\"1\", '2'\N{FULLWIDTH COMMA}3", [1, 2, 3]),
+        (int, "[1,\n2]", [1, 2]),
+        (int, "", []),
+        (float, "0.5,0.75, 1,2,3", [0.5, 0.75, 1.0, 2.0, 3.0]),
+        (dt.date, "2030-12-24,2030-12-25", [EVE, DAY]),
+        ("email", "a@example.com; b@example.com;", ["a@example.com", "b@example.com"]),
+        (Stars, "1,5", [Stars.ONE, Stars.FIVE]),
+        (Mode, "safe, fast", [Mode.SAFE, Mode.FAST]),
+        (str, "[2024] Sale\n[draft]", ["[2024] Sale", "[draft]"]),
+        (str, "[2024]\n[2025]", ["[2024]", "[2025]"]),
+        (str, '"a", "b, c",\n“d”; \'e\'', ["a", "b, c", "d", "e"]),
+        (
+            str,
+            '"5"" disk, new"\n5" disk\n\'t Zandt\n""',
+            ['5" disk, new', '5" disk', "'t Zandt", ""],
+        ),
+        (str, '"C:\\new, old"\n{name}', ["C:\\new, old", "{name}"]),
+    ],
+)
+def test_what_people_type_gives_the_items(item_type, typed, items):
+    assert repr(list_of(item_type).parse(typed)) == repr(items)
+
+
+@pytest.mark.parametrize(
+    ("item_type", "typed", "problem"),
+    [
+        (int, "1\n80,443", "Line 2: “80,443” has two meanings. Write 80443 or 80, 443."),
+        (int, "1,00,000", "Line 1: “1,00,000” has two meanings."),
+        (int, "1.000", "Line 1: “1.000” has two meanings."),
+        (int, "2.5", "Line 1: “2.5”: Enter a whole number."),
+        (int, "17 42", "Line 1: “17 42”: Enter a whole number."),
+        (int, "17\t3\n42\t1", "Line 1: This has several columns."),
+        (int, "[1, 2", "Enter JSON"),
+        (int, '{"a": 1}', "The value must be a JSON list."),
+        (Decimal, "5,90", "Line 1: “5,90” has two meanings. Write 5.90 or 5, 90."),
+        (float, "1.500,5", "Line 1: “1.500,5” has two meanings. Write 1500.5 or"),
+        (str, "3000, 3011", "Line 1: A comma or a semicolon"),
+        (str, "3000,3011", "Line 1: A comma or a semicolon"),
+        (str, "a\nb;", "Line 2: A comma or a semicolon"),
+        (str, '"a", b', "Line 1: A comma or a semicolon"),
+        (str, '"a" or "b"', "Line 1: Put the whole item in quotes"),
+        (str, "['a', 'b']", "Enter JSON"),
+        (str, "[2024]", "Item 1: The value must be of type str, not int."),
+        ("url", "https://example.com/a,b", "Line 1: A comma or a semicolon"),
+        (dt.timedelta, "1 hour, 30 minutes", "Line 1: A comma or a semicolon"),
+        (Stars, "Fine", "Line 1: “Fine”: The value is not one of Poor, Great."),
+    ],
+)
+def test_what_is_wrong_or_has_two_meanings_gets_a_message(item_type, typed, problem):
+    assert problem_of(list_of(item_type).parse, typed).startswith(problem)
+
+
+@settings(max_examples=150, derandomize=True, deadline=None)
+@given(st.lists(st.text(",;\t \"'“”[]1a\\", max_size=4), max_size=3))
+def test_any_texts_are_read_as_they_are_written_and_shown(items):
+    setting = list_of(str)
+    lines = setting.items.write(items)
+    assert setting.items.parse(lines) == items
+    assert display(setting, items) == (lines.replace("\n", ", ") if items else "empty")
+
+
+def test_without_a_declared_type_the_default_says_what_is_typed_and_any_item_is_accepted():
+    assert repr(Setting([1]).items.parse("2\n2.5")) == "[2, 2.5]"
+    assert repr(Setting([0.5]).items.parse("2")) == "[2.0]"
+    assert "two meanings" in problem_of(Setting([1]).items.parse, "2,5")
+    assert Setting([]).items.parse('10.0.0.1\n01234\n"17"') == ["10.0.0.1", "01234", "17"]
+    for default in ([], [1], ["a"], [EVE]):
+        assert Setting(default).clean(["2030-12-24", 1, None]) == ["2030-12-24", 1, None]
+    assert not is_json("[::1]")
+
+
+@pytest.mark.parametrize(
+    ("setting", "written", "items"),
+    [
+        (Setting([EVE]), "[2030-12-25, soon]", [DAY, "soon"]),
+        (Setting([Decimal(1)]), "[1.50]", [Decimal("1.50")]),
+        (Setting(["a"]), "[3000, 01234, null]", ["3000", "01234", None]),
+        (Setting([]), "[3000, a]", [3000, "a"]),
+        (list_of(str), "[NO, 1.10]", ["NO", "1.10"]),
+        (list_of(bool), "[yes, off]", [True, False]),
+    ],
+)
+def test_items_in_yaml_have_the_type_of_the_list(setting, written, items):
+    found = imported(setting, f"A: {written}")
+    assert repr(found) == repr(items)
+
+
+def test_dates_in_json_are_dates_for_a_list_whose_default_has_dates():
+    setting, text = Setting([EVE]), '["2030-12-25"]'
+    from_file = imported(setting, f'{{"A": {text}}}', "a.json")
+    assert setting.parse(text) == setting.clean_json(json.loads(text)) == from_file == [DAY]
+    assert Setting([1]).parse('["17"]') == ["17"]
+
+
+def test_a_stored_list_is_kept_when_it_gets_a_type_unless_that_loses_something():
+    assert list_of(dt.date).encode([EVE]) == Setting([DAY]).encode([EVE])
+    assert list_of(int).decode(Setting([]).encode(["17", 42])) == [17, 42]
+    assert list_of(dt.date).decode(Setting([]).encode(["2030-12-24"])) == [EVE]
+    for stored in (["017"], ["a"], [1.5], [None], [[1]], [True]):
+        with pytest.raises(SchemaError, match="has an item that is not of type int"):
+            list_of(int).decode(Setting([]).encode(stored))
+
+
+def test_validators_get_clean_items_and_none_needs_a_declaration():
+    seen = []
+    setting = list_of(int, validators=[seen.append])
+    assert setting.clean(["1"]) == setting.formfield().clean("1") == [1]
+    assert seen == [[1], [1]]
+    assert "must be a JSON list" in problem_of(setting.clean, None)
+    optional = Setting([1], type=typing.Optional[typing.List[int]])  # noqa: UP006, UP045
+    assert (optional.parse(""), optional.parse("null"), optional.parse("[]")) == (None, None, [])
+    assert (optional.type_name, list_of(Mode).type_name) == ("list[int]", "list[Mode]")
+
+
+def test_choices_can_have_a_type():
+    setting = list_of(dt.date, choices=[(EVE, "Eve"), (DAY, "Day")])
+    assert setting.decode(setting.encode(setting.clean(["2030-12-25"]))) == [DAY]
+
+
+def test_no_message_repeats_an_item_of_a_secret():
+    assert "tulip" not in problem_of(list_of(int, secret=True).parse, "1\ntulip")
+
+
+def test_declaration_is_checked_and_an_empty_default_gets_advice(settings):
+    settings.RAFT_CONFIG = {
+        "SETTINGS": {
+            "OPEN": Setting([]),
+            "NONE": Setting(None, type=list),
+            "FULL": Setting([1]),
+            "ANY": list_of(typing.Any),
+            "IDS": Setting(("1",), type=list[int]),
+            "PICKED": Setting([], choices=[("a", "A")]),
+        }
+    }
+    found = checks.run_checks(tags=["raft_config"])
+    assert [it.msg.split()[0] for it in found if it.id == "raft_config.I057"] == ["OPEN", "NONE"]
+    assert declared()["IDS"].default == [1]
+    with pytest.raises(SchemaError, match="which a list cannot check"):
+        list_of(dict).clean([])
