@@ -53,7 +53,7 @@ def display(setting: Setting, value: object) -> str:
         return MASK
     labels = _labels(setting)
     if not isinstance(value, list | tuple):
-        return labels.get(str(plain_value(value))) or _plain(value)
+        return labels.get(str(plain_value(value))) or plain_in_words(value)
     if any(isinstance(item, list | tuple | dict | None) for item in value):
         return _json(plain_value(value))
     return ", ".join(_item(setting, item, labels) for item in value) or _("empty")
@@ -94,9 +94,11 @@ def _item(setting: Setting, item: object, labels: dict[str, str]) -> str:
     """An item of a list, which must never look like several."""
     plain = plain_value(item)
     if str(plain) in labels or isinstance(item, Enum):
-        return in_quotes_if_needed(labels.get(str(plain)) or _plain(item))
+        return in_quotes_if_needed(labels.get(str(plain)) or plain_in_words(item))
     # A date is in figures, as in the input: in words it may have a comma of its own.
-    return _plain(plain) if isinstance(plain, dt.timedelta) else setting.items.write_one(plain)
+    return (
+        plain_in_words(plain) if isinstance(plain, dt.timedelta) else setting.items.write_one(plain)
+    )
 
 
 def json_value(setting: Setting, value: Any) -> Any:
@@ -158,7 +160,8 @@ def _raw(text: str) -> str:
     return _json(found["value"] if isinstance(found, dict) and "value" in found else found)
 
 
-def _plain(value: object) -> str:
+def plain_in_words(value: object) -> str:
+    """What `display` makes of a value without a label or a mask. Use that for a setting's."""
     match value:
         case Enum():
             text = label_of_member(value)

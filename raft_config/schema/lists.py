@@ -188,7 +188,7 @@ class Items:
             if self.kind == "int" and not (self.is_declared or self.enum):
                 with suppress(ValueError):  # such a list has always taken fractions
                     return parse_float(cell)
-            if any(cell in message for message in error.messages if "“" in message):
+            if getattr(error, "code", None) == "ambiguous":  # its message has the text
                 raise
             raise ValidationError(f"{_('“%s”') % cell}: {' '.join(error.messages)}") from error
 

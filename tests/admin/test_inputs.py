@@ -9,15 +9,18 @@ from typing import Any
 import pytest
 from django import forms
 from django.contrib.admin.widgets import AdminDateWidget
+from django.core.validators import MinValueValidator
 from django.db.models import TextChoices
 from django.utils import timezone, translation
 from django.utils.translation import gettext_lazy
 
 from raft_config import Conditional, config
+from raft_config.admin.problems import message_of
+from raft_config.exceptions import ConflictError
 from raft_config.history.states import current_state
 from raft_config.schema import Setting
 
-from .conftest import EDIT, HISTORY, LIST, markup_of, text_of
+from .conftest import EDIT, HISTORY, LIST, markup_of, moment, text_of
 
 OWN_PAGE = f"{EDIT}?name=KEY"
 UTC = dt.timezone.utc
@@ -165,6 +168,28 @@ def test_validator_of_an_untouched_field_is_not_run(editor, declare):
     checked.clear()
     editor.post(LIST, {**form, "value-LIMIT": "11"})
     assert (config.LIMIT, checked) == (11, [])
+
+
+def test_messages_and_titles_have_the_label_and_the_value_as_its_input_shows_it(editor, declare):
+    least = MinValueValidator(dt.timedelta(minutes=5))
+    declare(Setting(HALF_HOUR, label="Cart reservation", validators=[least]))
+    typed = {"KEY": "14", "value__KEY__unit": "d", "expires_at": moment(days=2)}
+    review = text_of(editor.send(LIST, 200, _preview="1", **typed))
+    assert "Review: Cart reservation" in review
+    assert "Then back to 30 minutes," in review
+    assert "Saved: Cart reservation 30 minutes → 14 days." in text_of(editor.send(LIST, **typed))
+    assert "at least 5 minutes" in editor.text(OWN_PAGE)
+    assert message_of(ConflictError(("KEY", "LIMIT"))).startswith(
+        "Somebody else has changed Cart reservation, LIMIT in"
+    )
+
+
+def test_bar_says_for_whom_a_flag_is_on(editor, declare):
+    declare(Setting(default=False))
+    config.KEY = Conditional(False, {"group is Beta testers": True})
+    config.set("KEY", Conditional(True), apply_at=timezone.now() + HALF_HOUR)
+    bar = editor.get(OWN_PAGE).context["summary"].bar
+    assert [segment.value for segment in bar] == ["On for Beta testers", "on"]
 
 
 def test_disabled_field_offers_no_way_back_to_the_default(editor, declare):

@@ -136,7 +136,8 @@ def test_without_its_declaration_only_who_may_change_all_sees_it(
         assert PASSWORD in editor.get(url).content.decode(), url
         content = viewer.get(url).content.decode()
         assert (PASSWORD in content, "********" in content) == (False, True), url
-    assert "KEY" not in viewer.text(f"{HISTORY}?q=plum")
+    assert "********" not in viewer.text(f"{HISTORY}?q=plum")
+    assert "********" in viewer.text(f"{HISTORY}?q=key")
     call_command("raft_config", "history")
     assert PASSWORD in capsys.readouterr().out
     assert display_text("KEY", history.changes()[0].new) == "********"

@@ -143,3 +143,32 @@ def test_long_values_take_one_line_and_are_edited_at_full_width(visit, declare, 
         ada.page.click(f"#row-{name} summary")
         assert box(f"#row-{name} textarea")["width"] > 0.9 * box(f"#row-{name} .raft-cell")["width"]
     assert axe(ada, ".raft-list") == []
+
+
+def test_calendar_is_still_there_after_choosing_a_group(visit, declare):
+    day = Setting(None, type=field(forms.DateField, widget=AdminDateWidget), group="Sale")
+    declare(DAY=day)
+    ada = visit()
+    ada.goto(LIST)
+    with ada.page.expect_event("load"):
+        ada.page.select_option("#id_group", "Sale")
+    assert ada.page.locator("#row-LIMIT").count() == 0
+    ada.page.locator("#row-DAY").get_by_text("Today").click()
+    ada.press("Save")
+    assert isinstance(config.DAY, dt.date)
+
+
+def test_form_that_is_too_large_is_read_or_stays_on_its_page(visit, declare, settings):
+    declare(NOTE=Setting("", type="text"), FILE=Setting(None, type="file"))
+    settings.DATA_UPLOAD_MAX_MEMORY_SIZE = 5000
+    ada, text = visit(), "語" * 2000
+    ada.goto(f"{LIST}edit/?group=")
+    ada.type(NOTE=text)
+    ada.page.get_by_role("button", name="Save").click()
+    assert "the limit is 1000 fields and 4.9" in ada.page.get_by_role("alert").inner_text()
+    assert ada.page.locator("[name=value-NOTE]").input_value() == text
+    ada.type(NOTE="")
+    ada.edit("name=NOTE")
+    ada.type(NOTE=text)
+    ada.press("Save")
+    assert text == config.NOTE

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from dataclasses import replace
-from datetime import datetime, timezone
+from datetime import datetime, timedelta, timezone
 
 import pytest
 from django.contrib.auth.models import User
@@ -112,3 +112,14 @@ def test_message_about_a_request_links_to_it_if_the_address_is_known(hook, confi
     assert url() is None
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SITE_URL": "https://office.example.com/"}
     assert url() == f"https://office.example.com{page}"
+
+
+def test_text_has_the_label_and_data_the_name(hook, configure):
+    configure(hook.target, declared={"CART_HOLD": Setting(timedelta(1), label="Cart reservation")})
+    config.CART_HOLD = timedelta(14)
+    send()
+    data = hook.taken[0]["data"]
+    subject, line = data["text"].splitlines()[:2]
+    assert subject.endswith("Changed: Cart reservation")
+    assert line == "Cart reservation: 1 day (default) → 14 days"
+    assert data["changes"][0]["name"] == "CART_HOLD"

@@ -209,6 +209,14 @@ def test_validators_get_clean_items_and_none_needs_a_declaration():
     assert (optional.type_name, list_of(Mode).type_name) == ("list[int]", "list[Mode]")
 
 
+@pytest.mark.parametrize(
+    "text", ["a\nb", '"a", "b"', """'["a", "b"]'""", r'"[\"a\", \"b\"]"', "'a\nb'"]
+)
+def test_quotes_around_a_whole_variable_do_not_make_it_one_item(monkeypatch, text):
+    monkeypatch.setenv("SHOP_TAGS", text)
+    assert list_of(str, env="SHOP_TAGS").environment_value() == ["a", "b"]
+
+
 def test_choices_can_have_a_type():
     setting = list_of(dt.date, choices=[(EVE, "Eve"), (DAY, "Day")])
     assert setting.decode(setting.encode(setting.clean(["2030-12-25"]))) == [DAY]

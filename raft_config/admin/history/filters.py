@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import datetime as dt
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final
 
 from django import forms
@@ -11,7 +11,8 @@ from django.http import QueryDict
 from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
 
-from ...schema import Setting, label_of
+from ...history.records import Change
+from ...schema import MASK, Setting, display_text, label_of
 from ...schema.strict_json import MAX_INTEGER
 from ..changes import ORIGINS, ChangeRow
 from ..forms.why_and_when import moment_field
@@ -122,6 +123,17 @@ class HistoryForm(forms.Form):
             "until": _midnight(until + dt.timedelta(days=1)) if until else None,
             "before_index": found["before"],
         }
+
+    def without_hidden_matches(self, found: Iterable[Change]) -> list[Change]:
+        """Leave out what was found only by a masked value: a search must not confirm a guess."""
+        text = self.cleaned_data["q"].lower()
+
+        def is_hidden(change: Change) -> bool:
+            values = [display_text(change.name, stored) for stored in (change.old, change.new)]
+            shown = (change.name, change.note.comment, *values)
+            return MASK in values and not any(text in part.lower() for part in shown)
+
+        return [change for change in found if not (text and is_hidden(change))]
 
     def matches(self, entry: ChangeRow) -> bool:
         """Whether a planned or cancelled change passes the filters, except those by name."""

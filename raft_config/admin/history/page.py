@@ -86,6 +86,7 @@ class HistoryPages(PageAdmin):
         last = found[-1].index if len(found) >= PAGE_SIZE else None
         planned: list[ChangeRow] = []
         if form.is_valid() and names != ():
+            found = form.without_hidden_matches(found)
             after, before = (last or 1) - 1, form.cleaned_data["before"]
             plans = records.plans(names=names, after_index=after, before_index=before)
             planned = list(planning_rows(islice(plans, MAX_PLANS), request.user))

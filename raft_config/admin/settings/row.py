@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, Final
@@ -13,6 +12,7 @@ from django.utils.translation import gettext as _
 
 from ...schema import shorten
 from ...schema.fields import NOTHING
+from ...schema.formatting import plain_in_words
 from ..forms.inputs import STANDS_IN
 from ..forms.media import is_editor
 from ..forms.settings import CHOICE, RESET, VALUE, SettingsForm
@@ -90,13 +90,19 @@ class Row:
 
     @property
     def limits(self) -> str:
-        validators = self.details.setting.validators
-        least, most = _limit(validators, MinValueValidator), _limit(validators, MaxValueValidator)
+        least, most = self._limit(MinValueValidator), self._limit(MaxValueValidator)
         if None not in (least, most):
             return _("%(least)s to %(most)s") % {"least": least, "most": most}
         if least is not None:
-            return _("at least %s") % str(least)
-        return "" if most is None else _("at most %s") % str(most)
+            return _("at least %s") % least
+        return "" if most is None else _("at most %s") % most
+
+    def _limit(self, kind: type[BaseValidator]) -> str | None:
+        """What a validator of this kind compares with, in words; None if there is none."""
+        setting = self.details.setting
+        found = (it.limit_value for it in setting.validators if isinstance(it, kind))
+        limit = next((limit for limit in found if not callable(limit)), None)
+        return None if limit is None else plain_in_words(limit)
 
     @property
     def is_switch(self) -> bool:
@@ -118,9 +124,3 @@ class Row:
             return self.details.value == NOTHING
         is_shown = not isinstance(widget, (forms.PasswordInput, forms.SelectMultiple))
         return is_one_line and is_shown and length <= MAX_ON_ONE_LINE
-
-
-def _limit(validators: Iterable[Any], kind: type[BaseValidator]) -> Any:
-    """What a validator of this kind compares with; None if there is none."""
-    found = (validator.limit_value for validator in validators if isinstance(validator, kind))
-    return next((limit for limit in found if not callable(limit)), None)
