@@ -17,6 +17,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from enum import Enum
+from itertools import islice
 from typing import Any, Final
 
 from django import forms
@@ -30,7 +31,7 @@ from .fields import JSONField, setting_field
 from .kinds import BUILTIN, ITEM_KINDS, PYTHON_TYPES, TYPE, VALUE, Encoder, Kind, with_typed_items
 from .masking import REPEATS_A_PART
 from .registry import kind_of_value, type_of_kind
-from .size import require_room_for_items
+from .size import most_items, require_room_for_items, require_room_for_json
 from .strict_json import plain_value
 from .text import amount_and_unit, parse_float, write
 
@@ -58,6 +59,7 @@ _CELL: Final = (
     rf'[^\S\t]*(?:(?:"(?P<doubled>(?:[^"]|"")*)"|[{_QUOTES}](?P<quoted>[^{_QUOTES}]*)[{_QUOTES}])'
     rf"[^\S\t]*|(?P<bare>(?:[^{_SEPARATORS}]|(?<=\d),(?=\d))*))(?P<end>[{_SEPARATORS}]|\Z)"
 )
+_HAS_MARKS: Final = f"[{_SEPARATORS}{_QUOTES}]"
 _INVISIBLE: Final = "\N{ZERO WIDTH NO-BREAK SPACE}\N{ZERO WIDTH SPACE}"
 _NEEDS_QUOTES: Final = rf"\A\Z|\A[\s{_QUOTES}{_INVISIBLE}]|[\s{_INVISIBLE}]\Z|[{_SEPARATORS}\n]"
 _NOT_ONLY_TEXT: Final = r"-?(0|[1-9][0-9]*)(\.[0-9]+)?|true|false|null"
@@ -168,22 +170,19 @@ class Items:
     def parse(self, text: str, zone: dt.tzinfo | None = None) -> list[Any]:
         """The items on these lines. Raises ValidationError, which names the line."""
         clean, found = self._cleaner(zone), []
-        lines = [
-            (number, stripped)
-            for number, line in enumerate(re.split(r"\r\n?|\n", text), 1)
-            if (stripped := line.strip().strip(_INVISIBLE).strip())
-        ]
-        require_room_for_items(len(lines))
-        for number, line in lines:
+        require_room_for_items(len(list(islice(re.finditer(r"\S.*", text), most_items() + 1))))
+        for number, line in enumerate(re.split(r"\r\n?|\n", text), 1):
             try:
-                found += [self._parsed(cell, clean) for cell in self._cells(line, len(found))]
+                cells = self._cells(line.strip().strip(_INVISIBLE).strip(), len(found))
+                found += [self._parsed(cell, clean) for cell in cells]
             except ValidationError as error:  # noqa: PERF203 - the first one ends the loop
                 raise at_line(number, error) from error
         return found
 
     def _parsed(self, cell: str, clean: Callable[[Any], Any]) -> Any:
-        try:
-            return clean(cell)
+        try:  # a column of ids may be long, and the form field is slow
+            is_whole = self.kind == "int" and re.fullmatch(r"[0-9]{1,18}", cell)
+            return clean(int(cell) if is_whole and not self.enum else cell)
         except ValidationError as error:
             if self.kind == "int" and not (self.is_declared or self.enum):
                 with suppress(ValueError):  # such a list has always taken fractions
@@ -194,7 +193,10 @@ class Items:
 
     def _cells(self, line: str, count: int) -> list[str]:
         """The items of a line, without their quotes. `count` is the number of those before it."""
-        require_room_for_items(count + len(re.findall(rf"[^{_SEPARATORS}\s][{_SEPARATORS}]", line)))
+        if not re.search(_HAS_MARKS, line):
+            return self._unquoted(line, line) if line else []
+        ends = re.finditer(rf"[^{_SEPARATORS}\s]\s?[{_SEPARATORS}]", line)
+        require_room_for_items(count + len(list(islice(ends, most_items() + 1))))
         cells = [cell for cell in re.finditer(_CELL, line) if cell[0]]
         if any(cell["end"] == "\t" for cell in cells):
             raise ValidationError(_("This has several columns. Paste only one."))
@@ -279,8 +281,11 @@ def is_json(text: str) -> bool:
     """Whether the text is a list in JSON, perhaps with a mistake, and not one item on each line."""
     if re.match(_BEGINS_LIKE_JSON, text) or text.strip() == "null":
         return True
+    if not text.lstrip().startswith("["):
+        return False
+    require_room_for_json(text)
     try:
-        return text.lstrip().startswith("[") and isinstance(json.loads(text), list)
+        return isinstance(json.loads(text), list)
     except (ValueError, RecursionError):
         return False
 

@@ -71,7 +71,9 @@ def require_json(value: object, depth: int = 0) -> None:
             require_text(key)
             require_json(inner, depth + 1)
     elif isinstance(value, list | tuple):
-        for inner in value:
+        # A file may have millions of numbers, and only the smallest and the largest can be wrong.
+        are_numbers = set(map(type, value)) == {int}
+        for inner in (min(value), max(value)) if are_numbers else value:
             require_json(inner, depth + 1)
     elif value is not None:
         _SCALARS.get(type(value), _require_scalar)(value)

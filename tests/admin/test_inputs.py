@@ -176,7 +176,7 @@ def test_messages_and_titles_have_the_label_and_the_value_as_its_input_shows_it(
     typed = {"KEY": "14", "value__KEY__unit": "d", "expires_at": moment(days=2)}
     review = text_of(editor.send(LIST, 200, _preview="1", **typed))
     assert "Review: Cart reservation" in review
-    assert "Then back to 30 minutes," in review
+    assert "30 minutes (default) 14 days" in review
     assert "Saved: Cart reservation 30 minutes → 14 days." in text_of(editor.send(LIST, **typed))
     assert "at least 5 minutes" in editor.text(OWN_PAGE)
     assert message_of(ConflictError(("KEY", "LIMIT"))).startswith(

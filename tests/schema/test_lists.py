@@ -128,6 +128,8 @@ def test_what_people_type_gives_the_items(item_type, typed, items):
         (int, "17 42", "Line 1: “17 42”: Enter a whole number."),
         (int, "17\t3\n42\t1", "Line 1: This has several columns."),
         (int, "[1, 2", "Enter JSON"),
+        (int, f"[1, {2**63}, 2]", "Enter JSON"),
+        (int, f"[1, -{2**63}, 2]", "Enter JSON"),
         (int, '{"a": 1}', "The value must be a JSON list."),
         (Decimal, "5,90", "Line 1: “5,90” has two meanings. Write 5.90 or 5, 90."),
         (float, "1.500,5", "Line 1: “1.500,5” has two meanings. Write 1500.5 or"),
