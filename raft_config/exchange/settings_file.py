@@ -58,7 +58,7 @@ class GivenValue:
     def read_as(self, setting: Setting) -> Any:
         """The value for this setting. Raises SchemaError, ValidationError."""
         setting.require_room(self.item_texts or self.value)
-        if self.item_texts and setting.items.is_declared:  # they have one meaning for this type
+        if self.item_texts and setting.checks_items:  # they have one meaning for this type
             return setting.clean(list(self.item_texts))
         if self.problem:
             raise self.problem

@@ -104,11 +104,11 @@ class Codec(Generic[T]):
             if self._declares_choices:
                 raise SchemaError("has both choices and a form field; put the choices in the field")
             found = schema.form_fields.kind_with_field(self.type, self.kind_name)
-        if self.items.is_declared:
+        if self.checks_items:
             found = self.items.checking(found)
         if self.enum:
             return schema.enums.with_members(found, self.enum)
-        is_container = self.kind_name in {"list", "dict", "json"} and not self.items.is_declared
+        is_container = self.kind_name in {"list", "dict", "json"} and not self.checks_items
         if is_container and schema.kinds.has_typed_items(self.default):
             return schema.kinds.with_typed_items(found)
         return found
@@ -138,6 +138,11 @@ class Codec(Generic[T]):
         """The type of its items, if it is a list. Raises SchemaError if that is not supported."""
         return schema.lists.items_of(self._item_type, self.default, self.enum)
 
+    @property
+    def checks_items(self) -> bool:
+        """Whether its type is like `list[int]`. Other settings are read without `schema.lists`."""
+        return self._item_type is not None and self.items.is_declared
+
     @cached_property
     def _item_type(self) -> object:
         return schema.registry.item_type_of(self.type)
@@ -146,7 +151,7 @@ class Codec(Generic[T]):
     def type_name(self) -> str:
         """For programmers: the name of its kind, or of its Enum."""
         if self.enum is None:
-            return f"list[{self.items.kind}]" if self.items.is_declared else self.kind_name
+            return f"list[{self.items.kind}]" if self.checks_items else self.kind_name
         return f"list[{self.enum.__name__}]" if self.kind.stored == "json" else self.enum.__name__
 
     @property
@@ -188,7 +193,7 @@ class Codec(Generic[T]):
             return self.secret
         try:
             builtin = schema.kinds.BUILTIN.values()
-            if self.items.is_declared or any(self.kind.field is kind.field for kind in builtin):
+            if self.checks_items or any(self.kind.field is kind.field for kind in builtin):
                 return False
             with schema.offline.refusing_queries():
                 field = self.kind.field(nullable=False, required=False, help_text="", validators=[])
@@ -374,7 +379,7 @@ class Codec(Generic[T]):
         self.require_room(raw)
         with self._masking_errors(raw):
             if self.kind_name == "list" and isinstance(raw, list):
-                if self.items.is_declared:
+                if self.checks_items:
                     return self.clean(raw)
                 raw = self.to_json(self.items.converted(raw))
             if is_duration:
@@ -419,7 +424,7 @@ class Codec(Generic[T]):
 
     def _parsed_json(self, text: str) -> Any:
         """A list with a declared type of items can also be written as in the admin."""
-        if self.items.is_declared:
+        if self.checks_items:
             field: forms.Field = schema.lists.ListField(self.items, nullable=self.nullable)
         else:
             field = schema.fields.JSONField()
@@ -472,7 +477,7 @@ class Codec(Generic[T]):
             value = schema.form_fields.cleaned_if_valid(self.type, value)
         # Only the type is checked.
         kind = schema.KINDS["list" if self.kind_name == "choices" else self.kind_name]
-        kind = self.items.checking(kind) if self.items.is_declared else kind
+        kind = self.items.checking(kind) if self.checks_items else kind
         field = kind.field(nullable=self.nullable, required=False)
         return self._cleaned_by(schema.fields.setting_field(field), value)
 

@@ -28,8 +28,8 @@ from django.utils.choices import flatten_choices, normalize_choices
 from django.utils.functional import Promise
 from django.utils.translation import gettext_lazy as _
 
+from .. import schema  # its modules are loaded when they are used
 from ..exceptions import SchemaError
-from .size import require_room, require_room_for_json
 from .strict_json import parse_json, plain_value
 from .text import (
     parse_boolean,
@@ -293,12 +293,12 @@ class JSONField(forms.JSONField):
     def to_python(self, value: Any) -> Any:
         if not isinstance(value, str):
             return value
-        require_room_for_json(value)
+        schema.size.require_room_for_json(value)
         try:
             found = parse_json(value) if value.strip() else None
         except SchemaError as error:
             raise ValidationError(self.error_messages["invalid"], "invalid") from error
-        require_room(found)
+        schema.size.require_room(found)
         return found
 
     def with_clean_items(self, value: Any) -> Any:

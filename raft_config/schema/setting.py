@@ -293,7 +293,7 @@ class Setting(Codec[T]):
         quote, inner = quoted.groups()
         if self.kind.stored != "json":
             return parse(text if quote in inner else inner)
-        if self.items.is_declared:  # else the quotes would make one item of it all
+        if self.checks_items:  # else the quotes would make one item of it all
             inner = inner.replace('\\"', '"')
             return parse(inner if quote not in inner or schema.lists.is_json(inner) else text)
         try:

@@ -43,7 +43,7 @@ def _type_of_values(setting: Setting) -> str:
     if setting.enum:
         name = _name_of(setting.enum)
         return f"list[{name}]" if setting.kind.stored == "json" else name
-    if setting.items.is_declared:
+    if setting.checks_items:
         return f"list[{_name_of(type_of_kind(str(setting.items.kind)))}]"
     if setting.kind_name == "choices":
         known = setting.default if are_lazy(setting.choices) else choice_keys(setting.choices)
