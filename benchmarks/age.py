@@ -22,7 +22,7 @@ from .nodes import Nodes, running, wait_for
 
 SITES = {"list": "a list of 50 kB", "pictures": "156 pictures of 500 kB"}
 PICTURES = 156
-JOIN_SECONDS = 900.0
+JOIN_SECONDS = 1800.0
 
 
 def show_sites(

@@ -23,8 +23,11 @@ from ..storage.spool import Spool
 
 logger = logging.getLogger("raft_config")
 
-SILENCE_SECONDS: Final = 120.0
-"""The snapshot is kept this long for a silent peer: it does not answer while it installs one."""
+KEPT_SECONDS: Final = 120.0
+"""How long a silent peer still needs the snapshot, and how long that is kept afterwards.
+
+A peer is silent while it installs one, and a leader that was replaced may be elected again.
+"""
 
 RETRY_SECONDS: Final = 1.0
 RETRY_AFTER_ERROR_SECONDS: Final = 30.0
@@ -38,7 +41,8 @@ class SnapshotBuilder:
     def __init__(self, storage: DatabaseStorage) -> None:
         self._storage, self._alias = storage, storage.alias
         self._next_at = 0.0
-        self._may_have_outgoing = True
+        self._delete_at = time.monotonic() + KEPT_SECONDS
+        """When to look for an outgoing snapshot to delete; an earlier process may have left one."""
         self.thread: threading.Thread | None = None
 
     def serve_peers(self, state: NodeState, now: float) -> None:
@@ -47,17 +51,19 @@ class SnapshotBuilder:
         wanted = [
             peer.snapshot.meta
             for peer in progress
-            if peer.snapshot and abs(now - peer.contact_at) < SILENCE_SECONDS
+            if peer.snapshot and abs(now - peer.contact_at) < KEPT_SECONDS
         ]
-        self._may_have_outgoing |= bool(wanted)
+        if wanted:
+            self._delete_at = time.monotonic() + KEPT_SECONDS
         if time.monotonic() < self._next_at:
             return
         if any(meta.is_abridged for meta in wanted):
             self._start(self._publish)
-        elif self._may_have_outgoing and state.snapshot_index and not wanted:
-            self._may_have_outgoing = has_outgoing(self._alias)
-            if self._may_have_outgoing:
+        elif time.monotonic() >= self._delete_at and state.snapshot_index:
+            if has_outgoing(self._alias):
                 self._start(lambda: Lease(self._alias).end())
+            else:
+                self._delete_at = math.inf
 
     def upload(self, deliver: Callable[[SnapshotMeta, Spool], object]) -> None:
         """Make a whole snapshot and pass it to `deliver`, unless a process is doing so now."""

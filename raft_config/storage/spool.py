@@ -23,7 +23,8 @@ class Spool:
 
     def __init__(self, pieces: Iterable[bytes], folder: Path | None = None) -> None:
         """The file is in `folder`, or else in the system's folder for temporary files."""
-        self._file = SpooledTemporaryFile(IN_MEMORY_BYTES, dir=folder)  # noqa: SIM115 - see below
+        place = str(folder) if folder else None
+        self._file = SpooledTemporaryFile(IN_MEMORY_BYTES, dir=place)  # noqa: SIM115 - see below
         weakref.finalize(self, self._file.close)
         digest = hashlib.sha256()
         for piece in pieces:

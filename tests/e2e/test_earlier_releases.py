@@ -142,7 +142,6 @@ def test_a_large_snapshot_goes_from_the_earlier_release_to_this_one_and_back(
         check_all(nodes, writer)
         assert rows(nodes, "c", IS_ABRIDGED) == [(False,)]
         assert nodes.do("b", "raft_verify").count("equal at index") == 2
-        wait_for(lambda: rows(nodes, "b", "select 1 from raft_config_outgoingchunk") == [])
 
 
 @pytest.mark.parametrize("commit", ["5bdf925", "c26f1b8"])

@@ -2,6 +2,7 @@
 
 import time
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
@@ -21,7 +22,7 @@ from raft_config.exceptions import InvariantViolatedError
 from raft_config.memory import MemoryStateMachine, MemoryStorage
 from raft_config.models import Change, OutgoingChunk, OutgoingSnapshot, SnapshotChunk
 from raft_config.node import snapshot_builder
-from raft_config.node.snapshot_builder import SILENCE_SECONDS, SnapshotBuilder
+from raft_config.node.snapshot_builder import KEPT_SECONDS, SnapshotBuilder
 from raft_config.storage import outgoing
 from raft_config.storage.outgoing import Lease, LeaseLostError, SendingLog
 from raft_config.storage.rebuild import begin_as_newcomer
@@ -36,6 +37,15 @@ def small(transactional_db, settings, monkeypatch):
     monkeypatch.setattr("raft_config.storage.spool.PIECE_BYTES", 700)
     monkeypatch.setattr(outgoing, "CHUNKS_AT_ONCE", 3)
     monkeypatch.setattr(snapshot_builder, "RETRY_SECONDS", 0.0)
+
+
+@pytest.fixture
+def wait(monkeypatch):
+    """A function that lets seconds pass for the builder."""
+    passed = []
+    clock = SimpleNamespace(monotonic=lambda: time.monotonic() + sum(passed))
+    monkeypatch.setattr(snapshot_builder, "time", clock)
+    return passed.append
 
 
 def step(storage, event, now=100.0):
@@ -94,7 +104,7 @@ def test_a_peer_gets_only_heartbeats_until_there_is_a_whole_snapshot(storage):
     assert [sent.message for sent in step(storage, reply, 100.6)] == [heartbeat]
 
 
-def test_the_peer_gets_the_whole_snapshot_and_then_it_is_deleted(storage):
+def test_the_peer_gets_the_whole_snapshot_and_then_it_is_deleted(storage, wait):
     builder = serve(storage)
     holder = OutgoingSnapshot.objects.get().holder
     serve(storage, builder=builder)
@@ -105,23 +115,31 @@ def test_the_peer_gets_the_whole_snapshot_and_then_it_is_deleted(storage):
 
     assert (peer.state.last_applied, peer.machine.snapshot()) == (8, storage.snapshot()[1])
     assert len(peer.machine.history) == 7
+    serve(storage, builder=builder)  # another peer may follow, or this one fail
+    assert OutgoingChunk.objects.exists()
+    wait(KEPT_SECONDS)
     serve(storage, builder=builder)
     assert (OutgoingSnapshot.objects.count(), OutgoingChunk.objects.count()) == (0, 0)
 
 
-def test_it_is_kept_for_a_silent_peer_but_not_for_ever(storage):
-    serve(storage)
-    serve(storage, 100.3 + SILENCE_SECONDS - 1)
+def test_it_is_kept_for_a_silent_peer_but_not_for_ever(storage, wait):
+    builder = serve(storage)
+    wait(KEPT_SECONDS)
+    serve(storage, 100.3 + KEPT_SECONDS - 1, builder)
+    wait(KEPT_SECONDS - 30)
+    serve(storage, 100.3 + KEPT_SECONDS + 1, builder)
     assert OutgoingChunk.objects.count() > 3
-    serve(storage, 100.3 + SILENCE_SECONDS + 1)
+    wait(30)
+    serve(storage, 100.3 + KEPT_SECONDS + 1, builder)
     assert not OutgoingChunk.objects.exists()
 
 
-def test_an_idle_driver_looks_for_leftovers_only_once(storage, django_assert_num_queries):
+def test_an_idle_driver_looks_for_leftovers_only_once(storage, wait, django_assert_num_queries):
     state, builder = storage.load(), SnapshotBuilder(storage)
-    with django_assert_num_queries(1):
-        for _ in range(3):
+    for queries in (0, 1, 0):
+        with django_assert_num_queries(queries):
             builder.serve_peers(state, 1000.0)
+        wait(KEPT_SECONDS)
     assert builder.thread is None
 
 
