@@ -55,6 +55,8 @@ ORIGINS: Final[Mapping[str, Any]] = {
 }
 """Where a change came from, in words."""
 
+RowKind = Literal["made", "planned", "cancelled", "running", "interrupted", "request"]
+
 MAX_NAMED: Final = 3
 MAX_QUOTED: Final = 80
 MAX_STEPS: Final = 20
@@ -168,7 +170,7 @@ class Author:
 class ChangeRow:
     """What one entry of the log has changed, planned or cancelled, as far as a user may see it."""
 
-    kind: Literal["made", "planned", "cancelled", "running", "interrupted", "request"]
+    kind: RowKind
     index: int
     author: Author
     steps: Sequence[Step]
@@ -274,30 +276,17 @@ def scheduled_rows(stored: Mapping[str, Value], user: Any) -> list[ChangeRow]:
         names = sorted(name for name in firing.texts if visible is None or name in visible)
         if not (names and firing.is_pending):
             continue
-        texts, times = dict(firing.texts), (row.apply_at, row.expires_at)
+        kind: RowKind = "planned"
+        texts, start, end = dict(firing.texts), moment(row.apply_at), moment(row.expires_at)
+        texts |= {name: (texts[name][0], row.values[name]) for name in firing.waiting}
         if firing.is_end:
+            is_in_force = any(state.index_of(name) == row.schedule_id for name in names)
+            kind, start, end = "running" if is_in_force else "interrupted", None, start
             texts = {name: (row.values[name], state.temporary_text(row, name)) for name in names}
-            times = (0, row.apply_at)
-        else:
-            texts |= {name: (texts[name][0], row.values[name]) for name in firing.waiting}
         steps = [coming_step(name, *texts[name]) for name in names]
-        may_change = permissions.may_change_all(user, row.values)
-        what = (
-            row.schedule_id,
-            author_of(row.note),
-            steps,
-            may_change,
-            moment(times[0]),
-            moment(times[1]),
-        )
-        is_in_force = any(state.index_of(name) == row.schedule_id for name in names)
-        rows.append(
-            ChangeRow(
-                "planned" if not firing.is_end else "running" if is_in_force else "interrupted",
-                *what,
-                is_pending=True,
-            )
-        )
+        author, may_change = author_of(row.note), permissions.may_change_all(user, row.values)
+        what = kind, row.schedule_id, author, steps, may_change, start, end
+        rows.append(ChangeRow(*what, is_pending=True))
     return sorted(rows, key=lambda row: row.kind == "planned")
 
 

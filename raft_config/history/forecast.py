@@ -208,17 +208,13 @@ def machine_state_of(state: SettingState) -> State:
 
 def timeline_in(state: State, name: str, now: float) -> Timeline:
     """The timeline of a setting in this state of the state machine."""
-    running = [
-        Span(
-            None, None, state_in(name, text), end.schedule_id, end.apply_at, name in end.interrupts
-        )
-        for place, end in enumerate(state.ends_of(name))
-        for text in [state.temporary_text(end, name) if place else state.text_of(name)]
-    ]
-    spans, waiting = (
-        running[:1] or [Span(None, None, state_in(name, state.text_of(name)))],
-        running[1:],
-    )
+    spans, waiting = [Span(None, None, state_in(name, state.text_of(name)))], []
+    for end in state.ends_of(name):
+        running = Span(None, None, spans[0].state, end.schedule_id, end.apply_at)
+        if end.schedule_id == state.index_of(name):
+            spans[0] = replace(running, interrupts=name in end.interrupts)
+        else:
+            waiting.append(replace(running, state=state_in(name, state.temporary_text(end, name))))
     for event in forecast(state.values, state.scheduled.values(), now):
         row = event.scheduled
         is_missed = row.expires_at is not None and row.expires_at <= now

@@ -16,13 +16,12 @@ from django.utils.translation import ngettext
 
 from .._hooks import hook
 from ..history import records
-from ..history.forecast import Span, Timeline
+from ..history.forecast import Span
 from ..history.timeline_text import (
     PLAIN,
     Wording,
     asked_period_in_words,
     gaps_in_words,
-    timeline_in_words,
     without_double_stop,
 )
 from ..live.rollout import Rollout
@@ -32,7 +31,6 @@ from ..schema.conditions.localized import phrase
 from ..state_machine import CancelSchedule, Command
 from .advice import warnings_about, warnings_about_steps
 from .consequences import (
-    OF_OVERLAPS,
     Consequence,
     ConsequenceKind,
     Effects,
@@ -83,11 +81,9 @@ def effects_of(
         found += change.of_visitors(keeps_conditions=name in kept_conditions)
         found += change.doubts(reader) if name in typed_conditions else ()
         found += change.what_follows()
-        # They are several views of one matter, so only the first is said.
         was = change.was_temporary() if name in was_temporary else ()
-        found += islice(
-            chain(change.cut_short(), change.dropped_end(), was, change.overwritten()), 1
-        )
+        about_others = chain(change.cut_short(), change.dropped_end(), was, change.overwritten())
+        found += islice(about_others, 1)  # they are several views of one matter
         found += change.ends_hidden_rollout()
         if change.trial.timeline.plans or change.trial.without.plans:
             found.append(of_timeline(change.trial.timeline, wording))
@@ -117,33 +113,6 @@ def effects_of_cancelling(
         found.append(of_timeline(trial.timeline, wording))
     whole = Consequence(ConsequenceKind.CANCELS, "", cancellation_in_words(keeps=is_end))
     return Effects(differences, [whole, *found, *if_muted(present)])
-
-
-def compared_with(earlier: Mapping[str, Timeline], effects: Effects, wording: Wording) -> Effects:
-    """The effects of an undo. It warns only if it does not bring back these timelines."""
-    found = [
-        consequence
-        for consequence in effects.consequences
-        if not (consequence.name in earlier and consequence.kind in OF_OVERLAPS)
-    ]
-    timelines = {
-        consequence.name: consequence.timeline for consequence in found if consequence.timeline
-    }
-    for name, timeline in earlier.items():
-        if (
-            timeline.spans[1:]
-            if name not in timelines
-            else not timeline.has_spans_of(timelines[name])
-        ):
-            text = _("This does not bring back all of the earlier plan, which was: %s")
-            text %= timeline_in_words(timeline, wording)
-            found = [
-                one
-                for one in found
-                if (one.kind, one.name) != (ConsequenceKind.WAS_TEMPORARY, name)
-            ]
-            found.append(Consequence(ConsequenceKind.NOT_RESTORED, name, text))
-    return Effects(effects.differences, found)
 
 
 def _replaced(plan: Span, wording: Wording) -> str:
@@ -305,22 +274,18 @@ class _Change:
 
     def overwritten(self) -> Iterator[Consequence]:
         """A scheduled change that takes the value's place. A sale only interrupts a lasting one."""
-        own = self.trial.own
+        own, rollout = self.trial.own, self.after.rollout
         later = [] if self.after.is_off else self.trial.timeline.after(own)
         for span in (span for span in later if span.schedule_id):
             text = _("Another scheduled change sets %(name)s to %(value)s (%(at)s).")
+            is_replaced = not span.until
             if own.until:
                 is_replaced = not span.interrupts and (span.start or 0) < own.until
-            elif self.after.rollout:
-                ends = _("That ends the roll-out, if it is still under way.")
-                interrupts = _("That interrupts the roll-out, which goes on afterwards.")
-                is_back = span.until and later[-1].state.rollout
-                is_replaced, text = (
-                    is_back or not span.until,
-                    f"{text} {interrupts if is_back else ends}",
-                )
-            else:
-                is_replaced = not span.until
+            elif rollout and is_replaced:
+                text += " " + _("That ends the roll-out, if it is still under way.")
+            elif rollout and later[-1].state.rollout:
+                text += " " + _("That interrupts the roll-out, which goes on afterwards.")
+                is_replaced = True
             if is_replaced:
                 yield self._at(ConsequenceKind.OVERWRITTEN, text, span)
 

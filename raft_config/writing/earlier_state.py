@@ -6,14 +6,18 @@ plans has the rows that an entry removed. So nothing else is stored for this.
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from functools import cached_property
+
+from django.utils.translation import gettext as _
 
 from ..history import records
 from ..history.forecast import Timeline, timeline_in
+from ..history.timeline_text import Wording, timeline_in_words
 from ..live.setting_state import before_and_after, state_in
 from ..node.node import get_node
 from ..state_machine import Origin, Plan, Scheduled, State, Value
+from .consequences import OF_OVERLAPS, Consequence, ConsequenceKind, Effects
 from .trial import state_about
 
 
@@ -91,6 +95,28 @@ class Earlier:
             is_resumed = resumed and name in resumed.values
             self._indexes[name] = resumed.schedule_id if resumed and is_resumed else index
         return self._indexes[name]
+
+
+def compared_with(earlier: Mapping[str, Timeline], effects: Effects, wording: Wording) -> Effects:
+    """The effects of an undo. It warns only if it does not bring back these timelines."""
+    coming = {one.name: one.timeline for one in effects.consequences if one.timeline}
+    differing = [name for name, line in earlier.items() if not _is_like(line, coming.get(name))]
+    found = [
+        one
+        for one in effects.consequences
+        if not (one.name in earlier and one.kind in OF_OVERLAPS)
+        if not (one.name in differing and one.kind is ConsequenceKind.WAS_TEMPORARY)
+    ]
+    for name in differing:
+        text = _("This does not bring back all of the earlier plan, which was: %s")
+        text %= timeline_in_words(earlier[name], wording)
+        found.append(Consequence(ConsequenceKind.NOT_RESTORED, name, text))
+    return Effects(effects.differences, found)
+
+
+def _is_like(earlier: Timeline, coming: Timeline | None) -> bool:
+    """A setting without any plan has no timeline among the consequences."""
+    return earlier.has_spans_of(coming) if coming else not earlier.spans[1:]
 
 
 def _with_an_end(state: State) -> set[str]:

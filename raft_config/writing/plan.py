@@ -32,7 +32,7 @@ from ..live.tracebacks import hides_secrets
 from ..schema import Conditional, SchemaError, declared, present_names
 from ..state_machine import ROLLOUTS, Answer, Command
 from . import delivery
-from .change_effects import compared_with, effects_of
+from .change_effects import effects_of
 from .command_builder import (
     Author,
     changeable_setting,
@@ -47,6 +47,7 @@ from .command_builder import (
 )
 from .consequences import Effects, if_approval_needed
 from .differences import Difference, text_to_show
+from .earlier_state import compared_with
 from .files import store_contents
 from .from_python import PlanOptions, answer_of
 from .trial import Present

@@ -36,9 +36,10 @@ from ..state_machine import (
     read_scheduled,
 )
 from . import delivery
-from .change_effects import compared_with, effects_of_cancelling
+from .change_effects import effects_of_cancelling
 from .command_builder import Author, changeable_setting, check_together
 from .consequences import Effects, if_approval_needed
+from .earlier_state import compared_with
 from .from_python import Options, answer_of
 from .gate import WITHOUT_APPROVAL
 from .plan import ChangePlan, Encoded

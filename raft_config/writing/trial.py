@@ -118,10 +118,10 @@ class Trial(NamedTuple):
             rivals = frozenset(gap.schedule_id for gap in gaps if gap.schedule_id)
             yield Clash(own, gaps, is_own=True, rivals=rivals)
         for plan in self.without.plans:
-            # Changing a running value is not a clash, unless another one ends sooner than it.
+            # Changing a running value is not a clash, unless another temporary one takes its time.
             is_corrected = plan.start is None and own.start is None
-            is_sooner = own.until is not None and own.until < (plan.until or 0)
-            is_corrected &= not is_sooner or own.state.has_value_of(plan.state)
+            if own.until and not own.state.has_value_of(plan.state):
+                is_corrected &= plan is self.without.changes[0] and own.until >= (plan.until or 0)
             if is_corrected or plan.schedule_id in replaced:
                 continue
             gaps = self.timeline.gaps(plan)
@@ -171,9 +171,7 @@ def tried(command: Command | CancelSchedule, name: str, present: Present) -> Tri
     if own.start:
         earlier = takewhile(lambda span: span is not own, timeline.changes)
         before = [span for span in earlier if (span.start or 0) <= own.start][-1].state
-    elif (
-        isinstance(command, Command) and command.nests and not (changes.values or command.apply_at)
-    ):
+    elif isinstance(command, Command) and command.nests and not changes.values:
         # It changes a value that is interrupted, or the one that returns last.
         states = (plan.state for plan in without.waiting if plan.schedule_id in replaced)
         before = next(states, state_in(name, lasting))

@@ -7,11 +7,13 @@ import re
 from datetime import timedelta
 
 import pytest
+import time_machine
+from django import forms
 from django.utils import timezone
 
 from raft_config import Conditional, Setting, config, history
 from raft_config.node.node import get_node
-from raft_config.proposals import cancel_schedule
+from raft_config.proposals import cancel_schedule, edit_schedule
 from raft_config.writing import proposals
 from raft_config.writing.reverts import plan_restore, plan_revert
 
@@ -179,6 +181,48 @@ def test_a_plan_is_edited_with_its_rules_and_keeps_its_reason(editor):
     )
     editor.send(f"{SCHEDULES}{row.schedule_id}/edit/", comment="Summer sale")
     assert [row.note.comment for row in history.scheduled()] == ["Summer sale"]
+
+
+def test_the_history_offers_an_undo_only_for_a_plan_that_can_come_back(editor, staff):
+    edited = edit_schedule(plan(20, 1, 9, SITE_NAME="Sale"), {"LIMIT": 25}).index
+    again = edit_schedule(edited, {"LIMIT": 30}).index
+
+    def undoable(browser):
+        return [*map(int, re.findall(r"(\d+)/revert/", browser.get(HISTORY).content.decode()))]
+
+    assert (undoable(editor), undoable(staff("change_group_orders"))) == ([again], [])
+    assert "can no longer be undone" in editor.text(f"{HISTORY}{edited}/revert/", 404)
+    with time_machine.travel(at(10)):
+        assert undoable(editor) == []
+
+
+def test_a_second_click_on_the_undo_of_an_edit_is_answered_like_the_first(editor):
+    index = edit_schedule(plan(20, 1, 9, SITE_NAME="Sale"), {"LIMIT": 25}).index
+    url = f"{HISTORY}{index}/revert/?name=LIMIT"
+    form = editor.form(url)
+
+    for _click in "12":
+        assert "Scheduled: LIMIT 10 → 20" in text_of(editor.post(url, form, follow=True))
+    assert [sorted(row.values) for row in history.scheduled()] == [["LIMIT", "SITE_NAME"]]
+
+
+@pytest.mark.parametrize("others", [{}, {"LIMIT": 20}])
+def test_a_planned_rich_text_is_edited_with_its_widget(editor, settings, others):
+    class RichText(forms.Textarea):
+        class Media:
+            js = ("shop/rich.js",)
+
+    about = Setting("", type=lambda: forms.CharField(widget=RichText))
+    settings.RAFT_CONFIG = {
+        **settings.RAFT_CONFIG,
+        "SETTINGS": {"ABOUT": about, "LIMIT": Setting(10)},
+    }
+    url = f"{SCHEDULES}{config.update({'ABOUT': '<p>New</p>', **others}, apply_at=at(1))}/edit/"
+    assert "shop/rich.js" in editor.get(url).content.decode()
+
+    editor.send(url, value__ABOUT="<p>Newer</p>")
+
+    assert history.timeline("ABOUT").spans[1].state.value == "<p>Newer</p>"
 
 
 def test_edit_is_prefilled_and_replaces_the_plan(editor):

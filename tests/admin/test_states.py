@@ -66,7 +66,7 @@ def test_each_state_is_one_line_with_one_action_and_has_its_filter(editor, setti
     assert 'href="/admin/raft_config/request/"' in markup_of(editor.get("/admin/"))
     assert "The new rate" in editor.text("/admin/raft_config/request/")
     request = editor.text(f"{LIST}requests/{approvals.open_requests()[0].number}/")
-    assert re.search(rf"In force from [^(]*\({settings.TIME_ZONE}\)", request)
+    assert re.search(rf" from [^(]*\({settings.TIME_ZONE}\)", request)
 
 
 def test_filter_for_scheduled_changes_finds_a_running_temporary_value_too(editor):

@@ -94,11 +94,24 @@ def test_after_each_action_and_its_undo_the_timeline_is_what_it_was(tmp_path, st
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("second", [*STATES, "a flash sale within it"])
-@pytest.mark.parametrize("first", [*STATES, "a weekend sale", "a running sale"])
-def test_in_each_pair_of_states_an_undo_restores_the_timeline_or_says_so(tmp_path, first, second):
-    _count, others = undo_each(tmp_path, "limit", [first, second], ("admin", "api", "admin"))
-    print(others)  # noqa: T201 - for `pytest -s`
+@pytest.mark.parametrize(
+    "second", ["temporary", "a flash sale within it", "switched off", "renamed"]
+)
+@pytest.mark.parametrize(
+    "first", ["in a roll-out", "scheduled", "a weekend sale", "a running sale"]
+)
+def test_in_a_pair_of_states_an_undo_restores_the_timeline_or_says_so(tmp_path, first, second):
+    count, others = undo_each(tmp_path, "limit", [first, second], ("admin", "api", "admin"))
+    assert len(others) < count / 4
+
+
+def test_an_undo_that_silently_loses_an_end_is_caught(tmp_path, monkeypatch):
+    monkeypatch.setattr("raft_config.writing.earlier_state.Earlier.ends_of", lambda *_: [])
+    monkeypatch.setattr("raft_config.writing.earlier_state.Earlier.timelines", lambda *_: {})
+    with closing(LocalNode(tmp_path)) as node:
+        stories = ShortStories(node, "limit", ["python"])
+        stories.undo_each(STATES["temporary"], {"set": ACTIONS["set"]})
+    assert ["after its undo" in str(error) for _story, error in stories.failures] == [True]
 
 
 @pytest.mark.long

@@ -176,6 +176,14 @@ def test_keeping_the_short_sale_warns_that_the_long_one_does_not_go_on():
     assert warnings(plan_keep(short)) == ["The value 20 of FEE was to last until 9h, but ends now."]
 
 
+def test_making_the_short_sale_the_longer_one_warns_too():
+    _long, short = two_sales()
+
+    assert warnings(plan_edit(short, expires_at=at(12))) == [
+        "The value 20 of FEE was to last until 9h, but ends now."
+    ]
+
+
 def test_a_program_ends_both_sales_and_says_so_once():
     two_sales()
     plan = ChangePlan({"FEE": 7}, apply_at=at(1), expires_at=at(2))
