@@ -23,6 +23,7 @@ from ..history.timeline_text import PLAIN, Wording
 from ..live.cache import latest
 from ..live.setting_state import SettingState, state_in
 from ..live.tracebacks import hides_secrets
+from ..live.value_set import Loaded
 from ..schema import Conditional, declared
 from ..state_machine import (
     NOT_PENDING,
@@ -91,9 +92,6 @@ class Cancellation:
             return delivery.submit(command, author.timeout_seconds)
         except ConflictError as error:
             raise NotPendingError(self.schedule_id) from error
-
-    def trial_to_log(self) -> Callable[[], Effects]:
-        return self.effects
 
 
 @dataclass(frozen=True)
@@ -173,11 +171,11 @@ def plan_keep(schedule_id: int) -> Cancellation:
 
 def plan_end(schedule_id: int) -> ChangePlan:
     """Do now what the end of a temporary value would do. Raises like `plan_keep`."""
-    row = _find_end(schedule_id)
+    loaded, row = latest(), _find_end(schedule_id)  # in this order: see `_expected`
     pending = {other.schedule_id for other in history.scheduled()}
     plan = replace(
         plan_of_texts(row.values),
-        expected=_in_force(row),
+        expected=_expected(row, loaded),
         nests=_is_interrupted(row),
         resumes={name: id_ for name, id_ in row.interrupts.items() if id_ in pending},
         summary=_("Ended early."),
@@ -196,7 +194,7 @@ def plan_edit(
     expires_at: datetime | EllipsisType | None = ...,
 ) -> Replacement:
     """What `edit_schedule` would do. Raises NotPendingError, InvalidCommandError."""
-    row, values = find_scheduled(schedule_id), values or {}
+    loaded, row, values = latest(), find_scheduled(schedule_id), values or {}
     start, end = planned_times(row)
     start, end = start if apply_at is ... else apply_at, end if expires_at is ... else expires_at
     if is_end(row) and start:
@@ -205,7 +203,7 @@ def plan_edit(
     is_interrupted = is_end(row) and _is_interrupted(row)
     plan = replace(
         plan,
-        expected=_in_force(row) if is_end(row) else {},
+        expected=_expected(row, loaded) if is_end(row) else {},
         nests=is_interrupted or bool(end and row.interrupts),
     )
     is_kept = is_end(row) and not (end or is_interrupted)  # as in `plan_end`, its end may stay
@@ -257,14 +255,16 @@ def planned_states(row: Scheduled) -> dict[str, SettingState]:
     return {name: state_in(name, text) for name, text in row.values.items()}
 
 
-def _in_force(end: Scheduled) -> dict[str, int]:
-    """The expected indexes of the values that have this end, and are not interrupted."""
-    names = [name for name in end.values if latest().index_of(name) == end.schedule_id]
-    return dict.fromkeys(names, end.schedule_id)
+def _expected(end: Scheduled, loaded: Loaded) -> dict[str, int]:
+    """The indexes of the values in force: those with this end, or those that interrupt them.
+
+    `loaded` must be older than `end`, so that a change in between is a conflict.
+    """
+    return {name: loaded.index_of(name) for name in end.values}
 
 
 def _is_interrupted(end: Scheduled) -> bool:
-    return len(_in_force(end)) < len(end.values)
+    return any(latest().index_of(name) != end.schedule_id for name in end.values)
 
 
 def _find_end(schedule_id: int) -> Scheduled:
