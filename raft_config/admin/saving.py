@@ -26,6 +26,7 @@ from ..writing import gate
 from ..writing.command_builder import Author, username_of
 from ..writing.consequences import Effects, if_muted
 from ..writing.outcomes import Outcome, Writable, earlier_outcome, write
+from ..writing.replay import Replay
 from .base import PageAdmin
 from .change_preview import WORDING, EffectsInWords, said_once
 from .csrf import is_confirmation
@@ -147,14 +148,14 @@ class SavingView:
             logger.info("User %.300r changed %s at index %d", user, changed, outcome.index)
         return self.report(outcome, names)
 
-    def _describe(self, plan: Writable) -> Effects:
+    def _describe(self, plan: Writable | Replay) -> Effects:
         return plan.effects(self.request.user, WORDING)
 
     def repeated(self, request_id: str) -> HttpResponseBase | None:
         """The response if this form was saved before; for a page that plans before it saves."""
         try:
             may_wait = WITHOUT_APPROVAL not in self.request.POST
-            outcome = earlier_outcome(request_id, may_wait=may_wait)
+            outcome = earlier_outcome(request_id, self._describe, may_wait=may_wait)
         except StaleRequestError as error:
             messages.warning(self.request, localized_message(error))
             return HttpResponseRedirect(self.next_url([]))
@@ -167,6 +168,11 @@ class SavingView:
             text = localized_message(waiting) if waiting.is_repeated else text
             url = self.page.link(StoredValue, "request", number=waiting.number)
             messages.warning(self.request, _with_link(text, url, _("Request %d") % waiting.number))
+        elif outcome.is_retry and (changed := outcome.changed_since):
+            text = _(
+                "Nothing was changed now: this form was saved before, and %s was changed since."
+            )
+            messages.warning(self.request, text % labels_of(changed))
         else:
             self.say_saved(outcome)
         for consequence in if_muted():

@@ -241,9 +241,6 @@ class Closing:
             return Effects([], if_muted())
         return Effects([], consequences_of(self.request.number, reader, wording))
 
-    def trial_to_log(self) -> None:
-        """The consequences were logged when the request was filed."""
-
     @hides_secrets
     def make(self, author: Author) -> Answer:
         request, number, seconds = self.request, self.request.number, author.timeout_seconds

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable
 from datetime import datetime
-from typing import Protocol, TypedDict
+from typing import TypedDict
 
 from django.core.exceptions import ValidationError
 from django.db import Error as DatabaseFailure
@@ -18,6 +18,7 @@ from .command_builder import Author
 from .consequences import Effects, if_muted
 from .delivery import refuse_within_atomic
 from .outcomes import Writable, write
+from .replay import Replay
 from .trial import is_node_muted
 
 logger = logging.getLogger("raft_config")
@@ -61,13 +62,8 @@ class RolloutOptions(Options, total=False):
     expected_index: int | None
 
 
-class Loggable(Writable, Protocol):
-    def trial_to_log(self) -> Callable[[], Effects] | None:
-        """What finds its effects; None if it is so plain that it has no consequences."""
-
-
 def answer_of(
-    make_plan: Callable[[], Loggable], author: Author, *, may_wait: bool = True
+    make_plan: Callable[[], Writable], author: Author, *, may_wait: bool = True
 ) -> Answer:
     """`write` for a program. Raises AwaitingApprovalError if the change has become a request."""
     describe = _in_english if author.origin == Origin.PYTHON else lambda _plan: Effects([], [])
@@ -80,12 +76,14 @@ def answer_of(
     return Answer(outcome.index)
 
 
-def _in_english(plan: Loggable) -> Effects:
+def _in_english(plan: Writable | Replay) -> Effects:
     refuse_within_atomic(get_node())
     try:
-        if (trial := plan.trial_to_log()) or is_node_muted():
+        # A `ChangePlan` from a program has unchecked values, and most are too plain for a trial.
+        find = getattr(plan, "trial_to_log", lambda: plan.effects)()
+        if find or is_node_muted():
             with translation.override(None):
-                return trial() if trial else Effects([], if_muted())
+                return find() if find else Effects([], if_muted())
     except (ValidationError, CommandError):
         pass  # the write itself raises it, in the caller's language
     except Exception as error:  # noqa: BLE001 - a line of the log must never stop a change

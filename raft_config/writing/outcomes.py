@@ -7,7 +7,7 @@ request id is looked up first. The outcome is read from the history, and is the 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import pairwise
 from typing import Any, Protocol
@@ -24,6 +24,7 @@ from . import delivery, gate
 from .command_builder import Author
 from .consequences import Consequence, Effects
 from .differences import Difference
+from .replay import Replay
 
 
 class Writable(Protocol):
@@ -31,6 +32,10 @@ class Writable(Protocol):
 
     def effects(self, reader: Any = None, wording: Wording = PLAIN, /) -> Effects: ...
     def make(self, author: Author) -> Answer: ...
+
+
+Describe = Callable[[Writable | Replay], Effects]
+"""Finds the effects for a reader, in the words of an interface."""
 
 
 @dataclass(frozen=True)
@@ -47,8 +52,7 @@ class Outcome:
     @cached_property
     def planned(self) -> Plan | None:
         """What it has scheduled or cancelled, or the end that it has given to its values."""
-        found = records.plans(after_index=self.index - 1, before_index=self.index + 1)
-        return min(found, key=lambda plan: plan.is_cancelled, default=None)
+        return records.plan_at(self.index)
 
     @property
     def apply_at(self) -> float | None:
@@ -82,6 +86,14 @@ class Outcome:
         planned = self.planned.values if self.planned else ()
         return sorted({*planned, *(difference.name for difference in self.differences)})
 
+    @property
+    def changed_since(self) -> list[str]:
+        """Those of its settings whose value or schedule was changed again."""
+        last = records.latest(self.names).items()
+        planned = records.plans(names=self.names, after_index=self.index)
+        later = {name for name, change in last if change.index > self.index}
+        return sorted(later.union(*(plan.values for plan in planned)))
+
     def as_data(self) -> dict[str, Any]:
         """What the API and --json say of every write."""
         return {"index": self.index or None, **Effects([], list(self.consequences)).as_data()}
@@ -91,7 +103,7 @@ class Outcome:
 def write(
     make_plan: Callable[[], Writable | None],
     author: Author,
-    describe: Callable[[Writable], Effects] = lambda plan: plan.effects(),
+    describe: Describe = lambda plan: plan.effects(),
     *,
     may_wait: bool = True,
 ) -> Outcome:
@@ -102,7 +114,7 @@ def write(
     """
 
     def earlier() -> Outcome | None:
-        return earlier_outcome(author.request_id, may_wait=may_wait)
+        return earlier_outcome(author.request_id, describe, may_wait=may_wait)
 
     if outcome := earlier():
         return outcome
@@ -122,13 +134,19 @@ def write(
         return Outcome(waiting.number, consequences, waiting)
 
 
-def earlier_outcome(request_id: object, *, may_wait: bool = True) -> Outcome | None:
+def earlier_outcome(
+    request_id: object, describe: Describe, *, may_wait: bool = True
+) -> Outcome | None:
     """What an earlier attempt has stored. Raises StaleRequestError if it is a closed request."""
     if not request_id:
         return None
     delivery.refuse_within_atomic(get_node())
     if answer := delivery.earlier_answer(request_id):
-        return Outcome(answer.index, is_retry=True)
+        outcome = Outcome(answer.index, is_retry=True)
+        if outcome.changed_since:  # what followed from it may no longer be true
+            return outcome
+        effects = describe(Replay(outcome.index, outcome.names))
+        return replace(outcome, consequences=effects.consequences)
     # An emergency goes ahead, although its author has requested the change before.
     if may_wait and not gate.is_emergency() and (number := gate.filed_as(str(request_id))):
         return Outcome(number, waiting=AwaitingApprovalError(number), is_retry=True)

@@ -54,6 +54,14 @@ class Present:
         rows = records.schedule_of(stored)
         self.schedule = [row for row in rows if not isinstance(read_scheduled(row), ChangePart)]
 
+    @classmethod
+    def of(cls, state: State) -> Present:
+        """Another state in place of this node's."""
+        present = cls(state.values)
+        rows = (replace(row, values=state.still_wanted(row)) for row in state.scheduled.values())
+        present.schedule, present.whole = [row for row in rows if row.values], state
+        return present
+
     @cached_property
     def temporary_changes(self) -> list[Plan]:
         return records.temporary_changes()

@@ -1,0 +1,74 @@
+"""The consequences of a change that is stored already: a retry has to be told them too.
+
+They are not stored. So its command is tried again, on the settings as they were before it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass, replace
+from typing import Any
+
+from .. import permissions
+from ..history import records
+from ..history.timeline_text import PLAIN, Wording
+from ..models import Change
+from ..schema import declared
+from ..state_machine import (
+    REQUEST,
+    AnyCommand,
+    CancelSchedule,
+    ChangeRequest,
+    Command,
+    decode_command,
+)
+from ..storage.log import DatabaseLog
+from .change_effects import effects_of, effects_of_cancelling
+from .consequences import Effects, if_muted
+from .earlier_state import Earlier
+from .trial import Present
+
+
+@dataclass(frozen=True, slots=True)
+class Replay:
+    """The entry at `index`. Nothing must have changed its settings, `names`, since."""
+
+    index: int
+    names: Collection[str]
+
+    def effects(self, reader: Any = None, wording: Wording = PLAIN) -> Effects:
+        names = {*self.names} & {*(declared() if reader is None else permissions.viewable(reader))}
+        command, planned = self._command(), records.plan_at(self.index)
+        if not (names and isinstance(command, Command | CancelSchedule)):
+            return Effects([], if_muted())
+        present = Present.of(Earlier(self.index).state)
+        if isinstance(command, CancelSchedule):
+            texts = {name: planned.values[name] for name in names} if planned else {}
+            return effects_of_cancelling(command.schedule_id, texts, present, wording)
+        values = {name: text for name, text in command.values.items() if name in names}
+        kept = {name for name, text in values.items() if present.has_conditions_of(name, text)}
+        command = replace(
+            command,
+            values=values,
+            expected={},
+            reset=tuple(names.intersection(command.reset)),
+            switch={name: off for name, off in command.switch.items() if name in names},
+            apply_at=planned and planned.apply_at,  # an approval may have come after the start
+        )
+        typed = values.keys() - kept
+        return effects_of(
+            command,
+            present,
+            kept_conditions=kept,
+            typed_conditions=typed,
+            reader=reader,
+            wording=wording,
+        )
+
+    def _command(self) -> AnyCommand | None:
+        """For an approval, the requested one. None if the log no longer has it."""
+        alias = records.database()
+        for row in Change.objects.using(alias).filter(index=self.index, name=REQUEST):
+            return ChangeRequest.from_text(str(row.new_text)).command
+        entries = DatabaseLog(alias).entries(self.index, max_entries=1, max_bytes=0)
+        return decode_command(entries[0].command) if entries else None
