@@ -80,7 +80,7 @@ def _in_english(plan: Writable | Replay) -> Effects:
     refuse_within_atomic(get_node())
     try:
         # A `ChangePlan` from a program has unchecked values, and most are too plain for a trial.
-        find = getattr(plan, "trial_to_log", lambda: plan.effects)()
+        find = plan.trial_to_log() if hasattr(plan, "trial_to_log") else plan.effects
         if find or is_node_muted():
             with translation.override(None):
                 return find() if find else Effects([], if_muted())

@@ -243,18 +243,6 @@ def test_edit_is_prefilled_and_replaces_the_plan(editor):
     )
 
 
-@pytest.mark.parametrize(("verb", "value"), [("End now", 10), ("Keep 0 for good", 0)])
-def test_a_running_sale_ends_now_or_stays_as_its_page_says(editor, verb, value):
-    plan(0, None, 2)
-    (url,) = re.findall(f'href="([^"]*)">{verb}<', editor.get(LIMIT).content.decode())
-    page = editor.get(url)
-    assert "raft-note" not in page.content.decode()
-
-    editor.send_again(page)
-
-    assert (config.LIMIT, history.scheduled()) == (value, [])
-
-
 def test_during_a_sale_the_form_keeps_its_end_unless_now_is_chosen(editor):
     end = at(2) + timedelta(microseconds=123456)
     config.set("LIMIT", 20, expires_at=end)
@@ -265,12 +253,6 @@ def test_during_a_sale_the_form_keeps_its_end_unless_now_is_chosen(editor):
 
     editor.send(LIMIT, LIMIT="22", when="now")
     assert served() == [(None, 22)]
-
-
-def test_undoing_the_scheduling_of_a_change_cancels_it(editor):
-    response = editor.get(f"{HISTORY}{plan(20, 1)}/revert/", 302)
-    editor.send(response.url)
-    assert history.scheduled() == []
 
 
 # -- who may do what

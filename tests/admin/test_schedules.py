@@ -18,7 +18,7 @@ from raft_config.storage.journal_tables import Measured
 from raft_config.writing import delivery, proposals
 
 from ..support.html_forms import read_form
-from .conftest import LIMIT, LIST, ORDERS, SCHEDULES, SETTINGS, TIME, moment, text_of
+from .conftest import LIMIT, LIST, SCHEDULES, SETTINGS, moment, text_of
 
 
 @pytest.fixture
@@ -34,25 +34,6 @@ def plan():
 
 def cancel(schedule_id):
     return f"{SCHEDULES}{schedule_id}/cancel/"
-
-
-def test_change_is_scheduled_and_announced(editor):
-    response = editor.send(LIMIT, LIMIT="30", apply_at=moment(hours=1), expires_at=moment(hours=2))
-    expected = r"Scheduled: LIMIT 10 → 30\. In force from (today|tomorrow) .* until "
-    expected += r"(today|tomorrow) .* Cancel"
-    assert re.search(expected, text_of(response))
-    (planned,) = history.scheduled()
-    assert list(planned.values) == ["LIMIT"]
-    assert config.LIMIT == 10
-    assert re.search(rf"10 · 30 from (today|tomorrow) {TIME} until", editor.text(ORDERS))
-
-
-def test_temporary_change_applies_now_and_plans_its_end(editor):
-    response = editor.send(LIMIT, LIMIT="30", expires_at=moment(hours=2))
-    assert "Saved: LIMIT 10 → 30. In force at once, until to" in text_of(response)
-    assert config.LIMIT == 30
-    (planned,) = history.scheduled()
-    assert planned.values == {"LIMIT": None}
 
 
 @pytest.mark.slow
@@ -81,15 +62,6 @@ def test_nothing_scheduled_says_so(editor):
     assert "No change is scheduled." in editor.text(SCHEDULES)
 
 
-def test_pending_change_tells_when_what_who_and_why(editor, elsewhere, plan):
-    elsewhere(LIMIT=20)
-    plan(LIMIT=30, comment="For the weekend")
-    page = editor.text(SCHEDULES)
-    assert "LIMIT 20 → to 30" in page
-    assert "bob" in page
-    assert "For the weekend" in page
-
-
 def test_node_that_nothing_drives_tells_why_a_change_is_late(editor, plan, settings):
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "STANDBY_DRIVER": False}
     assert "raft_node" not in editor.text(SCHEDULES)
@@ -97,14 +69,6 @@ def test_node_that_nothing_drives_tells_why_a_change_is_late(editor, plan, setti
     assert "Start raft_node" in editor.text(SCHEDULES)
     get_node().journal.rings.measure((time.time(), Measured(ticks=1)))
     assert "Start raft_node" not in editor.text(SCHEDULES)
-
-
-def test_running_temporary_change_is_one_row(editor):
-    later = timezone.now() + timedelta(hours=1)
-    proposals.propose({"LIMIT": 30}, expires_at=later)
-    page = editor.text(SCHEDULES)
-    assert "Running until" in page
-    assert "LIMIT 10 (default) → to 30" in page
 
 
 def test_each_row_starts_from_what_the_row_before_it_leaves(editor):

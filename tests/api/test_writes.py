@@ -68,7 +68,6 @@ def test_retry_of_an_applied_change_gets_its_first_answer(api, logged_in):
         assert first.status_code == 200, first.data
         change({"SENDER": "x@example.com"})
         again = api(method, path, body, headers=headers)
-        first.data.pop("consequences", None)  # they are not stored
         assert (again.status_code, again.data) == (200, first.data)
     stranger = logged_in("view")
     problem(stranger.post("restore/", {"index": 0, "request_id": "r3"}), 403, "permission_denied")

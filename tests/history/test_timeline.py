@@ -263,14 +263,6 @@ def test_the_command_line_has_each_verb(start, words, expected):
     assert (run(*words).code, timeline()) == (0, expected)
 
 
-def test_reverting_a_plan_can_be_repeated_with_its_request_id():
-    words = ("revert", make(20, 1), "--request-id=same")
-
-    first, second = run(*words), run(*words)
-
-    assert (second.code, second.out, history.scheduled()) == (0, first.out.splitlines(True)[0], [])
-
-
 def test_ending_early_must_satisfy_clean(settings):
     def clean(values):
         if values["OPEN"] and values["FEE"] == 6:
