@@ -51,6 +51,17 @@ class SendingLog(DatabaseLog):
             return read_chunks(OutgoingChunk.objects.using(self.alias), offset, max_bytes)
         return super().snapshot_chunk(offset, max_bytes)
 
+    def compact(self, meta: SnapshotMeta, data: bytes, keep_from: int) -> tuple[int, int]:
+        """Keep the entries after a new outgoing snapshot, but only once: the log must stay short.
+
+        Otherwise a peer that took long to install it would need the next one at once.
+        """
+        stored = super().snapshot
+        sent = self._outgoing(stored)
+        if stored and sent and sent.last_included_index >= stored.last_included_index:
+            keep_from = min(keep_from, sent.last_included_index + 1)
+        return super().compact(meta, data, keep_from)
+
     def _outgoing(self, stored: SnapshotMeta | None) -> SnapshotMeta | None:
         if stored is None or not stored.is_abridged:
             return None

@@ -143,10 +143,10 @@ def test_an_idle_driver_looks_for_leftovers_only_once(storage, wait, django_asse
     assert builder.thread is None
 
 
-def test_it_is_not_sent_once_the_log_no_longer_continues_it(storage):
+def test_the_log_continues_it_through_one_compaction_and_no_further(storage):
     serve(storage)
-    write(storage, SMALL.trailing_entries)
-    assert not SendingLog("default").snapshot.is_abridged
+    write(storage, SMALL.trailing_entries + 2)
+    assert (SendingLog("default").snapshot.is_abridged, storage.log.base) == (False, (7, 1))
     write(storage, 1)
     assert SendingLog("default").snapshot.is_abridged
 
