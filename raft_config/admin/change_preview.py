@@ -98,6 +98,11 @@ class EffectsInWords:
         )
 
 
+def without_replaced(consequences: Iterable[Consequence]) -> list[Consequence]:
+    """For the author of a change, who knows which plan it replaces."""
+    return [one for one in consequences if one.kind is not ConsequenceKind.CANCELS]
+
+
 def said_once(consequences: Sequence[Consequence]) -> list[Consequence]:
     """For a page: a bar takes the place of the sentences about it, and overlaps share a warning."""
     bars = [one.bar for one in consequences if one.timeline]

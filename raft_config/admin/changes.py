@@ -183,6 +183,8 @@ class ChangeRow:
     """Whether it is in the schedule now."""
     more: int = 0
     """How many changed settings are left out of `steps`."""
+    is_edit: bool = False
+    """Whether it has taken the place of another plan."""
     can_undo: bool = False
     """Whether it has edited or cancelled a plan that the user can bring back."""
 
@@ -256,6 +258,7 @@ def planning_rows(plans: Iterable[Plan], user: Any) -> Iterator[ChangeRow]:
             moment(plan.apply_at),
             moment(plan.expires_at),
             is_pending=plan.index in pending,
+            is_edit=bool(plan.replaced),
             can_undo=_is_undoable(plan, pending, user),
         )
 

@@ -23,7 +23,7 @@ from ..state_machine import Origin
 from ..writing.plan import ChangePlan
 from .base import PageAdmin
 from .carried_input import sealed
-from .change_preview import ChangePreview
+from .change_preview import ChangePreview, without_replaced
 from .changes import stored_values
 from .forms.why_and_when import CommentForm, Period
 from .problems import CHANGED_MEANWHILE, PageProblem, error_page_if_forgotten
@@ -115,7 +115,7 @@ class PlanReview(SavingView):
             button=self.button,
             review=self.review_of(self.plan.names),
             steps=self.preview.steps(),
-            consequences=self.preview.consequences,
+            consequences=without_replaced(self.preview.consequences),
             left_out=[(label_of(name), reason) for name, reason in self.left_out.items()],
             overridden=list(map(label_of, self.plan.changed_since)),
             sees_all=permissions.views_all(self.request.user),

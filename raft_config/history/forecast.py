@@ -52,6 +52,8 @@ class Forecast:
     """Those of them that get their value only when a shorter temporary one has ended."""
     interrupts: frozenset[str] = frozenset()
     """Those that then have a temporary value which lets a longer one go on."""
+    temporary: frozenset[str] = frozenset()
+    """Those that then have any temporary value."""
 
     @property
     def change(self) -> Pending:
@@ -86,7 +88,9 @@ def forecast(
         running = {name: ends[0] for name in decided if (ends := state.ends_of(name))}
         waiting = frozenset(running.keys() - changes.values.keys())
         interrupts = frozenset(name for name, end in running.items() if name in end.interrupts)
-        yield Forecast(planned, texts, schedule_id in pending, decided, waiting, interrupts)
+        yield Forecast(
+            planned, texts, schedule_id in pending, decided, waiting, interrupts, frozenset(running)
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,6 +108,8 @@ class Span:
     """The requested end. Another change may come first."""
     interrupts: bool = False
     """Whether it is meant to interrupt a longer temporary value."""
+    is_resumed: bool = False
+    """Whether it is a temporary value that goes on after an interruption."""
 
     @property
     def is_return(self) -> bool:
@@ -225,7 +231,9 @@ def timeline_in(state: State, name: str, now: float) -> Timeline:
         span = Span(row.apply_at, None, state_in(name, text), schedule_id, row.expires_at)
         if name not in event.waiting:
             spans[-1] = replace(spans[-1], end=row.apply_at)
-            spans.append(replace(span, interrupts=True) if name in event.interrupts else span)
+            if name in event.temporary:
+                span = replace(span, interrupts=name in event.interrupts, is_resumed=event.is_end)
+            spans.append(span)
         elif schedule_id:
             waiting.append(span)
     return Timeline(name, tuple(spans), tuple(waiting))

@@ -120,7 +120,7 @@ def bar_of(timeline: Timeline, wording: Wording) -> list[Segment]:
             short.served(span.state),
             _("from %s") % wording.time(span.start) if span.start else _("now"),
             1 + round(2 * max(length, 0) / max(*lengths, 1)),
-            bool(span.schedule_id),
+            bool(span.schedule_id) or span.is_resumed,
         )
         for span, length in zip(spans, lengths, strict=True)
         if spans[1:]

@@ -93,6 +93,8 @@ class Message:
     """The texts that were stored at that time, for the changes that are still to come."""
     consequences: Sequence[Consequence] = ()
     """What an approval would do, for a request that is still open when the message is sent."""
+    is_edit: bool = False
+    """Whether it schedules a change in the place of another one."""
 
     @property
     def id(self) -> str:
@@ -134,13 +136,15 @@ class Message:
             for consequence in self.consequences
             if consequence.name and (consequence.bar or not consequence.timeline)
         ][:count]
+        lines += [_("Replaces an earlier plan.")] if self.is_edit else []
         note, request = self.note, self._request_data() or {}
+        begins, ends = _("Begins: %s"), _("Ends: %s")
+        if self.type.endswith("cancelled"):
+            begins, ends = _("Was to begin: %s"), _("Was to end: %s")
         facts = {
             _("More settings: %s"): max(0, len(self.changes) - count),
-            _("Begins: %s"): self.apply_at and _local(self.apply_at),
-            _("Was to end: %s")
-            if self.type == "schedule.end_cancelled"
-            else _("Ends: %s"): self.expires_at and _local(self.expires_at),
+            begins: self.apply_at and _local(self.apply_at),
+            ends: self.expires_at and _local(self.expires_at),
             _("Request: %s"): request and "{number}, {author}: {reason}".format_map(request),
             _("Keeps for good: %s"): request.get("keeps") and ", ".join(self.changes),
             _("Cancels scheduled change %s"): not request.get("keeps") and request.get("cancels"),
@@ -298,7 +302,8 @@ def _message(records: Sequence[Record], plan: Plan | None) -> Message:
     if plan.is_cancelled:
         kind = "schedule.cancelled" if plan.apply_at else "schedule.end_cancelled"
     values = {name: [text] for name, text in sorted(plan.values.items())}
-    return Message(kind, plan.index, plan.note, values, plan.apply_at, plan.expires_at)
+    message = Message(kind, plan.index, plan.note, values, plan.apply_at, plan.expires_at)
+    return replace(message, is_edit=bool(plan.replaced) and not plan.is_cancelled)
 
 
 def _type_of(changes: Mapping[str, Texts], note: Note) -> str:

@@ -221,7 +221,10 @@ def _plan_for(found: RolloutStatus, action: str) -> RolloutChange:
     plan = RolloutChange({}, expected={name: found.index}, action=action)
     if action == TAKE_BACK:
         plan = replace(plan, summary=found.progress.verdict or _("Taken back."))
-        plan = replace(plan, nests=found.state == INTERRUPTED)  # the temporary value goes on
+        # A temporary value goes on, unless it would go on giving some visitors the new value.
+        plan = replace(
+            plan, nests=found.state == INTERRUPTED and not found.is_within_temporary_value
+        )
         if rollout.before is None:
             return replace(plan, reset=(name,))
         return replace(plan, texts={name: rollout.before})

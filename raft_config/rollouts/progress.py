@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from dataclasses import dataclass, field
 from datetime import timezone
-from itertools import dropwhile, takewhile
+from itertools import takewhile
 from typing import Any, Final
 
 from django.utils.translation import gettext as _
@@ -18,7 +18,7 @@ from ..history.comments import comment_in_words
 from ..history.states import current_state
 from ..live.cache import latest
 from ..live.rollout import Rollout
-from ..live.setting_state import before_and_after, is_take_back, setting_state_of
+from ..live.setting_state import before_and_after, is_take_back, setting_state_of, state_in
 from ..models import Change
 from ..schema import Setting, declared, display_text, resolve, shorten
 from ..schema.formatting import written_text
@@ -136,6 +136,15 @@ class RolloutStatus:
         return " ".join(sentences) if self.tally.rollout else ""
 
     @property
+    def is_within_temporary_value(self) -> bool:
+        """Whether it is interrupted by a value that has kept the rule of its step."""
+        if self.state != INTERRUPTED:
+            return False
+        running = current_state(self.name).running
+        kept = [case for value, _end in running for case in value.cases]
+        return any(case in kept for case in state_in(self.name, self.text).cases[-1:])
+
+    @property
     def is_over(self) -> bool:
         return self.state in (FINISHED, TAKEN_BACK, ENDED)
 
@@ -232,10 +241,11 @@ def status(name: str) -> RolloutStatus | None:
     if rollout := setting.rollout:
         state = OFF if setting.is_off else PAUSED if rollout.is_paused else RUNNING
     else:
-        rows = list(dropwhile(lambda row: not before_and_after(row)[0].rollout, rows))
+        since_then = list(takewhile(lambda row: not before_and_after(row)[0].rollout, rows))
+        rows = rows[len(since_then) :]
         if not rows or (rollout := (setting := before_and_after(rows[0])[0]).rollout) is None:
             return None
-        state = _ending(name, rows[0], rollout)
+        state = _ending(name, rows[0], rollout, since_then)
 
     def belongs(change: Record) -> bool:
         return rollout.id in {
@@ -267,12 +277,16 @@ def _last_changed_at(rollout: Rollout, alias: str) -> float:
     return own.last() or times.first() or time.time()
 
 
-def _ending(name: str, change: Record, rollout: Rollout) -> RolloutState:
+def _ending(name: str, change: Record, rollout: Rollout, later: list[Record]) -> RolloutState:
     if is_take_back(change):
         return TAKEN_BACK
     if (returning := current_state(name).lasting.rollout) and returning.id == rollout.id:
         return INTERRUPTED
-    # A take-back during a temporary value changes only what returns after that.
+    # A take-back during a temporary value ends that, or changes only what returns after it.
+    if later and later[-1].new == rollout.before:
+        plan = records.plan_at(change.index)
+        if plan and plan.expires_at:
+            return TAKEN_BACK
     for plan in records.plans(names=[name], after_index=change.index):
         was_returning = any(rollout.id in str(row.values) for row in plan.replaced)
         if was_returning and not plan.expires_at and plan.values[name] == rollout.before:

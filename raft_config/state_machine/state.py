@@ -174,7 +174,7 @@ class Plan:
     is_cancelled: bool
     note: Note
     replaced: tuple[Scheduled, ...] = field(default=(), repr=False)
-    """The rows of the schedule that the entry removed or changed, as they were. For an undo."""
+    """The rows that the entry removed, and the ends that it changed, as they were. For an undo."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -87,16 +87,13 @@ def _change(state: State, command: Command, index: int) -> Changes:
     else:
         planned = Scheduled(index, start, texts, command.note, end, interrupts=interrupts)
         changes = Changes(Answer(index), scheduled={index: planned})
-    scheduled = {
-        **_enclosed(state, command, texts),
-        **changes.scheduled,
-        **dict.fromkeys(command.replaces),
-    }
+    touched = {**changes.scheduled, **dict.fromkeys(command.replaces)}
+    scheduled = {**_enclosed(state, command, texts), **touched}
     if not scheduled or command.note.origin == Origin.PART:
         return replace(changes, scheduled=scheduled) if scheduled else changes
     own = Plan(index, index, texts, start, end, is_cancelled=False, note=command.note)
     plan = next(iter(changes.plans), own)
-    replaced = tuple(state.scheduled[id_] for id_ in sorted(scheduled) if id_ != index)
+    replaced = tuple(state.scheduled[id_] for id_ in sorted(touched) if id_ != index)
     return replace(changes, scheduled=scheduled, plans=(replace(plan, replaced=replaced),))
 
 

@@ -85,6 +85,7 @@ def test_the_longer_sale_goes_on_without_a_question(editor, first, second, expec
     assert (served(), len(history.scheduled())) == ([(None, 10), *expected], 2)
     assert 'class="warning"' not in saved.content.decode()
     assert "raft-plan-warning" not in editor.get(SCHEDULES).content.decode()
+    assert editor.get(LIMIT).content.decode().count("raft-planned") == len(expected) - 1
 
 
 def test_beside_a_node_of_0_2_0_the_review_says_that_the_longer_sale_ends(editor, monkeypatch):
@@ -202,7 +203,7 @@ def test_a_second_click_on_the_undo_of_an_edit_is_answered_like_the_first(editor
     form = editor.form(url)
 
     for _click in "12":
-        assert "Scheduled: LIMIT 10 → 20" in text_of(editor.post(url, form, follow=True))
+        assert "Plan changed: LIMIT 10 → 20" in text_of(editor.post(url, form, follow=True))
     assert [sorted(row.values) for row in history.scheduled()] == [["LIMIT", "SITE_NAME"]]
 
 

@@ -332,6 +332,16 @@ def test_a_sale_interrupts_a_rollout_which_can_be_taken_back_meanwhile(wait):
     assert (timeline(), rollouts.status("FEE").state) == ("is 20 until 2h, then 6.", "taken back")
 
 
+def test_a_take_back_ends_a_sale_that_would_go_on_giving_the_new_value():
+    rollouts.start("FEE", 3, [("staff", "1d")])
+    config.set("FEE", 20, expires_at=at(2))
+    assert config.context(staff=True).FEE == 3
+
+    rollouts.take_back("FEE")
+
+    assert (timeline(), rollouts.status("FEE").state) == ("stays 5.", "taken back")
+
+
 def test_a_rollout_that_a_sale_interrupted_ends_if_the_sale_is_kept():
     rollouts.start("FEE", 3, [("50 %", "1d")])
     keep = plan_keep(config.set("FEE", 20, expires_at=at(2)))

@@ -21,7 +21,6 @@ from ...approvals import requests
 from ...conf import get_config
 from ...exceptions import InvalidCommandError
 from ...history import records
-from ...history.timeline_text import without_double_stop
 from ...models import ScheduledChange
 from ...permissions import visible_names
 from ...schema import present_names
@@ -39,7 +38,7 @@ from ..changes import ChangeRow, author_of, made_rows, named, planning_rows, req
 from ..csrf import accepts_continuation
 from ..plan_review import PlanReview
 from ..problems import bad_request, error_page_if_forgotten, not_found
-from ..times import in_words, moment, with_date
+from ..times import in_words, moment
 from .filters import DiffForm, HistoryForm
 
 PAGE_SIZE = 50
@@ -68,9 +67,9 @@ def _undo_of(earlier: Earlier) -> ChangePlan | Cancellation | None:
 
 
 def _made_at(note: Note) -> str:
-    """For a comment, which is read on other days too."""
+    """For a comment, which is read on other days, and in other time zones."""
     made_at = moment(note.changed_at)
-    return with_date(made_at) if made_at else ""
+    return f"{made_at:%Y-%m-%d %H:%M %Z}" if made_at else ""
 
 
 class HistoryPages(PageAdmin):
@@ -177,7 +176,7 @@ class HistoryPages(PageAdmin):
             return (plan.only(only) if only else plan).limited_to(request.user)
 
         title = _("Undo: %s") % named(names.intersection(only or names))
-        note = without_double_stop(_("Undoes the change of %s.") % _made_at(entry.note))
+        note = _("Undoes the change of %s.") % _made_at(entry.note)
         return PlanReview(self, request, title, _("Undo"), note, make_plan).respond()
 
     @accepts_continuation
@@ -187,7 +186,6 @@ class HistoryPages(PageAdmin):
         found = _changes_at(index, visible_names(request.user))
         title = _("Restore everything: %s") % _point(index, found)
         note = _("Restores the settings as of %s.") % _made_at(found[0].note) if found else ""
-        note = without_double_stop(note)
 
         def make_plan() -> ChangePlan:
             return plan_restore(index).limited_to(request.user)

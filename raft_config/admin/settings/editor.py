@@ -37,7 +37,14 @@ from ...writing.plan import ChangePlan
 from ...writing.trial import Present
 from ..base import PageAdmin
 from ..carried_input import SEALED, fields_of, fits, sealed
-from ..change_preview import ASKS_FOR_EFFECT, ChangePreview, EffectsInWords, plain_text, quoted
+from ..change_preview import (
+    ASKS_FOR_EFFECT,
+    ChangePreview,
+    EffectsInWords,
+    plain_text,
+    quoted,
+    without_replaced,
+)
 from ..changes import Step, coming_step, named, stored_values
 from ..forms.settings import CHOICE, VALUE, SettingsForm
 from ..forms.why_and_when import Period
@@ -312,7 +319,7 @@ class Editor(SavingView):
             None,
             steps=preview.steps(),
             effect=self._present_value_ends(preview) or ("" if any(preview.period) else at_once),
-            consequences=preview.consequences,
+            consequences=without_replaced(preview.consequences),
             offers=offers,
             lacks_upgrade=preview.clashes and not get_node().all_speak(NEST_VERSION),
             typed=self._carried(but=["comment"] if review else []),

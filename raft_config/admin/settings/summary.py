@@ -190,6 +190,8 @@ class Summary:
         verbs = [Verb("edit", _("Edit")), Verb("cancel", _("Cancel"))]
         if plan.start is None:
             text = _("%(value)s until %(end)s")
+            if plan.schedule_id != self.details.state.index:
+                text = _("%(value)s, interrupted now, goes on until %(end)s")
             keep = _("Keep %s for good") % facts["value"]
             verbs = [verbs[0], Verb("end", _("End now")), Verb("cancel", keep)]
         elif plan.until:

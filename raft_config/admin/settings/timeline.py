@@ -98,7 +98,9 @@ def _note(found: RolloutStatus) -> Note:
         text = comment_in_words(found.progress.verdict) or str(found)
         return Note("stopped" if found.state == TAKEN_BACK else "plain", text)
     if found.state == INTERRUPTED:
-        return Note("waiting", _("It goes on when the temporary value has ended."))
+        text = _("The temporary value has kept this step's rule, so a take-back ends that too.")
+        headline = _("It goes on when the temporary value has ended.")
+        return Note("waiting", headline, text if found.is_within_temporary_value else "")
     if verdict.outcome is GuardOutcome.FAILS:
         headline = _("The guard cannot take it back:") if found.waiting_for else ""
         return Note("stopped", verdict.reason, f"{headline} {found.waiting_for}".strip())
