@@ -180,6 +180,15 @@ class Setting(Codec[T]):
         @overload
         def __init__(
             self: Setting[list[U]],
+            default: tuple[()],
+            help_text: Text = "",
+            *,
+            type: builtins.type[list[U]],
+            **more: Unpack[Options],
+        ) -> None: ...
+        @overload
+        def __init__(
+            self: Setting[list[U]],
             default: tuple[U, ...],
             help_text: Text = "",
             type: builtins.type[list[Any]] | str | None = None,
