@@ -120,7 +120,7 @@ def _check_update(command: Command) -> None:
 
 
 def _check_nesting(command: Command) -> None:
-    if type(command.nests) is not bool or not isinstance(command.resumes, dict):
+    if (type(command.nests), type(command.resumes)) != (bool, dict):
         raise InvalidCommandError("The command's nesting must be true or false, and an object.")
     _check_names(command.resumes)
     if command.resumes and command.makes_schedule:

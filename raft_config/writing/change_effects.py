@@ -81,9 +81,10 @@ def effects_of(
         found += change.of_visitors(keeps_conditions=name in kept_conditions)
         found += change.doubts(reader) if name in typed_conditions else ()
         found += change.what_follows()
-        was = change.was_temporary() if name in was_temporary else ()
-        about_others = chain(change.cut_short(), change.dropped_end(), was, change.overwritten())
+        about_others = chain(change.cut_short(), change.dropped_end(), change.overwritten())
         found += islice(about_others, 1)  # they are several views of one matter
+        if name in was_temporary and not any(change.dropped_end()):
+            found += change.was_temporary()
         found += change.ends_hidden_rollout()
         if change.trial.timeline.plans or change.trial.without.plans:
             found.append(of_timeline(change.trial.timeline, wording))

@@ -158,7 +158,7 @@ def state_about(name: str, state: State) -> State:
 def tried(command: Command | CancelSchedule, name: str, present: Present) -> Trial:
     """Try the part of a command that is about one setting."""
     state, now = machine_state_of(present.setting_state_of(name)), get_node().clock()
-    without, replaced = timeline_in(state, name, now), ()
+    without = timeline_in(state, name, now)
     if isinstance(command, Command):
         if name in command.resumes:
             state = state_about(name, present.whole)
@@ -167,7 +167,7 @@ def tried(command: Command | CancelSchedule, name: str, present: Present) -> Tri
             values={name: command.values[name]} if name in command.values else {},
             reset=(name,) if name in command.reset else (),
             switch={name: command.switch[name]} if name in command.switch else {},
-            replaces=(replaced := tuple(state.scheduled.keys() & command.replaces)),
+            replaces=tuple(state.scheduled.keys() & command.replaces),
             resumes={name: command.resumes[name]} if name in command.resumes else {},
         )
     index = 1 + max([state.index_of(name), *state.scheduled, *getattr(command, "encloses", ())])
@@ -181,7 +181,7 @@ def tried(command: Command | CancelSchedule, name: str, present: Present) -> Tri
         before = [span for span in earlier if (span.start or 0) <= own.start][-1].state
     elif isinstance(command, Command) and command.nests and not changes.values:
         # It changes a value that is interrupted, or the one that returns last.
-        states = (plan.state for plan in without.waiting if plan.schedule_id in replaced)
+        states = (plan.state for plan in without.waiting if plan.schedule_id in command.replaces)
         before = next(states, state_in(name, lasting))
         own = Span(None, None, state_in(name, command.values.get(name)), index, command.expires_at)
     return Trial(timeline, without, own, before, index)
