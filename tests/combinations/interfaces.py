@@ -143,9 +143,8 @@ def _press_save(page, typed=None, *, shown=None):
 
 def _admin(page, typed=None, **options):
     response = _press_save(page, typed, **options)
-    if (
-        b'name="_reviewed"' in response.content and b"raft-plan-bar" in response.content
-    ):  # the review warns of another plan: save as it is
+    # The review warns of another plan: save as it is.
+    if b'name="_reviewed"' in response.content and b"raft-note" in response.content:
         response = _press_save(page, shown=response)
     assert response.status_code == 302, response.content.decode().partition('id="content"')[2]
 
