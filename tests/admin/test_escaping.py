@@ -23,14 +23,17 @@ def pages_about_plans(editor, value):
     now = timezone.now()
     first = config.set("KEY", value(1), comment=MARKUP)
     running = config.set("KEY", value(2), expires_at=now + timedelta(hours=5))
-    planned = config.set(
-        "KEY", value(3), apply_at=now + timedelta(days=3), expires_at=now + timedelta(days=4)
+    config.set(
+        "KEY", value(3), apply_at=now + timedelta(days=3), expires_at=now + timedelta(days=9)
     )
     times = {"apply_at": moment(days=2), "expires_at": moment(days=6)}
     review = editor.send(OWN_PAGE, 200, KEY=f"{MARKUP} typed", **times)
     yield review
-    yield editor.send_again(review, _offer=review.context["offers"][0].key)
-    assert len(history.scheduled()) == 4
+    yield editor.send_again(review, _offer=review.context["offers"][0].key, comment=MARKUP)
+    planned = config.meta.index
+    yield editor.send(OWN_PAGE, KEY=f"{MARKUP} flash", expires_at=moment(hours=1), comment=MARKUP)
+    assert len(history.scheduled()) == 3
+    yield editor.get(f"{HISTORY}{planned}/revert/")
     verbs = [f"{running}/{verb}/" for verb in ("edit", "cancel", "end")]
     verbs += [f"{planned}/edit/", f"{planned}/cancel/", ""]
     urls = [LIST, OWN_PAGE, HISTORY, f"{DIFF}?from={first}", f"{HISTORY}{first}/restore/"]
