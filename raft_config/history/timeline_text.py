@@ -89,6 +89,8 @@ def changes_in_words(timeline: Timeline, wording: Wording, limit: int = 3) -> st
     """What follows the present value, such as "20 from Friday until Monday"; "" if nothing does."""
     spans, parts = timeline.spans, []
     for before, span in pairwise(spans):
+        if parts[limit:]:
+            break
         facts = {"value": wording.served(span.state), "at": wording.time(span.start or 0)}
         if not span.is_return:
             parts.append(_("%(value)s from %(at)s") % facts)

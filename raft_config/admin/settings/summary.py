@@ -114,7 +114,7 @@ class Summary:
         setting, value = self.details.setting, self.details.state.in_force
         if isinstance(value, Conditional) and value.cases:
             return brief(setting, value)
-        if self.facts and not self.details.is_off:  # the facts follow: "5 · until 18:00, then 3"
+        if self.has_facts and not self.details.is_off:  # they follow: "5 · until 18:00, then 3"
             return capfirst(display(setting, value)) if setting.is_flag else brief(setting, value)
         if setting.is_flag:
             return _("On for everybody") if value else _("Off for everybody")
@@ -137,7 +137,7 @@ class Summary:
         state = self.details.state
         if state.requests:
             return self._request(state.requests[0]).text
-        if not ((state.planned or state.end) and self.timeline.plans):
+        if not self.has_facts:
             return self.aside
         unnoticed = _("its plans change nothing for visitors")
         return changes_in_words(self.timeline, BRIEF) or self.aside or unnoticed
@@ -149,6 +149,12 @@ class Summary:
     @property
     def bar(self) -> list[Segment]:
         return bar_of(self.timeline, BRIEF)
+
+    @property
+    def has_facts(self) -> bool:
+        """Cheaper than `facts`, which puts each of up to a thousand plans into words."""
+        state = self.details.state
+        return bool(state.requests or ((state.planned or state.end) and self.timeline.plans))
 
     @cached_property
     def facts(self) -> list[Fact]:
