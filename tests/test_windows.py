@@ -1,14 +1,18 @@
 """What differs on Windows, as far as any system can test it. `.ci/more windows` tests the rest."""
 
+import errno
 import os
 import subprocess
 import sys
 from datetime import datetime, timezone
+from unittest import mock
 from zoneinfo import ZoneInfo
 
 import pytest
 
 from raft_config._time import datetime_at
+from raft_config.management.cli.command import TerminalCommand
+from raft_config.management.cli.terminal import Exit
 
 from .test_docs import ROOT
 
@@ -70,3 +74,29 @@ def test_one_node_works_without_what_python_lacks_there(tmp_path):
 )
 def test_each_time_that_can_be_stored_can_be_shown(text, zone):
     assert datetime_at(datetime.fromisoformat(text).timestamp(), zone).isoformat() == text
+
+
+@pytest.mark.parametrize(
+    ("platform", "error", "outcome"),
+    [
+        (
+            "linux",
+            OSError(errno.EPIPE, "closed"),
+            pytest.raises(SystemExit, match=str(Exit.UNREAD)),
+        ),
+        (
+            "win32",
+            OSError(errno.EINVAL, "closed"),
+            pytest.raises(SystemExit, match=str(Exit.UNREAD)),
+        ),
+        ("linux", OSError(errno.EINVAL, "other"), pytest.raises(OSError, match="other")),
+        ("win32", OSError(errno.EINVAL, "path", "a?b"), pytest.raises(OSError, match="path")),
+        ("win32", OSError(errno.ENOSPC, "full"), pytest.raises(OSError, match="full")),
+    ],
+)
+def test_only_a_closed_pipe_ends_a_command_quietly(platform, error, outcome):
+    command = TerminalCommand()
+    command.run = mock.Mock(side_effect=error)
+    without_output = mock.patch.multiple(os, open=mock.DEFAULT, dup2=mock.DEFAULT)
+    with mock.patch("sys.platform", platform), without_output, outcome:
+        command.handle()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import sys
 from argparse import ArgumentParser, Namespace
@@ -120,12 +121,20 @@ class TerminalCommand(TranslatedCommand):
             raise CommandError(problem % error.encoding) from error
         except KeyboardInterrupt:
             code = Exit.INTERRUPTED
-        except BrokenPipeError:
+        except OSError as error:
+            if not _is_closed_pipe(error):
+                raise
             # Python would flush the rest at exit, and fail with a traceback.
             os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
             code = Exit.UNREAD
         if code:
             sys.exit(code)
+
+
+def _is_closed_pipe(error: OSError) -> bool:
+    """Windows reports it as an invalid argument. For a bad path, that error has a file name."""
+    is_invalid = error.errno == errno.EINVAL and error.filename is None
+    return isinstance(error, BrokenPipeError) or (sys.platform == "win32" and is_invalid)
 
 
 def unusable_database(error: DatabaseFailure) -> CommandError:
