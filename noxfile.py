@@ -49,6 +49,7 @@ TOOLS = (
 ONE_NODE = (
     *("schema", "admin/test_editor.py", "admin/test_history.py", "admin/test_list.py"),
     *("api/test_settings.py", "api/test_writes.py", "cli/test_values.py", "writing/test_config.py"),
+    "test_windows.py",
 )
 """They need no second node, no server and no fork."""
 
@@ -78,6 +79,7 @@ def one_node(session: nox.Session) -> None:
     quick = ("-m", "not long", "--hypothesis-profile", "quick")
     paths = (f"tests/{path}" for path in ONE_NODE)
     session.run("python", "-m", "pytest", *quick, *paths, *session.posargs, env={"PYTHONUTF8": "1"})
+    session.run("python", "-m", "pytest", "tests/test_development.py", *session.posargs)
 
 
 @nox.session(default=False)
