@@ -75,8 +75,11 @@ class SettingsView(APIView):
 
     query: Mapping[str, Any]
     """The parameters of the URL, checked and converted by the handler's serializer."""
-    for_reader: ExitStack
-    """What holds from the authentication until the answer is made."""
+    for_reader: ExitStack | None = None
+    """What holds from the authentication until the answer is made.
+
+    A view that waits has none, so it masks a value without a declaration for every reader.
+    """
 
     @classmethod
     def as_view(cls, **initkwargs: Any) -> Any:
@@ -97,8 +100,10 @@ class SettingsView(APIView):
 
     def initial(self, request: Request, *args: Any, **kwargs: Any) -> None:
         super().initial(request, *args, **kwargs)
-        is_allowed = request.user is not None and permissions.changes_all(request.user)
-        self.for_reader.enter_context(revealing_unknown(is_allowed=is_allowed))
+        user: Any = request.user
+        if self.for_reader and user is not None:
+            is_allowed = permissions.changes_all(user)
+            self.for_reader.enter_context(revealing_unknown(is_allowed=is_allowed))
         self.handler: Any = getattr(self, str(request.method).lower(), None)
         shape = getattr(self.handler, "query", StrictSerializer)
         self.query = self.read(shape, request.query_params)

@@ -428,7 +428,7 @@ class Codec(Generic[T]):
             field: forms.Field = schema.lists.ListField(self.items, nullable=self.nullable)
         else:
             field = schema.fields.JSONField()
-        value = field.to_python(text)
+        value: Any = field.to_python(text)
         is_list = self.kind_name == "list" and isinstance(value, list)
         return self.items.converted(value) if is_list else value
 

@@ -169,7 +169,7 @@ class Items:
 
     def parse(self, text: str, zone: dt.tzinfo | None = None) -> list[Any]:
         """The items on these lines. Raises ValidationError, which names the line."""
-        clean, found = self._cleaner(zone), []
+        clean, found = self._cleaner(zone), list[Any]()
         require_room_for_items(len(list(islice(re.finditer(r"\S.*", text), most_items() + 1))))
         for number, line in enumerate(re.split(r"\r\n?|\n", text), 1):
             try:

@@ -121,6 +121,7 @@ def test_many_changed_rules_are_counted():
     assert summarize("SIZE", rules, stored("SIZE", 20)).endswith("removed u9; and 4 more")
 
 
+@revealing_unknown(is_allowed=True)
 def test_value_of_a_removed_setting_or_of_another_type_is_shown_as_it_is_stored():
     assert summarize("GONE", None, stored("SIZE", 5)) == "default → 5"
     assert summarize("SIZE", stored("NOTE", "many"), stored("SIZE", 5)) == '"many" → 5'

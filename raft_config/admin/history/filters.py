@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import datetime as dt
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any, Final
 
 from django import forms
@@ -47,8 +47,10 @@ MAX_OPTIONS: Final = 200
 """With more names than this, a text input replaces the select, which would load slowly."""
 
 
-def _one_of(label: Any, values: Collection[str]) -> forms.ChoiceField:
-    choices = [("", _("all")), *((value, value) for value in values)]
+def _one_of(
+    label: Any, values: Collection[str], write: Callable[[str], str] = str
+) -> forms.ChoiceField:
+    choices = [("", _("all")), *((value, write(value)) for value in values)]
     widget = forms.Select if len(values) <= MAX_OPTIONS else forms.TextInput
     return forms.ChoiceField(required=False, label=label, choices=choices, widget=widget)
 
@@ -73,7 +75,7 @@ class HistoryForm(forms.Form):
         super().__init__(data)
         self.settings = settings
         groups = dict.fromkeys(setting.group for setting in settings.values() if setting.group)
-        self.fields["name"] = _one_of(_("Setting"), settings)
+        self.fields["name"] = _one_of(_("Setting"), settings, label_of)
         self.fields["group"] = _one_of(_("Group"), groups)
         self.order_fields([*MAIN_FILTERS, "group"])
 
