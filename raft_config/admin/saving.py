@@ -197,7 +197,7 @@ class SavingView:
             text, undo = _("Scheduled: %s."), _("Cancel")
             url = self.page.link(ScheduledChange, "cancel", schedule_id=outcome.index)
         elif outcome.apply_at:
-            text = _("Plan changed: %s.")
+            text = _("Scheduled in place of the earlier plan: %s.")
         if url and (query := self.page.list_query(self.request)):
             url += f"?{urlencode({'list': query})}"
         # A value may end with a full stop of its own.

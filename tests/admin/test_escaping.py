@@ -67,7 +67,7 @@ def test_values_rules_labels_and_comments_are_escaped(editor, declare, has_rules
 
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [{"secret": True}, {"type": password_field}])
-def test_no_secret_is_shown_and_an_interrupted_one_keeps_its_value(editor, declare, options):
+def test_no_secret_is_shown_and_its_plan_has_the_typed_value(editor, declare, options):
     declare(**options)
     for page in pages_about_plans(editor, "plum-{}".format):
         html = page.content.decode()
