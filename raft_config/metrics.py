@@ -183,7 +183,8 @@ def _registry_of(*of_database: Collector) -> Any:
     from prometheus_client import CollectorRegistry  # noqa: PLC0415 - may be missing
 
     found = CollectorRegistry()
-    for collector in (*of_database, _Health(), _ProcessMetrics()):
+    collectors: list[Any] = [*of_database, _Health(), _ProcessMetrics()]
+    for collector in collectors:
         found.register(collector)
     return found
 

@@ -193,8 +193,7 @@ def leader_only(function: Callable[Arguments, Returned]) -> Callable[Arguments, 
         except UnavailableError as error:
             logger.warning("The task %s may have run on no node: %s", function.__name__, error)
             return None
-        if current_task:  # Celery copies the headers into a retry
-            request = current_task.request
+        if request := getattr(current_task, "request", None):  # a retry gets these headers
             request.headers = {**(request.headers or {}), BEGUN_HEADER: node.config.node_id}
         return function(*args, **kwargs)
 
