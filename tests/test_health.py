@@ -16,7 +16,7 @@ from raft_config.live.cache import latest
 from raft_config.process.refresher import Refresher
 from raft_config.state_machine import Command, encode_command
 
-from .storage.helpers import statements
+from .storage.helpers import IS_SQLITE, statements
 from .storage.write_faults import locked, read_only
 from .support.peers import append, elect, from_peer
 from .support.single_node import stop_periodic_check
@@ -132,7 +132,8 @@ def test_checks_are_cheap_and_neither_write_nor_call_a_peer(node):
     node.transport.calls.clear()
     with statements() as found:
         assert Client().get("/raft/health/values").json() == {"status": "has values"}
-    assert found == ["SELECT node", "SELECT event"]
+    # A database server is queried on the app's own connection, which may be given up if it hangs.
+    assert found == (["SELECT node", "SELECT event"] if IS_SQLITE else [])
     with locked():  # a write would wait, and fail
         assert ready() == (200, [])
     assert node.transport.calls == []
