@@ -26,7 +26,7 @@ from django.utils.translation import get_language
 from django.utils.translation import gettext_lazy as _
 
 from ..compat import django_request, is_api_request
-from ..conf import did_you_mean, get_config, name_of
+from ..conf import close_match, did_you_mean, get_config, name_of
 from ..conf.problem_log import OngoingProblems
 from ..exceptions import ConfigurationError
 from ..schema import Conditional, SchemaError
@@ -399,6 +399,8 @@ def check_attributes(values: Mapping[str, Any]) -> None:
             if unknown:
                 text = _("Visitors have no attribute %(name)s. %(hint)s")
                 hint = did_you_mean(unknown[0], tuple(known or ()))
+                if known == frozenset(ATTRIBUTES) and not close_match(unknown[0], ATTRIBUTES):
+                    hint = _("Attributes of your own come from %s.") % name_of("CONTEXT")
                 errors[name] = ValidationError(text, "unknown", {"name": unknown[0], "hint": hint})
     if errors:
         raise ValidationError(errors)

@@ -11,7 +11,7 @@ from django.db import connection
 from django.test import Client, override_settings
 from django.utils import translation
 
-from raft_config import Setting
+from raft_config import Conditional, Setting, config
 from raft_config.live.cache import latest
 
 from .conftest import run
@@ -61,7 +61,8 @@ def test_tenants_are_not_left_behind_without_a_word():
     found = run("import_waffle")
     assert found.code == 1
     assert "PLAN: cannot be copied: its field customers is not empty. Add --relation" in found.out
-    assert "has code of its own" in found.out
+    assert found.out.count("Your model Flag has code of its own") == 1
+    assert "are not copied" not in found.out
     assert run("import_waffle", "--relation", "customers=").lines[-1] == "Nothing to copy"
     copied = run("import_waffle", *TENANTS)
     assert rules("PLAN") == ["customer is one of 9, 10, 11"]
@@ -98,6 +99,30 @@ def test_users_are_copied_by_name_and_one_without_is_mentioned(site):
     assert "If you rename one, correct its rules" in found.out
     run("import_waffle", "--overwrite", "--relation", "users=customer")
     assert rules("PLAN") == ["customer is one of 4, 5"]
+
+
+def test_second_import_compares_the_rules_too(site):
+    site.Flag.objects.create(name="plan", superusers=False, authenticated=True)
+    run("import_waffle")
+    again = run("import_waffle", "--json").json
+    assert (again["changes"], again["kept"]) == ({}, [])
+    config.PLAN = Conditional(value=False, when={"authenticated": True, "language is de": True})
+    assert run("import_waffle", "--json").json["kept"] == ["PLAN"]
+    change = run("import_waffle", "--overwrite", "--dry-run").lines[0]
+    assert ("Removed" in change, "language is de" in change, "Added" in change) == (
+        True,
+        True,
+        False,
+    )
+    site.Flag.objects.update(everyone=False)
+    run("import_waffle", "--overwrite")
+    assert config.context(user=User(username="ada")).PLAN is False
+
+
+@pytest.mark.usefixtures("flag")
+def test_attribute_that_the_project_lacks_points_to_context(settings):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CONTEXT": lambda _request: {}}
+    assert 'come from RAFT_CONFIG["CONTEXT"]' in run("import_waffle", *TENANTS).error
 
 
 def test_partial_import_leaves_out_what_is_not_declared(site):

@@ -15,7 +15,7 @@ from ...conf.translation import localized_message
 from ...exceptions import noop
 from ...live import config
 from ...live.value_set import Loaded
-from ...schema import SchemaError, declared
+from ...schema import Conditional, SchemaError, declared
 from ...state_machine import Origin
 from ...writing.differences import Difference
 from ...writing.outcomes import Outcome
@@ -42,13 +42,18 @@ def copy_values(
     *,
     app: str,
     notes: Sequence[str] = (),
+    has_rules: bool = False,
 ) -> Exit:
     """Copy the values by name; an error in place of a value is why it cannot be copied.
 
-    `notes` say what is different here, or is left behind.
+    `notes` say what is different here, or is left behind. If the app `has_rules`, each value
+    replaces the rules here too; otherwise only the value for everybody else.
     """
     with config.pinned() as loaded:
-        plan, problems = _plan(stored, loaded)
+        present = dict(loaded.values)
+        if has_rules:
+            present |= {**loaded.conditional, **loaded.off}
+        plan, problems = _plan(stored, loaded, present)
     kept = [name for name in plan.values if plan.expected[name] and not options.overwrite]
     plan = plan.only(plan.values.keys() - kept)
     is_refused = bool(problems) and not options.partial
@@ -57,7 +62,7 @@ def copy_values(
         outcome.differences
         if outcome.is_retry
         else [
-            Difference.of_values(name, loaded.values[name], plan.values[name])
+            Difference.of_values(name, present[name], plan.values[name])
             for name in declared()
             if name in plan.values
         ]
@@ -117,7 +122,9 @@ def not_declared(names: Iterable[str]) -> dict[str, SchemaError]:
     return {name: SchemaError(problem) for name in names}
 
 
-def _plan(stored: Mapping[str, Any], loaded: Loaded) -> tuple[ChangePlan, dict[str, str]]:
+def _plan(
+    stored: Mapping[str, Any], loaded: Loaded, present: Mapping[str, Any]
+) -> tuple[ChangePlan, dict[str, str]]:
     """The values that differ, and why others cannot be copied."""
     problems = {
         name: localized_message(raw)
@@ -133,7 +140,8 @@ def _plan(stored: Mapping[str, Any], loaded: Loaded) -> tuple[ChangePlan, dict[s
         except (SchemaError, ValidationError) as error:
             problems[name] = localized_message(error)
             continue
-        if repr(value) != repr(loaded.values[name]):
-            values[name] = value
+        if repr(value) != repr(present[name]):
+            had_rules = isinstance(present[name], Conditional)
+            values[name] = loaded.exactly(name, value) if had_rules else value
     expected = {name: loaded.index_of(name) for name in values}
     return replace(given, values=values, expected=expected), problems

@@ -87,10 +87,11 @@ def _copy(terminal: Terminal, options: Namespace) -> Exit:
         values[name] = (
             SchemaError(several, names=names) if stored[1:] else _value_of(stored[0], relations)
         )
-        notes += [f"{name}: {note}" for note in _notes(name, stored[0], relations)]
-    notes += _general_notes(values)
+        if not isinstance(values[name], SchemaError):
+            notes += [f"{name}: {note}" for note in _notes(name, stored[0], relations)]
+    notes += _general_notes(values, {type(stored[0]) for stored in found.values()})
     values |= not_declared(undeclared)
-    return copy_values(terminal, options, values, app="waffle", notes=notes)
+    return copy_values(terminal, options, values, app="waffle", notes=notes, has_rules=True)
 
 
 def _relation(text: str) -> Relation:
@@ -237,7 +238,12 @@ def _in_order(text: str) -> tuple[int, str]:
     return len(text) if text.isdecimal() else 0, text
 
 
-def _general_notes(values: Mapping[str, Any]) -> Iterator[str]:
+def _general_notes(values: Mapping[str, Any], kinds: set[type]) -> Iterator[str]:
+    for kind in sorted(kinds, key=str):
+        methods = (getattr(kind, key, None) for key in ("is_active", "is_active_for_user"))
+        if any(method and not method.__module__.startswith("waffle.") for method in methods):
+            text = _("Your model %s has code of its own that decides. Check that the rules match.")
+            yield text % kind.__name__
     rules = (value for value in values.values() if isinstance(value, Conditional))
     if any(value.attributes & EXACT for value in rules):
         yield _(
@@ -277,9 +283,6 @@ def _notes(name: str, stored: Any, relations: Sequence[Relation]) -> Iterator[st
         )
     if own := sorted(field.name for field in _own_fields(stored, relations)):
         yield _("these fields are the project's own, and are not copied: %s") % ", ".join(own)
-    methods = (getattr(type(stored), key, None) for key in ("is_active", "is_active_for_user"))
-    if any(method and not method.__module__.startswith("waffle.") for method in methods):
-        yield _("its model has code of its own that decides; check that the rules do the same")
 
 
 _KNOWN_FIELDS = frozenset(
