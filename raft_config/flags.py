@@ -26,7 +26,7 @@ from .exceptions import ConfigurationError
 from .live import config
 from .live.api_requests import on_api_request
 from .live.visitors import Visitor, served_visitor, visiting
-from .schema import declared
+from .schema import declared, present_names
 
 __all__ = [
     "FlagRequiredMixin",
@@ -42,7 +42,8 @@ ViewFunction = TypeVar("ViewFunction", bound=Callable[..., Any])
 def setting_name(flag: str) -> str:
     """The setting for a flag: `new-checkout` is NEW_CHECKOUT, unless it is declared as it is."""
     found = flag if flag in declared() else re.sub(r"\W", "_", flag).upper()
-    return found if found[:1].isalpha() else f"FLAG_{found}"
+    found = found if found[:1].isalpha() else f"FLAG_{found}"
+    return present_names().get(found, found)
 
 
 def _declared_name(flag: str) -> str:
@@ -59,6 +60,11 @@ def flag_is_active(request: HttpRequest | None, flag: str) -> bool:
 
     For None or the request that is being answered, this is `config.NAME`.
     """
+    is_request = request is None or hasattr(request, "META") or hasattr(request, "user")
+    if not (is_request and isinstance(flag, str)):
+        raise TypeError(
+            'Write flag_is_active(request, "NAME"), or config.context(user=user).NAME for a user.'
+        )
     name = _declared_name(flag.removeprefix("!"))
     served = served_visitor()
     if request is None or (served and served.has_sent(request)):
@@ -74,9 +80,9 @@ def add_to_flag(
 ) -> bool:
     """Add values to the rule "ATTRIBUTE is one of ...: on"; return whether one was new.
 
-    The rule is made if there is none. Other rules stay, and so does an edit that somebody makes at
-    the same time. It raises like `config.set`, and InvalidCommandError during a roll-out or a
-    temporary value.
+    A new rule goes before the first share, or else last. An earlier rule that turns the flag off
+    still wins, which is logged. An edit that somebody makes at the same time is kept. It raises
+    like `config.set`, and InvalidCommandError during a roll-out or a temporary value.
     """
     return _edit_list(flag, attribute, values, adds=True, user=user, comment=comment)
 
@@ -191,6 +197,8 @@ class _Check:
         view.initial = initial_and_check
 
     def _refusal(self) -> HttpResponseBase | None:
+        if isinstance(self.redirect_to, str) and self.redirect_to in declared():
+            raise TypeError(f"{self.redirect_to} is not a URL. For two flags, use two decorators.")
         if flag_is_active(self.request, self.flag):
             return None
         if not self.redirect_to:

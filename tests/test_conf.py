@@ -204,6 +204,10 @@ def test_a_setting_among_the_keys_is_shown_its_place(key, value):
     assert f'write RAFT_CONFIG = {{"SETTINGS": {{"{key}": Setting(' in refusal(**{key: value})
 
 
+def test_a_dict_of_settings_under_another_key_is_not_taken_for_a_setting():
+    assert '{"SETTINGS": {"NAME": Setting(' in refusal(FLAGS={"A": False})
+
+
 def test_raft_config_must_be_a_dict(settings):
     settings.RAFT_CONFIG = ["NODE_ID"]
     with pytest.raises(ConfigurationError, match=r"^RAFT_CONFIG must be a dict"):

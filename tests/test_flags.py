@@ -7,6 +7,7 @@ from contextlib import closing
 import pytest
 from asgiref.sync import async_to_sync
 from django.contrib.auth.models import AnonymousUser, User
+from django.core.exceptions import ValidationError
 from django.db import connections
 from django.http import Http404, HttpResponse
 from django.template import Context, Engine, Template, TemplateSyntaxError
@@ -46,7 +47,10 @@ urlpatterns = [
 def _declared(settings, tmp_path):
     settings.ROOT_URLCONF = __name__
     settings.RAFT_CONFIG = {
-        "SETTINGS": {"NEW_CHECKOUT": Setting(default=False), "SIZE": Setting(1)},
+        "SETTINGS": {
+            "NEW_CHECKOUT": Setting(default=False, renamed_from="PAY"),
+            "SIZE": Setting(1),
+        },
         "CONTEXT": lambda request: {"customer": getattr(request, "customer", None)},
         "VERSION_FILE": str(tmp_path / "version"),
     }
@@ -164,6 +168,7 @@ def test_flag_is_checked_even_if_the_view_of_drf_is_never_reached():
 def test_flag_is_that_of_the_given_request_or_else_of_the_current_visitor():
     with config.context(user=STAFF):
         assert flag_is_active(None, "new-checkout") is True
+        assert flag_is_active(None, "pay") is True  # its former name
         assert flag_is_active(request_of(), "new-checkout") is False
         assert flag_is_active(request_of(), "!new-checkout") is True
 
@@ -171,6 +176,11 @@ def test_flag_is_that_of_the_given_request_or_else_of_the_current_visitor():
 def test_mistakes_say_what_to_do():
     with pytest.raises(ConfigurationError, match=r"add \"NEW_CHEKOUT\".*mean 'NEW_CHECKOUT'"):
         flag_required("new-chekout")(page)(request_of())
+    for arguments in ((STAFF, "SIZE"), ("SIZE", request_of()), (None, None)):
+        with pytest.raises(TypeError, match="Write flag_is_active"):
+            flag_is_active(*arguments)
+    with pytest.raises(TypeError, match="use two decorators"):
+        flag_required("SIZE", "NEW_CHECKOUT")(page)(request_of())
     with pytest.raises(TypeError, match="Name the flag"):
         flag_required(page)
     with pytest.raises(TypeError, match="inherit from FlagRequiredMixin"):
@@ -226,6 +236,8 @@ def test_undeclared_name_in_a_template_is_not_silently_off(caplog):
         render("{% flag %}{% endflag %}")
     assert render('{% setting "LOST" %}{% setting "LOST" %}{% setting "OPTIONAL" 1 %}') == "1"
     assert caplog.messages == ["A template reads the setting LOST, which is not declared."]
+    assert render("{% setting SIZE %}") == ""
+    assert "Quote it" in caplog.messages[1]
 
 
 # -- lists
@@ -236,10 +248,12 @@ def rules():
 
 
 @pytest.mark.usefixtures("transactional_db")
-def test_tenants_are_added_and_removed_and_other_rules_stay():
+def test_tenants_are_added_and_removed_and_other_rules_stay(caplog):
     others = [("staff", False), ("customer is 8 and superuser", True), ("10 %", True)]
     config.NEW_CHECKOUT = Conditional(False, [("customer is 7", False), *others])
     assert add_to_flag("new-checkout", "customer", 7, "Deli, Inc", user="eve", comment="Paid")
+    warning = "NEW_CHECKOUT stays off for a listed customer if its earlier rule “staff” holds."
+    assert [text for text in caplog.messages if "stays off" in text] == [warning]
     assert add_to_flag("new-checkout", "Customer", 8, 7)
     assert rules() == (*others[:2], ('customer is one of 7, "Deli, Inc", 8', True), others[2])
     assert history.changes()[1].note.comment == "Paid"
@@ -291,9 +305,14 @@ def test_list_of_a_flag_that_is_switched_off_applies_after_resuming():
 def test_list_is_not_edited_where_that_would_change_something_else():
     with pytest.raises(InvalidCommandError, match="SIZE is not a flag"):
         add_to_flag("SIZE", "customer", 7)
-    for wrong in (STAFF, None, "", [7]):
+    for wrong in (STAFF, None, "", [7], range(3), iter([7]), User.objects.values_list("pk")):
         with pytest.raises(TypeError, match="such as an id"):
             add_to_flag("NEW_CHECKOUT", "customer", wrong)
+    for arguments in ((2,), ("customer",)):
+        with pytest.raises(TypeError, match="Give an attribute and its values"):
+            add_to_flag("NEW_CHECKOUT", *arguments)
+    with pytest.raises(ValidationError, match="no attribute custmer"):
+        remove_from_flag("NEW_CHECKOUT", "custmer", 7)
     config.set("NEW_CHECKOUT", value=True, expires_at=timezone.now() + dt.timedelta(days=1))
     with pytest.raises(InvalidCommandError, match="temporary value"):
         add_to_flag("NEW_CHECKOUT", "customer", 7)

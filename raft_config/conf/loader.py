@@ -220,8 +220,9 @@ def _unknown_key(key: object, value: object) -> ConfigurationError:
     name = name_of(key) if isinstance(key, str) else f"RAFT_CONFIG[{key!r}]"
     is_declaration = isinstance(value, tuple) or hasattr(value, "default")
     hint = "" if is_declaration else parsers.close_match(str(key), KEYS, similarity=0.7)
+    example = "NAME" if isinstance(value, Mapping) else key
     hint = hint or (
-        f'To declare a setting, write RAFT_CONFIG = {{"SETTINGS": {{"{key}": Setting(...)}}}}. '
+        f'To declare a setting, write RAFT_CONFIG = {{"SETTINGS": {{"{example}": Setting(...)}}}}. '
         f"The keys are {', '.join(sorted(KEYS))}."
     )
     return ConfigurationError(name, f"is not a key of raft_config. {hint}")

@@ -27,6 +27,9 @@ def setting(name: str, default: Any = "") -> Any:
 
     With `as title` it goes into a variable. Like any value in a template, it is escaped.
     """
+    if not name:
+        logger.warning('A template reads a setting without a name. Quote it: {% setting "X" %}')
+        return default
     if name in config:
         return config[name]
     found = _flags().setting_name(str(name))

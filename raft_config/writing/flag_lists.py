@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+import logging
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any, Final
@@ -12,6 +13,7 @@ from django.db.models import Model
 from ..exceptions import ConflictError, InvalidCommandError, noop
 from ..history.states import current_state
 from ..live.setting_state import SettingState
+from ..live.visitors import check_attributes
 from ..schema import Conditional
 from ..schema.conditions import Clause, Condition
 from ..schema.conditions.comparisons import text_of
@@ -20,17 +22,22 @@ from .command_builder import known_setting
 from .delivery import read_latest
 from .proposals import propose
 
+logger = logging.getLogger("raft_config")
+
 MAX_ATTEMPTS: Final = 100
 """Each conflict means that another edit has succeeded."""
 
 
 def edit_list(
-    name: str, attribute: str, values: Iterable[Any], *, adds: bool, **author: Any
+    name: str, attribute: str, values: Sequence[Any], *, adds: bool, **author: Any
 ) -> bool:
     """Return whether the flag was changed. After a concurrent edit, it starts again from that."""
     if not known_setting(name).is_flag:
         raise InvalidCommandError(noop("%(name)s is not a flag."), name=name)
+    if not (isinstance(attribute, str) and attribute.isidentifier() and values):
+        raise TypeError(f'Give an attribute and its values, as in ("{name}", "customer", 7).')
     attribute = attribute.lower()
+    check_attributes({name: Conditional(value=False, when={attribute: True})})
     texts = {text_of(value, is_exact=attribute in EXACT): _operand(value) for value in values}
 
     def attempt() -> bool:
@@ -40,6 +47,8 @@ def edit_list(
         edited = _with(present, attribute, texts) if adds else _without(present, attribute, texts)
         if edited != present:
             propose({name: edited}, expected={name: state.index}, **author)
+        if adds:
+            _log_earlier_exceptions(name, edited, attribute)
         return edited != present
 
     for _ in range(MAX_ATTEMPTS - 1):
@@ -48,9 +57,23 @@ def edit_list(
     return attempt()
 
 
+def _log_earlier_exceptions(name: str, edited: Conditional, attribute: str) -> None:
+    for text, condition, value in edited.rules:
+        is_list = _list_in(condition, attribute) is not None
+        if is_list and value:
+            return
+        if not (is_list or value):
+            problem = "%s stays off for a listed %s if its earlier rule “%s” holds."
+            logger.warning(problem, name, attribute, text)
+
+
 def _operand(value: Any) -> str:
-    if value is None or value == "" or isinstance(value, Model | list | tuple | set):
-        raise TypeError(f"Give each value as the attribute has it, such as an id, not {value!r}.")
+    is_several = isinstance(value, Iterable) and not isinstance(value, str)
+    if value is None or value == "" or isinstance(value, Model) or is_several:
+        raise TypeError(
+            f"Give each value as the attribute has it, such as an id, not {type(value).__name__}. "
+            "For several, write *ids."
+        )
     return text_of(value, is_exact=True)
 
 

@@ -17,7 +17,7 @@ def test_renamed_group_needs_attention_and_is_a_finding(editor):
     sentence = "Its rules name groups that do not exist on this site: “Earlybirds”."
     assert "Needs attention" in editor.text(LIST)
     assert sentence in editor.text(LIST)
-    assert sentence in editor.text(f"{EDIT}?name=LIMIT")
+    assert editor.text(f"{EDIT}?name=LIMIT").count("“Earlybirds”") == 1
     found = run("--json", command="raft_doctor").json["findings"]
     texts = [finding["text"] for finding in found if finding["code"] == "missing-names"]
     assert texts == [f"LIMIT may not reach the visitors that it is meant for. {sentence}"]

@@ -36,13 +36,28 @@ def meant_by(clause: Clause, operand: str) -> str:
         return ""
     guesses: list[Callable[[Clause, str], Clause | Condition | None]] = [_as_pattern]
     if clause.operator in EQUALITIES:
-        guesses = [_as_kind_of_user, _as_presence, _as_comparison, _as_range, _as_list, *guesses]
+        guesses = [
+            _as_two_parts,
+            _as_kind_of_user,
+            _as_presence,
+            _as_comparison,
+            _as_range,
+            _as_list,
+            *guesses,
+        ]
     return next((str(meant) for guess in guesses if (meant := guess(clause, operand))), "")
 
 
 def is_pattern(operand: str) -> bool:
     """Whether it looks like a wildcard, a regular expression, or a range that we cannot read."""
     return bool(re.search(_PATTERN, operand, re.IGNORECASE)) and network_in(operand) is None
+
+
+def _as_two_parts(clause: Clause, operand: str) -> Condition | None:
+    with suppress(SchemaError):
+        if "&&" in operand:
+            return parse_condition(str(clause).replace("&&", " and "))
+    return None
 
 
 def _as_kind_of_user(clause: Clause, operand: str) -> Clause | None:
@@ -90,6 +105,8 @@ def _as_range(clause: Clause, operand: str) -> Condition | None:
 
 def _as_list(clause: Clause, operand: str) -> Clause | None:
     opening = r"(?i)^(in|any of|equal to|==?) "
+    if clause.operator == "is one of" and re.fullmatch(r"\d+( \d+)+|[A-Z]{2}( [A-Z]{2})+", operand):
+        return replace(clause, operands=tuple(" ".join(clause.operands).split()))
     is_enclosed = operand.startswith("(") and clause.operands[-1].endswith(")")
     if not (is_enclosed or re.search(rf"{opening}|[\n;]|^[\[{{]", operand)):
         return None
@@ -105,6 +122,7 @@ def _as_pattern(clause: Clause, operand: str) -> Clause | None:
         return _with_sign_of(clause, Clause(clause.attribute, "is", (operand,)))
     if is_equality and re.fullmatch(r"@\w+(\.\w+)+", operand):
         operand = f"*{operand}"
+    operand = re.sub(r"^(v?[\d.]+\.)x$", r"\1*", operand)  # the version 2.x
     if not is_pattern(operand):
         return None
     text = re.sub(r"(?i)^(like|matching|regex) ", "", operand)
