@@ -227,7 +227,7 @@ BUGS = [
     Bug(
         "scheduled change still pending when it was made",
         transition._fire,
-        "scheduled={planned.schedule_id: None, **changes.scheduled}",
+        "scheduled={**changes.scheduled, planned.schedule_id: None}",
         "scheduled=changes.scheduled",
         schedules=True,
     ),
@@ -241,8 +241,8 @@ BUGS = [
     Bug(
         "what is put back in place of a temporary value stays temporary",
         State.lasting_text,
-        "if end is not None and end.end_of",
-        "if False",
+        "lambda _end: False",
+        "lambda _end: True",
         paper_test="tests.core.test_schedules:test_two_temporary_changes_leave_what_was_lasting",
     ),
     Bug(
