@@ -53,7 +53,7 @@ class Replay:
             expected={},
             reset=tuple(names.intersection(command.reset)),
             switch={name: off for name, off in command.switch.items() if name in names},
-            apply_at=planned and planned.apply_at,  # an approval may have come after the start
+            apply_at=planned.apply_at if planned else None,  # an approval may come after the start
         )
         typed = values.keys() - kept
         return effects_of(
