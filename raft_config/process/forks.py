@@ -124,7 +124,7 @@ def warn_without_threads() -> None:
 
 
 def _follow_uwsgi(uwsgi: Any) -> None:
-    """UWSGI has a single post-fork hook. Importing uwsgidecorators would discard the project's.
+    """Share the single post-fork hook. Importing uwsgidecorators would discard the project's.
 
     If the project replaces ours later, a worker notices the fork at its first request or read.
     """
