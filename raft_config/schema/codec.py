@@ -401,6 +401,7 @@ class Codec(Generic[T]):
 
     def clean_with_text(self, value: Any) -> tuple[T, str]:
         """Like `clean`, but also return the string that `encode_plain` would."""
+        self._refuse_conditions_if_secret(value)  # its message has no value that needs masking
         with self._masking_errors(value):
             return self._clean(plain_value(value))
 
@@ -481,12 +482,15 @@ class Codec(Generic[T]):
         field = kind.field(nullable=self.nullable, required=False)
         return self._cleaned_by(schema.fields.setting_field(field), value)
 
+    def _refuse_conditions_if_secret(self, value: object) -> None:
+        if self.secret and isinstance(value, schema.Conditional) and value.cases:
+            raise validation_error(SchemaError(noop("is secret, and so the same for everybody")))
+
     def _clean_conditional(self, given: schema.Conditional) -> tuple[T, str]:
         value = self._clean(plain_value(given.value))[0]
         if not given.cases:
             return cast("T", schema.Conditional(value)), self._round_trip(value)[1]
-        if self.secret:
-            raise validation_error(SchemaError(noop("is secret, and so the same for everybody")))
+        self._refuse_conditions_if_secret(given)
         try:
             conditions = schema.distinct_conditions(text for text, _value in given.cases)
             values = [self._clean(plain_value(case_value))[0] for _text, case_value in given.cases]
