@@ -17,7 +17,7 @@ and a warning for a single node, which has no votes to lose. An id always means 
                     W027 FIELDSETS that leave one out  W038 no URL for files
                     W047 a target in NOTIFY  W048 past its remove_after
                     W055 a password that is not a secret
-                    W050 on no admin site  W056 a plain value in a Settings class
+                    W050 on no admin site  W058 a plain value in a Settings class
                     I057 a list without a type of items
     database        E006 unsupported   E007 not IMMEDIATE   E008 not WAL   E/W009 no flushes
                     E/W010 in memory   E/W013 synchronous_commit off   E015 router

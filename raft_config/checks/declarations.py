@@ -136,14 +136,14 @@ def check_passwords(_config: RaftConfig) -> Iterator[CheckMessage]:
 
 @checks.add
 def check_plain_attributes(_config: RaftConfig) -> Iterator[CheckMessage]:
-    """W056: `SIZE: int = 10` in a `Settings` class is a constant, which no editor can change."""
+    """W058: `SIZE: int = 10` in a `Settings` class is a constant, which no editor can change."""
     for owner in registry.classes:
         for name in plain_attributes(owner):
             yield Warning(
                 f"{place_of(owner)}.{name} is not a setting.",
                 hint=f"Write {name} = Setting(default). If it is meant to be a constant, "
                 f"annotate it: {name}: Final = ...",
-                id="raft_config.W056",
+                id="raft_config.W058",
             )
 
 
