@@ -34,7 +34,7 @@ def edit_list(
     """Return whether the flag was changed. After a concurrent edit, it starts again from that."""
     if not known_setting(name).is_flag:
         raise InvalidCommandError(noop("%(name)s is not a flag."), name=name)
-    if not (isinstance(attribute, str) and attribute.isidentifier() and values):
+    if not (str(attribute).isidentifier() and values):
         raise TypeError(f'Give an attribute and its values, as in ("{name}", "customer", 7).')
     attribute = attribute.lower()
     check_attributes({name: Conditional(value=False, when={attribute: True})})
