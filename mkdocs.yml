@@ -21,26 +21,6 @@ markdown_extensions:
       permalink: true
 plugins:
   - search
-  - mkdocstrings:  # docs/python.md; a name there that the code lacks is an error
-      handlers:
-        python:
-          paths: [.]
-          options:
-            extensions: [tools/public_names.py]
-            docstring_style: null
-            heading_level: 3
-            line_length: 90
-            members: false
-            members_order: source
-            merge_init_into_class: true
-            separate_signature: true
-            show_attribute_values: false
-            show_bases: false
-            show_if_no_docstring: true
-            show_labels: false
-            show_root_heading: true
-            show_signature_annotations: true
-            show_source: false
 nav:
   - index.md
   - Your site:  # for a reader with one database; tests/test_manual.py keeps it short and plain

@@ -202,9 +202,9 @@ def test_every_snippet_is_run_by_a_test(page: str) -> None:
         assert set(found) <= RUN_HERE
 
 
-@pytest.mark.parametrize("page", ["README.md", *PAGES_OF_DOCS])
+@pytest.mark.parametrize("page", sorted({"README.md", *PAGES_OF_DOCS} - {"docs/python.md"}))
 def test_no_snippet_is_only_indented(page: str) -> None:
-    """It would be no block to what is above."""
+    """It would be no block to what is above. That one page has the docstrings of the code."""
     outside = FENCED.sub("", (ROOT / page).read_text())
     assert re.findall(r"(?<=\n\n)    \S.*", outside) == []
 

@@ -13,7 +13,7 @@ from .test_docs import PAGES_OF_DOCS, ROOT, snippets
 
 PAGE = (ROOT / "docs/python.md").read_text()
 PUBLIC = {
-    *re.findall(r"^(?::::|###) (raft_config\S+)", PAGE, re.MULTILINE),
+    *re.findall(r"^### (raft_config\S+)", PAGE, re.MULTILINE),
     *(f"raft_config.signals.{name}" for name in re.findall(r"^### `(\w+)`$", PAGE, re.MULTILINE)),
 }
 

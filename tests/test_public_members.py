@@ -1,6 +1,5 @@
 """Each member that docs/python.md lists exists on the object that a program really gets."""
 
-import re
 from datetime import timedelta
 
 import pytest
@@ -19,12 +18,9 @@ from raft_config import (
     history,
     rollouts,
 )
+from tools.public_names import entries_of_page
 
-from .test_docs import ROOT
-
-PAGE = (ROOT / "docs/python.md").read_text()
-ENTRY = re.compile(r"^::: \S+\.(\w+)\n(?: .*\n)*? +members: \[(.+)\]", re.MULTILINE)
-MEMBERS = {name: members.split(", ") for name, members in ENTRY.findall(PAGE)}
+MEMBERS = {path.split(".")[-1]: members for path, _, members in entries_of_page() if members}
 
 
 @pytest.fixture

@@ -19,10 +19,14 @@ from raft_config.conf.options import DEFAULT_TIMING
 from . import operator_messages
 from .api_reference import parameters
 from .command_reference import commands, common_options
+from .public_names import names
 
 ROOT = Path(__file__).resolve().parent.parent
 PACKAGE = ROOT / "raft_config"
-PLACE = re.compile(r"(<!-- made by tools/pages.py: (\w+) -->\n\n).*?(\n\n<!-- end -->)", re.DOTALL)
+PLACE = re.compile(
+    r"(<!-- made by tools/pages.py: (\w+)\s(.*?)-->\n\n).*?(\n\n<!-- end -->)", re.DOTALL
+)
+"""The comment that opens a table has its name, and perhaps a list of what it shows."""
 
 CHECK = r"(E/W|E|W|I)(\d{3})"
 
@@ -143,7 +147,12 @@ PAGES = ("reference.md", "checks.md", "cli.md", "api.md", "python.md", "messages
 
 def made(text: str) -> str:
     """A page with its tables as the code says now."""
-    return PLACE.sub(lambda match: match[1] + TABLES[match[2]]() + match[3], text)
+
+    def table(match: re.Match[str]) -> str:
+        start, name, listed, end = match.groups()
+        return start + (names(listed) if name == "names" else TABLES[name]()) + end
+
+    return PLACE.sub(table, text)
 
 
 def main() -> int:

@@ -1,26 +1,101 @@
-"""An extension of Griffe, which reads the code for docs/python.md."""
+"""The entries of docs/python.md: the signature and the docstring of each name that it lists.
+
+A line of the list is `dotted.name`, or `dotted.name: member, member`. For an object that programs
+receive and do not import, `dotted.name as A heading: member, member`.
+"""
 
 from __future__ import annotations
 
-from typing import Any
+import re
+from functools import cache
+from typing import Any, Final, NamedTuple
 
-from griffe import Class, Extension
+import griffe
 
-LOOKED_UP = {
-    "Reader": ("context", "is_switched_off"),
-    "DeclaredConfig": ("switch_off", "resume", "aswitch_off", "aresume"),
-}
-"""Methods of `config` that are defined with an underscore, so that settings may have the name."""
+from .messages import PACKAGE
+
+LINE: Final = re.compile(r"^(raft_config[\w.]+)(?: as (.+?))?(?:: (.+))?$", re.MULTILINE)
+LISTS: Final = re.compile(r"<!-- made by tools/pages.py: names\n(.*?)-->", re.DOTALL)
 
 
-class PublicNames(Extension):
-    """Shows the code as a caller sees it."""
+class Entry(NamedTuple):
+    path: str
+    heading: str
+    """Only for a class that programs do not import."""
+    members: list[str]
 
-    def on_class_members(self, *, cls: Class, **_: Any) -> None:
-        for name in LOOKED_UP.get(cls.name, ()):
-            method = cls.members.pop(f"_{name}")
-            method.name = name
-            cls.members[name] = method
-        if cls.name == "Setting":
-            # This one is only for type checkers. Without it, the fields give the signature.
-            del cls.members["__init__"]
+
+def entries(lines: str) -> list[Entry]:
+    return [
+        Entry(path, heading, members.split(", ") if members else [])
+        for path, heading, members in LINE.findall(lines)
+    ]
+
+
+def entries_of_page() -> list[Entry]:
+    page = (PACKAGE.parent / "docs" / "python.md").read_text("utf-8")
+    return entries("".join(LISTS.findall(page)))
+
+
+def names(lines: str) -> str:
+    """Raises KeyError for a name or a member that the code lacks."""
+    return "\n\n".join(map(_section, entries(lines)))
+
+
+@cache
+def _package() -> Any:
+    return griffe.load("raft_config", search_paths=[PACKAGE.parent], resolve_aliases=True)
+
+
+def _section(entry: Entry) -> str:
+    found = _package()[entry.path.removeprefix("raft_config.")]
+    parts = [f"### {entry.heading or entry.path}"]
+    if not entry.heading:
+        # Programs catch an error, and they receive the classes whose members are listed.
+        is_called = not (entry.members or found.name.endswith("Error"))
+        if is_called and (signature := _signature(found, found.name)) != found.name:
+            parts.append(f"`{signature}`")
+        parts.append(_docstring(found))
+    parts.append("\n".join(_member(found, name) for name in entry.members))
+    return "\n\n".join(filter(None, parts))
+
+
+def _member(owner: Any, name: str) -> str:
+    # Some methods of `config` are defined with an underscore, so that settings may have the name.
+    found = owner.all_members.get(name) or owner.all_members[f"_{name}"]
+    text = " ".join(_docstring(found).split())
+    return f"- `{_signature(found, name)}`{text and ': '}{text}"
+
+
+def _docstring(found: Any) -> str:
+    return str(found.docstring.value) if found.docstring else ""
+
+
+def _signature(found: Any, name: str) -> str:
+    if found.is_attribute:
+        return f"{name}: {found.annotation}" if found.annotation else name
+    if found.is_class:
+        parameters = _parameters(found)
+        return f"{name}({parameters})" if parameters else name
+    prefix = "async " if "async" in found.labels else ""
+    return f"{prefix}{name}({_parameters(found)}) -> {found.returns}"
+
+
+def _parameters(found: Any) -> str:
+    if found.is_class and found.name == "Setting":  # its `__init__` is only for type checkers
+        fields = (field for field in found.attributes.values() if "property" not in field.labels)
+        return ", ".join(_assigned(field.name, field.value) for field in fields if field.annotation)
+    words = []
+    for parameter in found.parameters:
+        stars = {"var_positional": "*", "var_keyword": "**"}.get(parameter.kind.name, "")
+        if parameter.kind.name == "keyword_only" and not any(word[0] == "*" for word in words):
+            words.append("*")
+        if parameter.name not in ("self", "cls"):
+            annotation = f": {parameter.annotation}" if parameter.annotation else ""
+            default = None if stars else parameter.default
+            words.append(_assigned(f"{stars}{parameter.name}{annotation}", default))
+    return ", ".join(words)
+
+
+def _assigned(name: str, default: object) -> str:
+    return name if default is None else f"{name} = {default}"
