@@ -39,6 +39,7 @@ nav:
       - recipes.md
       - constance.md
   - A cluster:
+      - demo.md
       - cluster.md
       - three-servers.md
       - deployment.md

@@ -34,7 +34,7 @@ PAGES = ["docs/architecture.md"]
 PAGES_ABOUT_THE_PROJECT = ["docs/settings.md", "docs/using.md"]
 
 RUN_BY_THEIR_OWN_TEST = {
-    "README.md": ("installed/test_quickstart.py", 4),
+    "README.md": ("installed/test_quickstart.py", 5),
     "docs/api.md": ("api/test_page.py", 8),
     "docs/approval.md": ("approvals/test_page.py", 4),
     "docs/cli.md": ("cli/test_pages.py", 4),
@@ -55,9 +55,8 @@ RUN_BY_THEIR_OWN_TEST = {
 """How many each of them has. If you add one, make sure that it is run."""
 
 NOT_RUN = {
-    "make demo     # three Django sites": "tests/e2e starts what it starts",
     "$ .venv/bin/python -m demo_site manage a raft_config rollout": "e2e/test_tour.py types it",
-    "pip install path/to": "tests/installed installs what it has built",
+    "pip install path/to": "tests/installed installs what it has built, tests/e2e starts the demo",
     " editor            node b": "a drawing",
 }
 """What a block begins with, and why it is not run."""

@@ -1,4 +1,4 @@
-"""The README's roll-out, typed into a running demo."""
+"""The roll-out of docs/demo.md, typed into a running demo."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ from ..test_demo import demo  # noqa: F401 - a fixture
 
 @pytest.mark.long
 @pytest.mark.e2e
-def test_rollout_of_the_readme_is_taken_back(demo):  # noqa: F811 - that fixture
+def test_rollout_of_the_manual_is_taken_back(demo):  # noqa: F811 - that fixture
     demo.wait_until_ready()
-    readme = (ROOT / "README.md").read_text()
-    start, shoppers = re.findall(r"^\$ .venv/bin/python -m demo_site (.*)", readme, re.MULTILINE)
+    page = (ROOT / "docs/demo.md").read_text()
+    start, shoppers = re.findall(r"^\$ .venv/bin/python -m demo_site (.*)", page, re.MULTILINE)
     assert BREAKING_ROLLOUT in start
     assert run_demo(demo.data_dir, *start.split()).returncode == 0
     command = [sys.executable, "-m", "demo_site", *shoppers.split()]

@@ -18,7 +18,7 @@ import requests
 T = TypeVar("T")
 
 ROOT = Path(__file__).resolve().parent.parent.parent
-FENCED = re.compile(r"^```(\w+)\n(.*?)^```", re.MULTILINE | re.DOTALL)
+FENCED = re.compile(r"^```([\w+]+)\n(.*?)^```", re.MULTILINE | re.DOTALL)
 HOST = "127.0.0.1"
 PATIENCE_SECONDS = 90.0
 """Three nodes start from nothing, on a machine that is busy with others."""

@@ -32,6 +32,15 @@ async def change(request, value):
 
 urlpatterns += [path("change/<int:value>/", change)]
 """
+RENDER = """
+from django.contrib.auth.models import User
+from django.template import Context, Template
+from raft_config import config
+
+for is_staff in (False, True):
+    with config.context(user=User(username="ada", is_staff=is_staff)):
+        print(Template(%r).render(Context()).strip())
+"""
 
 
 def printed(snippet: str) -> str:
@@ -39,11 +48,20 @@ def printed(snippet: str) -> str:
 
 
 def test_few_lines_of_the_readme_are_enough(site: Site) -> None:
-    settings, reading, declaring = blocks("README.md", "Use it", "python")
+    settings, reading = blocks("README.md", "Use it", "python")
+    (template,) = blocks("README.md", "Use it", "html+django")
     site.append("settings.py", settings)
     site.follow(*blocks("README.md", "Use it", "console"))
     assert site.shell(printed(reading)) == "30\n"
-    assert blocks(PAGE, "6. Give it a type", "python") == [declaring]
+    assert site.shell(RENDER % template) == "Go to your basket\nPay in one step\n"
+    short_way = blocks("docs/three-servers.md", "The short way", "python")
+    assert blocks("README.md", "On three nodes", "python") == short_way[:1]
+
+
+def test_class_of_an_app_declares_a_setting(site: Site) -> None:
+    site.append("settings.py", ALONE)
+    site.manage("migrate")
+    (declaring,) = blocks(PAGE, "6. Give it a type", "python")
     site.manage("startapp", "shop")
     site.append("settings.py", 'INSTALLED_APPS += ["shop"]')
     (site.folder / "shop/raft_settings.py").write_text(declaring)
