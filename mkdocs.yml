@@ -27,7 +27,6 @@ nav:
       - quickstart.md
       - settings.md
       - using.md
-      - signals.md
       - admin.md
       - conditions.md
       - rollouts.md
@@ -58,6 +57,7 @@ nav:
       - side-effects.md
       - checks.md
       - messages.md
+      - cluster-messages.md
       - upgrading.md
       - changelog.md
   - Background and internals:

@@ -27,6 +27,7 @@ from raft_config import config, context_processors
 from raft_config.schema import Setting, registry
 from raft_config.schema.declarative import registry as classes
 from raft_config.schema.kinds import BUILTIN
+from raft_config.signals import config_changed
 
 ROOT = Path(__file__).resolve().parent.parent
 PAGES_OF_DOCS = [f"docs/{path.name}" for path in sorted((ROOT / "docs").glob("*.md"))]
@@ -58,6 +59,7 @@ NOT_RUN = {
     "$ .venv/bin/python -m demo_site manage a raft_config rollout": "e2e/test_tour.py types it",
     "pip install path/to": "tests/installed installs what it has built, tests/e2e starts the demo",
     " editor            node b": "a drawing",
+    '{"status": "no values"': "an answer; cluster/test_behind.py gets such answers",
 }
 """What a block begins with, and why it is not run."""
 
@@ -96,7 +98,8 @@ def _forgotten():
     """Forget what a page declares, registers and puts into the environment."""
     declared = classes.classes
     kinds, types = dict(registry._kinds), dict(registry._types)
-    with mock.patch.dict(os.environ):
+    receivers = mock.patch.object(config_changed, "receivers", [*config_changed.receivers])
+    with mock.patch.dict(os.environ), receivers:
         yield
     classes.classes = declared
     for known, before in ((registry._kinds, kinds), (registry._types, types)):
@@ -133,8 +136,9 @@ def test_receiver_and_task_of_the_pages_are_called(
     names: dict[str, Any] = {"__name__": "page"}
     given = {"SETTINGS": {"MAX_ITEMS": Setting(20)}, "VERSION_FILE": str(tmp_path / "version")}
     with override_settings(RAFT_CONFIG=given):
-        for where, code in snippets("docs/signals.md"):
-            run(where, code, names)
+        for where, code in snippets("docs/using.md"):
+            if "@receiver" in code:
+                run(where, code, names)
         try:
             config.set("MAX_ITEMS", 30, user="eve")
         finally:
@@ -185,7 +189,7 @@ def test_page_about_state_machines_runs_and_shows_the_code_of_the_demo(monkeypat
 RUN_HERE = {
     *((page, "python") for page in (*PAGES, *PAGES_ABOUT_THE_PROJECT)),
     *(("docs/using.md", "html+django"), ("docs/benchmarks.md", "python")),
-    *(("docs/signals.md", "python"), ("docs/monitoring.md", "python")),
+    ("docs/monitoring.md", "python"),
     *(("docs/state-machines.md", "python"), ("docs/cluster.md", "python")),
 }
 

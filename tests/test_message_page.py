@@ -1,4 +1,4 @@
-"""docs/messages.md quotes real messages, each with its meaning and a tested remedy."""
+"""The pages of messages quote real messages, each with its meaning and a tested remedy."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from django.core.management import get_commands
 
 from raft_config.cluster.report import findings
 from raft_config.cluster.report.finding_types import FindingType, Level
-from tools.operator_messages import PAGE, QUOTED, strings
+from tools.operator_messages import PAGES, QUOTED, strings
 
-TEXT = PAGE.read_text("utf-8")
+TEXT = "".join(page.read_text("utf-8") for page in PAGES)
 ENTRIES = re.findall(r"^- .+\n(?:  .+\n)*", TEXT, re.MULTILINE)
 
 

@@ -1,19 +1,19 @@
-"""The entries of docs/messages.md for the findings, and the messages that the page may quote.
+"""The findings on the two pages of messages, and the messages that these pages may quote.
 
-A placeholder becomes "…", as on the page.
+A placeholder becomes "…", as on the pages.
 """
 
 from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import chain, pairwise
 from typing import Final
 
 from .messages import PACKAGE, in_template
 
-PAGE: Final = PACKAGE.parent / "docs" / "messages.md"
+PAGES: Final = [PACKAGE.parent / "docs" / name for name in ("messages.md", "cluster-messages.md")]
 QUOTED: Final = re.compile(r"^    - (.+)\n", re.MULTILINE)
 """A message below an entry of the page."""
 
@@ -21,9 +21,11 @@ PLACEHOLDER: Final = re.compile(r"%(\(\w+\))?[.\d]*[a-z]")
 LEVELS: Final = frozenset({"unknown", "warning", "error"})
 """Of the findings that are no good news."""
 
+REMEDIES: Final = "cluster-messages.md#remedies-that-depend-on-the-situation"
 FINDINGS: Final = "cluster/report/findings/"
-SUBJECTS: Final = "quorum database setup membership lost_data nodes drivers etcd project"
-"""The files in that folder, in the order of the page."""
+SITE_SUBJECTS: Final = ("database", "project")
+CLUSTER_SUBJECTS: Final = ("quorum", "setup", "membership", "lost_data", "nodes", "drivers", "etcd")
+"""The files in that folder, in the order of each page."""
 
 # -- what the package says
 
@@ -64,17 +66,17 @@ def _text_of(node: ast.AST) -> str:
 # -- the findings
 
 
-def findings() -> str:
+def findings(subjects: Iterable[str]) -> str:
     """An entry for each finding, from its texts and the string below it."""
     entries = []
     remedies: dict[str, str] = {}
-    files = (PACKAGE / FINDINGS / f"{subject}.py" for subject in SUBJECTS.split())
+    files = (PACKAGE / FINDINGS / f"{subject}.py" for subject in subjects)
     bodies = ([*ast.parse(path.read_text("utf-8")).body, ast.Pass()] for path in files)
     for node, below in pairwise(chain.from_iterable(bodies)):
         if not isinstance(node, ast.AnnAssign) or not (call := _finding_in(node)):
             continue
         code, text, *rest = call.args
-        remedy = "Follow [the remedy that it names](#remedies-that-depend-on-the-situation)."
+        remedy = f"Follow [the remedy that it names]({REMEDIES})."
         if rest:
             remedy = remedies.get(ast.unparse(rest[0]), _text_of(rest[0])).removesuffix(".") + "."
         remedies[f"{ast.unparse(node.target)}.remedy"] = remedy

@@ -16,9 +16,9 @@ from pathlib import Path
 
 from raft_config.conf.options import DEFAULT_TIMING
 
-from . import operator_messages
 from .api_reference import parameters
 from .command_reference import commands, common_options
+from .operator_messages import CLUSTER_SUBJECTS, SITE_SUBJECTS, findings
 from .public_names import names
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -137,12 +137,12 @@ TABLES: dict[str, Callable[[], str]] = {
     "EtcdOptions": lambda: keys(PACKAGE / "conf" / "options.py", "EtcdOptions"),
     "parameters": parameters,
     "checks": checks,
-    "findings": operator_messages.findings,
+    "site_findings": lambda: findings(SITE_SUBJECTS),
+    "cluster_findings": lambda: findings(CLUSTER_SUBJECTS),
     "signals": signals,
     "commands": commands,
     "common_options": common_options,
 }
-PAGES = ("reference.md", "checks.md", "cli.md", "api.md", "python.md", "messages.md")
 
 
 def made(text: str) -> str:
@@ -158,7 +158,7 @@ def made(text: str) -> str:
 def main() -> int:
     """1 if a page is not what the code says."""
     wrong = 0
-    for path in (ROOT / "docs" / name for name in PAGES):
+    for path in sorted((ROOT / "docs").glob("*.md")):
         text = path.read_text("utf-8")
         fresh = made(text)
         if text == fresh:
