@@ -37,7 +37,8 @@ class RequestedChange(Replacement):
         for name, text in self.texts.items():
             if rollout := state_in(name, text).rollout:
                 encoded({name: _requested_value(name, rollout.value)})
-        require_known_keys(get_node(), self.texts.values())
+        returning = (text for text, _id in self.returns.values() if text)
+        require_known_keys(get_node(), [*self.texts.values(), *returning])
 
     def _names_that_keep_conditions(self, _made: Encoded, present: Present) -> Collection[str]:
         # A request does not say whether its author has typed the conditions, or has kept them.
@@ -57,6 +58,7 @@ def plan_request(request: ChangeRequest) -> ChangePlan | Cancellation:
         nests=command.nests,
         encloses=command.encloses,
         resumes=command.resumes,
+        returns=command.returns,
         apply_at=datetime_of(start),
         expires_at=datetime_of(command.expires_at),
     )

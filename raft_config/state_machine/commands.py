@@ -91,10 +91,12 @@ class Command:
     """Shorter temporary changes, planned or running, that are only to interrupt this one."""
     resumes: Mapping[str, int] = field(default_factory=dict)
     """The values that were temporary before, each with the id of the end that applies again."""
+    returns: Mapping[str, tuple[str | None, int]] = field(default_factory=dict)
+    """What follows at `expires_at` in place of the present value, and the id of its end or 0."""
 
     @property
     def has_nesting(self) -> bool:
-        return bool(self.nests or self.encloses or self.resumes)
+        return bool(self.nests or self.encloses or self.resumes or self.returns)
 
     @property
     def makes_schedule(self) -> bool:
@@ -311,7 +313,7 @@ def _content_of(command: AnyCommand) -> dict[str, Any]:  # noqa: PLR0911 - one f
             "note": note,
         }
     is_nest = command.has_nesting
-    nesting = [command.nests, list(command.encloses), dict(command.resumes)]
+    nesting = [command.nests, list(command.encloses), dict(command.resumes), dict(command.returns)]
     return {
         "kind": SWITCH if command.switch and not is_nest else _UPDATES[version_needed(command)],
         **({"switch": dict(command.switch)} if command.switch or is_nest else {}),
@@ -375,7 +377,7 @@ def _decode(kind: str, found: Mapping[str, Any]) -> AnyCommand:  # noqa: PLR0911
             found["expected"],
             _note(found.get("note")),
         )
-    nests, encloses, resumes = found["nesting"] if kind == NEST else (False, (), {})
+    nests, encloses, resumes, returns = found["nesting"] if kind == NEST else (False, (), {}, {})
     return Command(
         request_id=request_id,
         values=found["values"],
@@ -389,6 +391,7 @@ def _decode(kind: str, found: Mapping[str, Any]) -> AnyCommand:  # noqa: PLR0911
         nests=nests,
         encloses=tuple(encloses),
         resumes=resumes,
+        returns={name: (text, id_) for name, (text, id_) in {**returns}.items()},
     )
 
 

@@ -42,6 +42,8 @@ class Nesting:
     """The settings that get an earlier temporary value again, with the id of its end."""
     waits_for: Mapping[str, Scheduled] = field(default_factory=dict)
     """The settings that keep their temporary value, with the end that then brings the new one."""
+    returns: Mapping[str, tuple[str | None, int]] = field(default_factory=dict)
+    """The settings whose value was kept for good, with what its end had; see `Command`."""
     is_planned: bool = False
     """A plan interrupts a value with the same end too. An immediate change corrects that value."""
 
@@ -85,7 +87,8 @@ def set_values(
             returning = texts[name], index if expires_at else nesting.resumes.get(name, 0)
             temporary.append(name)
         else:  # it is over before its turn comes
-            returning = state.returning(name, partial(nesting.goes_on, after=end.apply_at))
+            goes_on = partial(nesting.goes_on, after=end.apply_at)
+            returning = nesting.returns.get(name) or state.returning(name, goes_on)
         ends[end.schedule_id] = _returning(ends.get(end.schedule_id, end), name, *returning)
     if expires_at is not None and temporary:
         ends[index] = _end_of(state, temporary, nesting, Scheduled(index, expires_at, {}, note))
@@ -96,7 +99,9 @@ def set_values(
 def _end_of(state: State, names: Collection[str], nesting: Nesting, end: Scheduled) -> Scheduled:
     values, interrupts = {}, {}
     for name in names:
-        if name in nesting.interrupts:
+        if name in nesting.returns:
+            values[name], interrupts[name] = nesting.returns[name]
+        elif name in nesting.interrupts:
             goes_on = partial(nesting.goes_on, after=end.apply_at)
             values[name], interrupts[name] = state.returning(name, goes_on)
         else:

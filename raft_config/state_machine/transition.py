@@ -75,9 +75,11 @@ def _change(state: State, command: Command, index: int) -> Changes:
     interrupts = dict.fromkeys(texts if command.nests and end else (), 0)
     if start is None:
         nesting = NO_NESTING
-        if command.nests or command.resumes:
+        if command.has_nesting:
             waits_for = _running_ends(state, command, texts) if command.nests else {}
-            nesting = Nesting(interrupts, command.replaces, command.resumes, waits_for)
+            nesting = Nesting(
+                interrupts, command.replaces, command.resumes, waits_for, command.returns
+            )
         changes = set_values(
             state, texts, index, command.note, end, is_direct=end is None, nesting=nesting
         )
@@ -108,7 +110,8 @@ def _conflicts_of(state: State, command: Command) -> tuple[str, ...]:
         end = state.scheduled.get(schedule_id)
         if not (end and end.end_of and name in end.values):  # the value would stay for good
             conflicts += (name,)
-    return conflicts
+    # A request keeps these names when its settings are renamed.
+    return conflicts + tuple(sorted(command.returns.keys() - command.values.keys()))
 
 
 def _running_ends(state: State, command: Command, names: Collection[str]) -> dict[str, Scheduled]:

@@ -122,7 +122,13 @@ def _check_update(command: Command) -> None:
 def _check_nesting(command: Command) -> None:
     if (type(command.nests), type(command.resumes)) != (bool, dict):
         raise InvalidCommandError("The command's nesting must be true or false, and an object.")
-    _check_names(command.resumes)
+    _check_names((*command.resumes, *command.returns))
+    _check_values([text for text, _id in command.returns.values() if text is not None])
+    for _text, schedule_id in command.returns.values():
+        if schedule_id != 0 or type(schedule_id) is not int:
+            _check_index(schedule_id)
+    if command.returns and (command.apply_at is not None or command.expires_at is None):
+        raise InvalidCommandError("Only a temporary value that begins now can say what returns.")
     if command.resumes and command.makes_schedule:
         raise InvalidCommandError(
             "A value that gets its earlier end again cannot have other times."

@@ -108,7 +108,8 @@ class ChangePlan:
     nests: bool = False
     encloses: tuple[int, ...] = ()
     resumes: Mapping[str, int] = field(default_factory=dict)
-    """These three say what becomes of other temporary values; see `Command`."""
+    returns: Mapping[str, tuple[str | None, int]] = field(default_factory=dict, repr=False)
+    """These four say what becomes of other temporary values; see `Command`."""
     earlier: Mapping[str, Timeline] = field(default_factory=dict, repr=False)
     """For an undo: the timelines that it is meant to bring back."""
 
@@ -144,6 +145,7 @@ class ChangePlan:
             rollouts=part(self.rollouts),
             texts=part(self.texts),
             resumes=part(self.resumes),
+            returns=part(self.returns),
             earlier=part(self.earlier),
             changed_since=tuple(name for name in self.changed_since if name in kept),
         )
@@ -303,9 +305,8 @@ class ChangePlan:
         command = Command(
             "", texts, self.reset, apply_at=start, expires_at=end, switch=dict(self.switch)
         )
-        return replace(
-            command, nests=self.nests, encloses=self.encloses, resumes=dict(self.resumes)
-        )
+        command = replace(command, nests=self.nests, encloses=self.encloses)
+        return replace(command, resumes=dict(self.resumes), returns=dict(self.returns))
 
     @property
     def _runs_rollout(self) -> bool:

@@ -160,7 +160,7 @@ def tried(command: Command | CancelSchedule, name: str, present: Present) -> Tri
     state, now = machine_state_of(present.setting_state_of(name)), get_node().clock()
     without = timeline_in(state, name, now)
     if isinstance(command, Command):
-        if name in command.resumes:
+        if name in command.resumes or name in command.returns:
             state = state_about(name, present.whole)
         command = replace(
             command,
@@ -169,6 +169,7 @@ def tried(command: Command | CancelSchedule, name: str, present: Present) -> Tri
             switch={name: command.switch[name]} if name in command.switch else {},
             replaces=tuple(state.scheduled.keys() & command.replaces),
             resumes={name: command.resumes[name]} if name in command.resumes else {},
+            returns={name: command.returns[name]} if name in command.returns else {},
         )
     index = 1 + max([state.index_of(name), *state.scheduled, *getattr(command, "encloses", ())])
     lasting, changes = state.lasting_text(name), apply(state, command, index)

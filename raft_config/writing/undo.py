@@ -4,7 +4,7 @@
     set a value, or ended one              sets the earlier value, with its end if it had one
     scheduled a change                     cancels that
     edited or cancelled a plan             makes the plan again as it was, with its reason
-    kept a temporary value for good        schedules the value that was to return
+    kept a temporary value for good        gives it its end again, with what was to return
 
 Where that is not enough, as for an entry that replaced two plans, a warning says what differs.
 """
@@ -63,17 +63,22 @@ def _replaced_by(earlier: Earlier, own: Scheduled | None) -> Scheduled | None:
         return row if is_alike else None
     if not planned.is_cancelled:
         return row if row.end_of and not planned.expires_at else None  # it was ended
-    # The stored value cannot get an end again, but a scheduled change does the same.
-    row = replace(row, end_of=0, interrupts={}) if row.end_of else row
     is_back = any(
         (other.apply_at, other.expires_at, other.values.keys())
         == (row.apply_at, row.expires_at, row.values.keys())
         for other in present.scheduled.values()
         if other.schedule_id > earlier.index
     )
-    # A plan is made from values and conditions, and would lose a roll-out.
-    has_rollout = any(state_in(name, text).rollout for name, text in row.values.items())
-    return None if is_back or has_rollout else row
+    return None if is_back or _is_lost(row, earlier.state) else row
+
+
+def _is_lost(row: Scheduled, before: State) -> bool:
+    """Whether a cancelled row cannot come back as it was."""
+    if not row.end_of:  # a plan is made from values and conditions, and would lose a roll-out
+        return any(state_in(name, text).rollout for name, text in row.values.items())
+    # A new key or a new type has not reached what was to return.
+    returning = ((name, end.values[name]) for name in row.values for end in before.ends_of(name))
+    return any(state_in(name, text).problem for name, text in returning)
 
 
 def _plan_again(row: Scheduled, own: Scheduled | None, earlier: Earlier) -> ChangePlan:
@@ -88,7 +93,10 @@ def _plan_again(row: Scheduled, own: Scheduled | None, earlier: Earlier) -> Chan
     if get_node().all_speak(NEST_VERSION):
         encloses = tuple(sorted({end.schedule_id for end in shorter if end}))
         plan = replace(plan, nests=bool(row.interrupts or encloses), encloses=encloses)
-    if before.scheduled[row.schedule_id].end_of:  # it is about the values in force
+    if row.end_of and earlier.planned and earlier.planned.is_cancelled:  # it was kept for good
+        returns = {name: (text, row.interrupts.get(name, 0)) for name, text in row.values.items()}
+        plan = replace(plan, returns=returns)
+    if row.end_of:  # it is about the values in force
         expected = {name: earlier.present.index_of(name) for name in texts}
         later = () if own else changed_since(texts, earlier.index)
         plan = replace(plan, expected=expected, changed_since=later)

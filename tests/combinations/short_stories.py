@@ -169,16 +169,21 @@ class ShortStories(LocalSteps):
                 if not (steps and steps[-1][0] in (*CHANGES, "answer") and self._tell(steps[:-1])):
                     continue
                 name = self.model.settings[self.setting].name
-                before = self.nodes[0].read_timeline("python", name)
+                before = self._future_of(name)
                 if not self._tell(steps[-1:]):
                     continue
                 self.count += 1
                 if self.nodes[0].undo_last(next(self.interfaces)):
-                    after = self.nodes[0].read_timeline("python", name)
+                    after = self._future_of(name)
                     assert after == before, f"after its undo: {after}, and not {before}"
-                elif self.nodes[0].read_timeline("python", name) != before:
+                elif self._future_of(name) != before:
                     others.add(action)
         return others
+
+    def _future_of(self, name):
+        """A sale differs from a lasting value with a plan, although visitors get the same."""
+        node = self.nodes[0]
+        return node.read_timeline("python", name), node.read_states()[name]["end"]
 
     def _try_each(self, actions):
         saved = self._save()

@@ -105,6 +105,27 @@ def test_in_a_pair_of_states_an_undo_restores_the_timeline_or_says_so(tmp_path, 
     assert len(others) < count / 4
 
 
+AROUND_A_SALE = {
+    "nothing": STATES["temporary"],
+    "a later sale": [*STATES["temporary"], *PLANS["a flash sale within it"]],
+    "a longer sale": [*PLANS["a running sale"], *STATES["temporary"]],
+    "a roll-out": [*STATES["in a roll-out"], *STATES["temporary"]],
+}
+"""No two plans of a story are due at once: the transcripts have those that follow each other."""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("around", AROUND_A_SALE)
+def test_keeping_or_cancelling_any_plan_is_undone_without_a_warning(tmp_path, around):
+    """In the admin, where sales nest. Above, an undo may lose a plan if it warns of that."""
+    actions = {which: [("cancel", "admin", 0, which)] for which in (0, 1)}
+    with closing(LocalNode(tmp_path)) as node:
+        stories = ShortStories(node, "limit", ["admin"])
+        others = stories.undo_each(AROUND_A_SALE[around], actions)
+    report(stories)
+    assert (stories.count, others) == (2, set())
+
+
 def test_an_undo_that_silently_loses_an_end_is_caught(tmp_path, monkeypatch):
     monkeypatch.setattr("raft_config.writing.earlier_state.Earlier.ends_of", lambda *_: [])
     monkeypatch.setattr("raft_config.writing.earlier_state.Earlier.timelines", lambda *_: {})

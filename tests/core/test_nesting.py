@@ -159,6 +159,32 @@ def test_either_value_can_be_kept_for_good(shop, sales, which, kept, expected):
     assert shop.future() == expected
 
 
+@pytest.mark.parametrize(
+    ("which", "change", "expected"),
+    [
+        (0, {"X": "20", "end": 90, "returns": {"X": ("5", 0)}}, {0: "50", 30: "20", 90: "5"}),
+        (0, {"X": "20", "end": 30, "returns": {"X": (None, 0)}}, {0: "50", 30: None}),
+        (1, {"X": "50", "end": 30, "returns": {"X": ("20", 2)}}, {0: "50", 30: "20", 90: "5"}),
+        (1, {"X": "50", "end": 30, "returns": {"FORMER": ("20", 2)}}, {0: "50"}),
+    ],
+)
+def test_a_value_that_was_kept_gets_its_end_again(shop, sales, which, change, expected):
+    shop.do(CancelSchedule("keep", sales[which]))
+
+    shop.plan(nests=True, encloses=(sales[1],), **change)
+
+    assert shop.future() == expected
+
+
+@pytest.mark.parametrize("times", [{}, {"apply_at": 1, "expires_at": 9}])
+def test_only_a_running_temporary_value_says_what_returns(times):
+    command = Command("r", {"X": "1"}, returns={"X": ("2", 0)})
+    check_command(encode_command(replace(command, expires_at=9)))
+
+    with pytest.raises(InvalidCommandError, match="what returns"):
+        check_command(encode_command(replace(command, **times)))
+
+
 def test_an_end_that_comes_out_of_turn_leaves_the_interruption(shop, sales):
     shop.fire(sales[0], 90)
 
@@ -199,7 +225,10 @@ def test_a_snapshot_has_the_new_format_only_while_it_needs_it(shop, sales):
     assert json.loads(dump_snapshot(shop.state, shop.history))["format"] == 1
 
 
-@pytest.mark.parametrize("given", [{"nests": True}, {"encloses": (1,)}, {"resumes": {"X": 1}}])
+@pytest.mark.parametrize(
+    "given",
+    [{"nests": True}, {"encloses": (1,)}, {"resumes": {"X": 1}}, {"returns": {"X": (None, 0)}}],
+)
 def test_nesting_waits_for_all_members_even_in_a_request(given):
     command = Command("r", {"X": "1"}, switch={"Y": True}, replaces=(2,), **given)
     request = FileRequest("q", {}, encode_command(command).decode(), {}, 9, NOTE)
@@ -209,10 +238,18 @@ def test_nesting_waits_for_all_members_even_in_a_request(given):
 
 
 @pytest.mark.parametrize(
-    "nesting", [[1, [], {}], [True, [], []], [True, ["1"], {}], [True, [], {"X": "1"}]]
+    "nesting",
+    [
+        [1, [], {}, {}],
+        [True, [], [], {}],
+        [True, ["1"], {}, {}],
+        [True, [], {"X": "1"}, {}],
+        *([True, [], {}, returns] for returns in ([], {"X": 1}, {"X": [1, 0]}, {"X": ["1", "0"]})),
+    ],
 )
 def test_nesting_of_the_wrong_type_is_refused(nesting):
     content = json.loads(encode_command(Command("r", {"X": "1"}, nests=True)))
+    content["expires_at"] = 9 if nesting[3] else None
 
     with pytest.raises(InvalidCommandError):
         check_command(json.dumps(content | {"nesting": nesting}).encode())

@@ -295,6 +295,30 @@ def test_the_undo_of_a_keep_overrides_no_later_change():
         plan_undo(index)
 
 
+def test_a_keep_is_undone_once_and_leaves_the_price_that_follows_the_sale(wait):
+    sale = save(20, None, 9)
+    save(7, 9, None)
+    index = proposals.keep_for_good(sale).index
+
+    plan_undo(index).propose()
+
+    with pytest.raises(InvalidCommandError, match="cannot be undone any more"):
+        plan_undo(index)
+    assert timeline() == "is 20 until 9h, then 7."
+    wait(10)
+    assert config.FEE == 7
+
+
+def test_a_keep_is_not_undone_if_what_was_to_return_cannot_be_read(deploy):
+    deploy(FEE=Setting("free"))
+    config.FEE = "dear"
+    deploy()
+    index = proposals.keep_for_good(save(20, None, 9)).index
+
+    with pytest.raises(InvalidCommandError, match="cannot be undone any more"):
+        plan_undo(index)
+
+
 def test_a_plan_comes_back_whole_or_not_at_all(deploy, monkeypatch):
     edit = proposals.edit_schedule(save(20, 1, 9, BANNER="sale"), {"FEE": 25}).index
     monkeypatch.setenv("SHOP_BANNER", "fixed")
@@ -350,5 +374,5 @@ def test_a_rollout_that_a_sale_interrupted_ends_if_the_sale_is_kept():
     index = made(keep)
 
     assert rollouts.status("FEE").state == "ended"
-    with pytest.raises(InvalidCommandError, match="cannot be undone any more"):
-        plan_undo(index)
+    plan_undo(index).propose()
+    assert rollouts.status("FEE").state == "interrupted"
