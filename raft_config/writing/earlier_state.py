@@ -39,6 +39,11 @@ class Earlier:
         """What the entry has planned or cancelled."""
         return records.plan_at(self.index)
 
+    @property
+    def entry(self) -> records.Change | Plan | None:
+        """A record of the entry, which has its note."""
+        return self.made[0] if self.made else self.planned
+
     @cached_property
     def state(self) -> State:
         """The present state without the entry."""

@@ -13,11 +13,16 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from django.utils.timezone import get_current_timezone
+from django.utils.translation import gettext as _
+
+from .._time import datetime_at
 from ..exceptions import InvalidCommandError, noop
 from ..live.setting_state import state_in
 from ..node.node import get_node
-from ..state_machine import NEST_VERSION, Scheduled, State
+from ..state_machine import NEST_VERSION, Note, Scheduled, State
 from .earlier_state import Earlier
+from .gate import names_that_wait
 from .plan import ChangePlan
 from .reverts import changed_since, plan_revert
 from .schedule_changes import Cancellation, Replacement, datetime_of, plan_of_states, reason_of
@@ -26,6 +31,26 @@ from .schedule_changes import Cancellation, Replacement, datetime_of, plan_of_st
 def plan_undo(index: int, earlier: Earlier | None = None) -> ChangePlan | Cancellation:
     """Raises HistoryUnavailableError, InvalidCommandError."""
     earlier = earlier or Earlier(index)
+    plan, entry = _undo_of(earlier), earlier.entry
+    if entry and isinstance(plan, ChangePlan):
+        changed = (*plan.values, *plan.reset)
+        if not plan.stops and names_that_wait(changed, plan.switch):  # the approver has to know
+            return replace(plan, summary=undo_in_words(entry.note))
+    return plan
+
+
+def undo_in_words(note: Note) -> str:
+    """The comment for the undo of the entry with this note."""
+    return _("Undoes the change of %s.") % made_at(note)
+
+
+def made_at(note: Note) -> str:
+    """For a comment, which is read on other days, and in other time zones."""
+    return f"{datetime_at(note.changed_at, get_current_timezone()):%Y-%m-%d %H:%M %Z}"
+
+
+def _undo_of(earlier: Earlier) -> ChangePlan | Cancellation:
+    index = earlier.index
     own = _pending(earlier.present.scheduled.get(index), earlier.present)
     if row := _replaced_by(earlier, own):
         return _plan_again(row, own, earlier)

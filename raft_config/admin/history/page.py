@@ -25,20 +25,19 @@ from ...models import ScheduledChange
 from ...permissions import visible_names
 from ...schema import present_names
 from ...schema.strict_json import MAX_INTEGER
-from ...state_machine import Note
 from ...storage import stored_version
 from ...writing import gate
 from ...writing.earlier_state import Earlier
 from ...writing.plan import ChangePlan
 from ...writing.reverts import plan_restore
 from ...writing.schedule_changes import Cancellation, Replacement
-from ...writing.undo import plan_undo
+from ...writing.undo import made_at, plan_undo, undo_in_words
 from ..base import PageAdmin
 from ..changes import ChangeRow, author_of, made_rows, named, planning_rows, request_rows, step_of
 from ..csrf import accepts_continuation
 from ..plan_review import PlanReview
 from ..problems import bad_request, error_page_if_forgotten, not_found
-from ..times import in_words, moment
+from ..times import in_words
 from .filters import DiffForm, HistoryForm
 
 PAGE_SIZE = 50
@@ -64,12 +63,6 @@ def _undo_of(earlier: Earlier) -> ChangePlan | Cancellation | None:
         return plan_undo(earlier.index, earlier)
     except InvalidCommandError:
         return None
-
-
-def _made_at(note: Note) -> str:
-    """For a comment, which is read on other days, and in other time zones."""
-    made_at = moment(note.changed_at)
-    return f"{made_at:%Y-%m-%d %H:%M %Z}" if made_at else ""
 
 
 class HistoryPages(PageAdmin):
@@ -156,7 +149,7 @@ class HistoryPages(PageAdmin):
         earlier, visible = Earlier(index), visible_names(request.user)
         with error_page_if_forgotten():
             undo = _undo_of(earlier)
-        entry = earlier.made[0] if earlier.made else earlier.planned
+        entry = earlier.entry
         names = {present_names().get(change.name, change.name) for change in earlier.made}
         names.update(earlier.planned.values if earlier.planned else ())
         if not (entry and (names := names if visible is None else names & {*visible})):
@@ -176,7 +169,7 @@ class HistoryPages(PageAdmin):
             return (plan.only(only) if only else plan).limited_to(request.user)
 
         title = _("Undo: %s") % named(names.intersection(only or names))
-        note = _("Undoes the change of %s.") % _made_at(entry.note)
+        note = undo_in_words(entry.note)
         return PlanReview(self, request, title, _("Undo"), note, make_plan).respond()
 
     @accepts_continuation
@@ -185,7 +178,7 @@ class HistoryPages(PageAdmin):
         self._require_index(index)
         found = _changes_at(index, visible_names(request.user))
         title = _("Restore everything: %s") % _point(index, found)
-        note = _("Restores the settings as of %s.") % _made_at(found[0].note) if found else ""
+        note = _("Restores the settings as of %s.") % made_at(found[0].note) if found else ""
 
         def make_plan() -> ChangePlan:
             return plan_restore(index).limited_to(request.user)
