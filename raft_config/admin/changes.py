@@ -189,6 +189,11 @@ class ChangeRow:
     """Whether it has edited or cancelled a plan that the user can bring back."""
 
     @property
+    def is_over(self) -> bool:
+        """Whether it was temporary, and has undone itself."""
+        return self.ends_at is not None and self.ends_at.timestamp() <= get_node().clock()
+
+    @property
     def can_cancel(self) -> bool:
         return self.is_pending and self.may_change
 

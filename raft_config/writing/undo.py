@@ -21,6 +21,7 @@ from ..exceptions import InvalidCommandError, noop
 from ..live.setting_state import state_in
 from ..node.node import get_node
 from ..state_machine import NEST_VERSION, Note, Scheduled, State
+from .consequences import ConsequenceKind
 from .earlier_state import Earlier
 from .gate import names_that_wait
 from .plan import ChangePlan
@@ -66,7 +67,18 @@ def _undo_of(earlier: Earlier) -> ChangePlan | Cancellation:
             "or schedule the value that you want."
         )
         raise InvalidCommandError(problem, index=index)
+    end = earlier.planned.expires_at if earlier.planned else None
+    if end and end <= earlier.now and _revives_a_sale(plan):
+        problem = noop(
+            "That temporary value is over, and so is the one before it. Set the value that you "
+            "want."
+        )
+        raise InvalidCommandError(problem)
     return plan
+
+
+def _revives_a_sale(plan: ChangePlan) -> bool:
+    return any(one.kind is ConsequenceKind.WAS_TEMPORARY for one in plan.effects().consequences)
 
 
 def _pending(row: Scheduled | None, state: State) -> Scheduled | None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
+from http import HTTPStatus
 from itertools import islice
 from typing import Any
 from urllib.parse import urlencode
@@ -36,7 +37,7 @@ from ..base import PageAdmin
 from ..changes import ChangeRow, author_of, made_rows, named, planning_rows, request_rows, step_of
 from ..csrf import accepts_continuation
 from ..plan_review import PlanReview
-from ..problems import bad_request, error_page_if_forgotten, not_found
+from ..problems import PageError, PageProblem, bad_request, error_page_if_forgotten, not_found
 from ..times import in_words
 from .filters import DiffForm, HistoryForm
 
@@ -159,7 +160,8 @@ class HistoryPages(PageAdmin):
                 return HttpResponseRedirect(f"{url}?undo" if undo.earlier else url)
             raise PermissionDenied
         if undo is None and not request.POST:  # a second click is answered like the first
-            raise not_found(_("This can no longer be undone. Set the value that you want."))
+            text = _("This can no longer be undone. Set the value that you want.")
+            raise PageError(PageProblem(text, "", "", HTTPStatus.NOT_FOUND))
         # A plan comes back as a whole.
         only = [] if isinstance(undo, Replacement) else request.GET.getlist("name")
 
