@@ -9,6 +9,7 @@ function takes a few queries, which use an index.
 from __future__ import annotations
 
 import json
+import math
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
@@ -162,6 +163,33 @@ def plans(
         texts = under_present_names(plan.values).items()
         if values := {name: text for name, text in texts if names is None or name in names}:
             yield replace(plan, values=values)
+
+
+def ends_of_begun(made: Iterable[Change]) -> dict[int, float]:
+    """By index, the ends of the temporary values among these that the schedule has begun."""
+    begun = {change.index: change for change in made if change.note.origin == Origin.SCHEDULE}
+    ends: dict[int, float] = {}
+    removed: set[int] = set()
+    for plan in plans(before_index=max(begun)) if begun else ():
+        is_kept = not (plan.is_cancelled or plan.schedule_id in removed)
+        for change in [change for change in begun.values() if is_kept and _is_of(change, plan)]:
+            del begun[change.index]
+            ends |= {change.index: plan.expires_at} if plan.expires_at else {}
+        if not begun:
+            break
+        removed.update(row.schedule_id for row in plan.replaced)
+        removed.update([plan.schedule_id] if plan.is_cancelled else ())
+    return ends
+
+
+def _is_of(change: Change, plan: Plan) -> bool:
+    """Whether the change is this plan, made at its time. It keeps the plan's author and reason."""
+    at, name = change.changed_at, present_names().get(change.name, change.name)
+    is_then = plan.apply_at is not None and plan.apply_at <= at < (plan.expires_at or math.inf)
+    has_note = (plan.note.user, plan.note.comment) == (change.user, change.comment)
+    if not (is_then and has_note and plan.index < change.index and name in plan.values):
+        return False
+    return state_in(name, plan.values[name]).has_value_of(state_in(name, change.new))
 
 
 def temporary_changes() -> list[Plan]:

@@ -296,8 +296,8 @@ def _message(records: Sequence[Record], plan: Plan | None) -> Message:
         kind, note = f"request.{request.status}", request.answer or request.note
         return Message(kind, event.index, note, changes or asked, begins, ends, request)
     if plan is None or changes:
-        kind, ends = _type_of(changes, event.note), plan.expires_at if plan else None
-        return Message(kind, event.index, event.note, changes, None, ends)
+        ends = plan.expires_at if plan else history.ends_of_begun(records).get(event.index)
+        return Message(_type_of(changes, event.note), event.index, event.note, changes, None, ends)
     kind = "schedule.created"
     if plan.is_cancelled:
         kind = "schedule.cancelled" if plan.apply_at else "schedule.end_cancelled"

@@ -38,7 +38,7 @@ from ..changes import ChangeRow, author_of, made_rows, named, planning_rows, req
 from ..csrf import accepts_continuation
 from ..plan_review import PlanReview
 from ..problems import PageError, PageProblem, bad_request, error_page_if_forgotten, not_found
-from ..times import in_words
+from ..times import in_words, moment
 from .filters import DiffForm, HistoryForm
 
 PAGE_SIZE = 50
@@ -92,6 +92,7 @@ class HistoryPages(PageAdmin):
         ends = {
             row.index: row.ends_at for row in planned if row.kind == "planned" and not row.starts_at
         }
+        ends |= {index: moment(at) for index, at in records.ends_of_begun(found).items()}
         entries = [
             *(replace(row, ends_at=ends.get(row.index)) for row in made_rows(found, request.user)),
             *(
