@@ -165,11 +165,14 @@ def _fire(state: State, command: FireSchedule, index: int) -> Changes:
         end = Note(command.fired_at, origin=Origin.EXPIRY)
         return ChangeRequest.of(planned).closed(RequestStatus.EXPIRED, end, index)
     origin = Origin.EXPIRY if planned.end_of else Origin.SCHEDULE
-    note = replace(planned.note, changed_at=command.fired_at, origin=origin)
     # There was no leader at `apply_at`, and the temporary change would be over by now.
     is_over = planned.expires_at is not None and planned.expires_at <= command.fired_at
     texts = {} if is_over else state.still_wanted(planned)
     nesting = _nesting_of(state, planned, texts)
+    # If all of it is one longer value that goes on, the change has that one's author and reason.
+    resumed = {nesting.resumes.get(name, 0) for name in texts}
+    source = state.scheduled.get(min(resumed), planned) if len(resumed) == 1 else planned
+    note = replace(source.note, changed_at=command.fired_at, origin=origin)
     changes = set_values(state, texts, index, note, planned.expires_at, nesting=nesting)
     return replace(changes, scheduled={**changes.scheduled, planned.schedule_id: None})
 
