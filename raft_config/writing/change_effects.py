@@ -88,7 +88,7 @@ def effects_of(
         found += change.ends_hidden_rollout()
         if change.trial.timeline.plans or change.trial.without.plans:
             found.append(of_timeline(change.trial.timeline, wording))
-    differences = [Difference(one.name, one.before.text, one.after.text) for one in changes]
+    differences = [Difference(one.name, one.replaced.text, one.after.text) for one in changes]
     return Effects(differences, found + if_muted(present))
 
 
@@ -153,6 +153,15 @@ class _Change:
     @property
     def before(self) -> SettingState:
         return self.trial.before
+
+    @property
+    def replaced(self) -> SettingState:
+        """What the author sees it in place of: for the edit of a plan, that plan's value."""
+        plans = self.trial.without.plans if self.command.apply_at else ()
+        edited = (
+            plan for plan in plans if plan.start and plan.schedule_id in self.command.replaces
+        )
+        return next((plan.state for plan in edited), self.before)
 
     @property
     def after(self) -> SettingState:

@@ -164,5 +164,8 @@ def _coming_differences(plan: Plan) -> list[Difference]:
         for before, span in pairwise(spans):
             if span.schedule_id == plan.schedule_id:
                 difference = Difference(name, before.state.text, span.state.text)
-        found.append(difference)
+        edited = (
+            row.values[name] for row in plan.replaced if name in row.values and not row.end_of
+        )
+        found.append(difference._replace(old=next(edited, difference.old)))
     return found
