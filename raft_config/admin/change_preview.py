@@ -75,7 +75,10 @@ class EffectsInWords:
     def lines(self) -> list[str]:
         """The first changes, such as "FEE 4.90 → 5.90"; secrets are masked."""
         names = sorted(self.texts)
-        lines = [_line(name, self.replaced[name], self.texts[name]) for name in names[:MAX_LINES]]
+        lines = [
+            _line(name, self.replaced[name], self.texts[name], is_temporary=self.is_temporary)
+            for name in names[:MAX_LINES]
+        ]
         if more := len(names[MAX_LINES:]):
             lines.append(ngettext("and %(more)s more", "and %(more)s more", more) % {"more": more})
         return lines
@@ -128,12 +131,13 @@ class ChangePreview(EffectsInWords):
         super().__init__(*self.plan.effects(user, WORDING, Present(stored)), period)
 
     def steps(self) -> list[Step]:
-        return [
+        steps = (
             coming_step(name, self.replaced[name], self.texts[name]) for name in self.plan.names
-        ]
+        )
+        return [replace(step, is_temporary=self.is_temporary) for step in steps]
 
 
-def _line(name: str, old_text: str | None, new_text: str | None) -> str:
+def _line(name: str, old_text: str | None, new_text: str | None, *, is_temporary: bool) -> str:
     old, new, label = state_in(name, old_text), state_in(name, new_text), label_of(name)
     if new.is_off and not old.is_off:
         if declared()[name].is_flag:
@@ -146,7 +150,8 @@ def _line(name: str, old_text: str | None, new_text: str | None) -> str:
     if old.in_words == new.in_words:
         return f"{label} {_LINE.value(new.in_words)}"
     separator = ": " if old.conditional or new.conditional else " "
-    return f"{label}{separator}{summarize(name, old.value_text, new.value_text, _LINE)}"
+    change = summarize(name, old.value_text, new.value_text, _LINE, is_temporary=is_temporary)
+    return f"{label}{separator}{change}"
 
 
 def quoted(name: str, text: str | None) -> str:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from itertools import groupby
 from typing import Any, Final, Literal
@@ -73,6 +73,7 @@ class Step:
     texts: tuple[str | None, str | None] = field(repr=False)
     """The stored strings that `old` and `new` display. No template may show them."""
     style: HtmlStyle
+    is_temporary: bool = False
 
     @property
     def title(self) -> str:
@@ -129,7 +130,7 @@ class Step:
     @property
     def marked(self) -> str:
         """What happens, as a sentence in HTML."""
-        return summarize(self.name, *self.texts, self.style)
+        return summarize(self.name, *self.texts, self.style, is_temporary=self.is_temporary)
 
 
 @dataclass(frozen=True, slots=True)
@@ -187,6 +188,11 @@ class ChangeRow:
     """Whether it has taken the place of another plan."""
     can_undo: bool = False
     """Whether it has edited or cancelled a plan that the user can bring back."""
+
+    def until(self, end: datetime | None) -> ChangeRow:
+        """The row of a change that has this end, if any."""
+        steps = [replace(step, is_temporary=bool(end)) for step in self.steps]
+        return replace(self, steps=steps, ends_at=end)
 
     @property
     def is_over(self) -> bool:
@@ -291,7 +297,7 @@ def scheduled_rows(stored: Mapping[str, Value], user: Any) -> list[ChangeRow]:
             is_in_force = any(state.index_of(name) == row.schedule_id for name in names)
             kind, start, end = "running" if is_in_force else "interrupted", None, start
             texts = {name: (row.values[name], state.temporary_text(row, name)) for name in names}
-        steps = [coming_step(name, *texts[name]) for name in names]
+        steps = [replace(coming_step(name, *texts[name]), is_temporary=bool(end)) for name in names]
         author, may_change = author_of(row.note), permissions.may_change_all(user, row.values)
         what = kind, row.schedule_id, author, steps, may_change, start, end
         rows.append(ChangeRow(*what, is_pending=True))

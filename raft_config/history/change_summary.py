@@ -91,10 +91,12 @@ class Style:
 PLAIN: Final = Style()
 
 
-def summarize(name: str, old: str | None, new: str | None, style: Style = PLAIN) -> str:
+def summarize(
+    name: str, old: str | None, new: str | None, style: Style = PLAIN, *, is_temporary: bool = False
+) -> str:
     """What happened between two stored strings of a setting. None stands for the default."""
     before, after = state_in(name, old), state_in(name, new)
-    clauses = list(_Change(before, after, style).clauses())
+    clauses = list(_Change(before, after, style, is_temporary).clauses())
     if more := len(clauses[style.max_clauses :]):
         text = ngettext("and %(more)s more", "and %(more)s more", more)
         clauses[style.max_clauses :] = [_Clause(text, {"more": str(more)})]
@@ -134,6 +136,8 @@ class _Change:
     before: SettingState
     after: SettingState
     style: Style
+    is_temporary: bool
+    """Whether the new value is known to have an end."""
 
     def clauses(self) -> Iterator[_Clause]:
         """At least one clause."""
@@ -191,9 +195,13 @@ class _Change:
         if new and new.is_paused and not (old and old.is_paused):
             yield _Clause(_("roll-out paused"))
         elif new and not old:
-            yield _Clause(_("roll-out continued") if new.step else _("roll-out started"))
+            # A start remembers the value that it finds. After a sale, that is another one.
+            is_back = new.step or state_in(self.after.name, new.before).value != self.before.value
+            yield _Clause(_("roll-out continued") if is_back else _("roll-out started"))
         elif new and old and old.is_paused and not new.is_paused:
             yield _Clause(_("roll-out continued"))
+        elif old and not new and self.is_temporary:
+            yield _Clause(_("roll-out interrupted"))
         elif old and not new and text == old.before:
             yield _Clause(_("roll-out taken back"))
         elif old and not new:

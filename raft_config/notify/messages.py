@@ -124,7 +124,9 @@ class Message:
         lines = [shorten(self.subject, 4 * width)]
         for name, texts in [*self.changes.items()][:count]:
             if len(texts) > 1:
-                value = changed_value(name, texts[0], texts[1], width)
+                value = changed_value(
+                    name, texts[0], texts[1], width, is_temporary=bool(self.expires_at)
+                )
             elif texts:
                 value = coming_value(name, self.present.get(name), texts[0], width)
             else:

@@ -8,9 +8,12 @@ from ..history.change_summary import Style, summarize
 from ..schema import display, display_text, setting_of, shorten
 
 
-def changed_value(name: str, old: str | None, new: str | None, width: int) -> str:
+def changed_value(
+    name: str, old: str | None, new: str | None, width: int, *, is_temporary: bool = False
+) -> str:
     """What happened between two stored strings. None is the default."""
-    return shorten(summarize(name, old, new, Style(width=width)), 4 * width)
+    sentence = summarize(name, old, new, Style(width=width), is_temporary=is_temporary)
+    return shorten(sentence, 4 * width)
 
 
 def coming_value(name: str, present: str | None, new: str | None, width: int) -> str:

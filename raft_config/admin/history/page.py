@@ -7,7 +7,6 @@ confirmed. It touches only what they may change; what they may not see is not me
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import replace
 from http import HTTPStatus
 from itertools import islice
 from typing import Any
@@ -94,7 +93,7 @@ class HistoryPages(PageAdmin):
         }
         ends |= {index: moment(at) for index, at in records.ends_of_begun(found).items()}
         entries = [
-            *(replace(row, ends_at=ends.get(row.index)) for row in made_rows(found, request.user)),
+            *(row.until(ends.get(row.index)) for row in made_rows(found, request.user)),
             *(
                 row
                 for row in planned
