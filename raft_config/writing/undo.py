@@ -11,6 +11,7 @@ Where that is not enough, as for an entry that replaced two plans, a warning say
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 
 from django.utils.timezone import get_current_timezone
@@ -47,7 +48,9 @@ def undo_in_words(note: Note) -> str:
 
 def made_at(note: Note) -> str:
     """For a comment, which is read on other days, and in other time zones."""
-    return f"{datetime_at(note.changed_at, get_current_timezone()):%Y-%m-%d %H:%M %Z}"
+    with suppress(ValueError, OverflowError):  # the clock of its node was far off
+        return f"{datetime_at(note.changed_at, get_current_timezone()):%Y-%m-%d %H:%M %Z}"
+    return ""
 
 
 def _undo_of(earlier: Earlier) -> ChangePlan | Cancellation:

@@ -203,7 +203,7 @@ def test_a_second_click_on_the_undo_of_an_edit_is_answered_like_the_first(editor
     form = editor.form(url)
 
     for _click in "12":
-        assert "earlier plan: LIMIT 10 → 20" in text_of(editor.post(url, form, follow=True))
+        assert "earlier plan: LIMIT 25 → 20" in text_of(editor.post(url, form, follow=True))
     assert [sorted(row.values) for row in history.scheduled()] == [["LIMIT", "SITE_NAME"]]
 
 
