@@ -130,5 +130,7 @@ class WhenForm(CommentForm):
         if apply_at and apply_at <= now:
             self.add_error("apply_at", _("This is in the past. Choose “Now”, or a later time."))
         if expires_at and expires_at <= (apply_at or now):
-            self.add_error("expires_at", _("The end must be after the start."))
+            too_soon = _("The end must be after the start.")
+            in_past = _("This is in the past. Choose a later time.")
+            self.add_error("expires_at", too_soon if apply_at else in_past)
         return self.cleaned_data
