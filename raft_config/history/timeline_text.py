@@ -87,7 +87,7 @@ def timeline_in_words(timeline: Timeline, wording: Wording = PLAIN) -> str:
 
 def changes_in_words(timeline: Timeline, wording: Wording, limit: int = 3) -> str:
     """What follows the present value, such as "20 from Friday until Monday"; "" if nothing does."""
-    spans, parts = timeline.spans, []
+    spans, parts = timeline.spans, list[str]()
     for before, span in pairwise(spans):
         if parts[limit:]:
             break

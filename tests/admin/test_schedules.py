@@ -41,7 +41,7 @@ def test_moments_that_make_no_sense_are_refused(editor):
     form = editor.get(LIMIT)
     for moments, expected in [
         ({"apply_at": "2001-01-01T00:00:00"}, "in the past"),
-        ({"expires_at": "2001-01-01T00:00:00"}, "after the start"),
+        ({"expires_at": "2001-01-01T00:00:00"}, "in the past"),
         (
             {"apply_at": "9998-01-02T00:00:00", "expires_at": "9998-01-01T00:00:00"},
             "after the start",
