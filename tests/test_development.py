@@ -27,7 +27,8 @@ from pathlib import Path
 from django.http import JsonResponse
 from raft_config import config
 
-Path("last.pid").write_text(str(os.getpid()))
+if os.environ.get("RUN_MAIN"):  # the process that the reloader has started
+    Path("server.pid").write_text(str(os.getpid()))
 urlpatterns += [path("", lambda request: JsonResponse(config.as_dict()))]
 """
 SCHEDULE = """
@@ -125,11 +126,12 @@ class Project:
             eventually(values, "runserver did not start")
             yield values
         finally:
-            if server.poll() is None:  # the reloader, which ends with the process that it started
-                with suppress(OSError):
-                    os.kill(int((self.folder / "last.pid").read_text()), signal.SIGTERM)
-            server.kill()
-            server.wait()
+            try:
+                if server.poll() is None:
+                    os.kill(int((self.folder / "server.pid").read_text()), signal.SIGTERM)
+                server.wait(PATIENCE_SECONDS)  # the reloader ends with the process that it started
+            finally:
+                server.kill()
         assert "Traceback" not in log.read_text(errors="replace")
 
 

@@ -10,7 +10,8 @@ export WINEPREFIX=$dir/prefix WINEDEBUG=-all
 export WINEDLLOVERRIDES="mscoree,mshtml,winedbg.exe=" # no downloads, and no debugger that waits
 
 # Python refuses a file of Linux as its input or output, but takes a pipe.
-python() { true | wine "$dir/python/python.exe" "$@" 2>&1 | cat; }
+# The pipe is not waited for: a process that was left behind would keep it open.
+python() { true | wine "$dir/python/python.exe" "$@" > >(cat) 2>&1; }
 
 mkdir -p "$WINEPREFIX"
 wineserver --persistent # it fails if another run of this script is not over
