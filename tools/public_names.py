@@ -85,7 +85,7 @@ def _parameters(found: Any) -> str:
     if found.is_class and found.name == "Setting":  # its `__init__` is only for type checkers
         fields = (field for field in found.attributes.values() if "property" not in field.labels)
         return ", ".join(_assigned(field.name, field.value) for field in fields if field.annotation)
-    words = []
+    words: list[str] = []
     for parameter in found.parameters:
         stars = {"var_positional": "*", "var_keyword": "**"}.get(parameter.kind.name, "")
         if parameter.kind.name == "keyword_only" and not any(word[0] == "*" for word in words):

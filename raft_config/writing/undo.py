@@ -63,6 +63,8 @@ def _undo_of(earlier: Earlier) -> ChangePlan | Cancellation:
         return Cancellation(
             index, own.values, earlier.timelines(own.values if has_replaced else ())
         )
+    if own and _has_only_added_an_end(earlier):
+        return Cancellation(index, own.values)
     plan = plan_revert(index, earlier)
     if earlier.planned and not earlier.made:
         problem = noop(
@@ -78,6 +80,15 @@ def _undo_of(earlier: Earlier) -> ChangePlan | Cancellation:
         )
         raise InvalidCommandError(problem)
     return plan
+
+
+def _has_only_added_an_end(earlier: Earlier) -> bool:
+    """Whether its values were to return anyway, as when an interrupted sale gets its end again."""
+    if earlier.made or not (planned := earlier.planned):
+        return False
+    returning = {name: text for row in planned.replaced for name, text in row.values.items()}
+    is_removal = any(row.schedule_id not in earlier.present.scheduled for row in planned.replaced)
+    return not is_removal and planned.values.items() <= returning.items()
 
 
 def _revives_a_sale(plan: ChangePlan) -> bool:

@@ -12,6 +12,7 @@ from django.utils import timezone
 from raft_config import Conditional, approvals, config, history, proposals, rollouts
 from raft_config.approvals import requests
 from raft_config.exceptions import AwaitingApprovalError, InvalidCommandError
+from raft_config.history.records import ends_of_begun
 from raft_config.history.timeline_text import Wording, timeline_in_words
 from raft_config.node.node import get_node
 from raft_config.rollouts.changes import plan_rollout
@@ -307,6 +308,27 @@ def test_a_keep_is_undone_once_and_leaves_the_price_that_follows_the_sale(wait):
     assert timeline() == "is 20 until 9h, then 7."
     wait(10)
     assert config.FEE == 7
+
+
+def test_the_undo_of_a_keep_of_an_interrupted_sale_can_be_undone():
+    sale = save(20, None, 9)
+    save(50, None, 2)
+    undone = made(plan_undo(proposals.keep_for_good(sale).index))
+    assert timeline() == "is 50 until 2h, then 20 until 9h, then 5."
+
+    made(plan_undo(undone))
+
+    assert timeline() == "is 50 until 2h, then 20."
+
+
+@pytest.mark.parametrize("remove", [proposals.cancel_schedule, proposals.edit_schedule])
+def test_a_sale_that_begins_has_not_the_end_of_a_plan_that_was_removed(wait, remove):
+    config.set("FEE", 20, apply_at=at(1), expires_at=at(5))
+    other = config.set("FEE", 20, apply_at=at(1), expires_at=at(9))
+    remove(other, **({"apply_at": at(8)} if remove is proposals.edit_schedule else {}))
+    wait(2)
+
+    assert [*ends_of_begun(history.changes()).values()] == [at(5).timestamp()]
 
 
 def test_a_keep_is_not_undone_if_what_was_to_return_cannot_be_read(deploy):
