@@ -21,7 +21,7 @@ from weakref import WeakKeyDictionary
 
 from django.db import Error as DatabaseFailure
 
-from ..core.state import NodeState
+from ..core.state import Leader, NodeState
 from ..core.step_context import allowed_silence
 from ..node.copies import Standing
 from ..node.journal import contact_of
@@ -55,6 +55,8 @@ class Reason(str, Enum):
     """The cluster has changes that do not arrive."""
     DISAGREEMENT = "disagreement"
     KEY_MISSING = "key missing"
+    OTHER_CLUSTER = "other cluster"
+    """A member has left for another cluster, as after a restore. Either may be the right one."""
 
 
 EVIDENCE: Final = frozenset(
@@ -142,12 +144,20 @@ def _judge_row(node: Node) -> tuple[NodeState, Freshness]:
             Reason.CATCHING_UP: is_new and bool(state.last_applied),
             Reason.NO_MEMBER: not is_member,
             Reason.NOT_FOLLOWING: is_stuck,
+            Reason.OTHER_CLUSTER: _has_lost_member(node, state, silent_since=now - silence),
         }
         since = lag.since if lag else contact_at or node.journal.lost_contact_at()
     reasons = [reason for reason, is_so in found.items() if is_so]
     # Nobody knows since when the values of two nodes have differed.
-    is_dated = bool({*reasons} - {Reason.DISAGREEMENT})
+    is_dated = bool({*reasons} - {Reason.DISAGREEMENT, Reason.OTHER_CLUSTER})
     return state, Freshness(since=since if is_dated else None).with_reasons(*reasons)
+
+
+def _has_lost_member(node: Node, state: NodeState, *, silent_since: float) -> bool:
+    """Whether a member answers only as a node of another cluster. Only a leader hears that."""
+    peers = state.role.progress if isinstance(state.role, Leader) else {}
+    silent = {name for name, peer in peers.items() if peer.contact_at < silent_since}
+    return bool(silent) and not silent.isdisjoint(node.journal.in_other_clusters())
 
 
 def _without_database(node: Node, loaded: Loaded) -> Freshness:

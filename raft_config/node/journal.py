@@ -18,6 +18,7 @@ from django.db import Error as DatabaseFailure
 from ..core import effects
 from ..core.configuration import Configuration
 from ..core.effects import Effect
+from ..core.messages import Rejection
 from ..core.state import UNKNOWN_VERSION, Follower, Leader, NodeState
 from ..exceptions import CommandError, ConflictError
 from ..storage.journal_tables import SAMPLE_SECONDS, Measured, Rings
@@ -111,6 +112,11 @@ class Journal:
     def strangers(self) -> list[str]:
         """The nodes that `note_stranger` is still called for."""
         return self.rings.subjects_since("stranger", self.clock() - 2 * REPEATED_SECONDS)
+
+    def in_other_clusters(self) -> list[str]:
+        """The peers whose answers are still refused, because they come from another cluster."""
+        since = self.clock() - 2 * REPEATED_SECONDS
+        return self.rings.subjects_since("refused", since, Rejection.OTHER_GENERATION.value)
 
     def _note_once(self, kind: str, subject: str, detail: str) -> None:
         key, now = (kind, subject, detail), self.clock()

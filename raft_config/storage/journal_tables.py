@@ -107,8 +107,8 @@ class Rings:
         """Whether there is such an event from that time on."""
         return Event.objects.using(self.alias).filter(kind=kind, at__gte=at).exists()
 
-    def subjects_since(self, kind: str, at: float) -> list[str]:
-        events = Event.objects.using(self.alias).filter(kind=kind, at__gte=at)
+    def subjects_since(self, kind: str, at: float, detail: str = "") -> list[str]:
+        events = Event.objects.using(self.alias).filter(kind=kind, at__gte=at, detail=detail)
         return sorted(set(events.values_list("subject", flat=True)))
 
     def latest_of(self, *kinds: str) -> Event | None:

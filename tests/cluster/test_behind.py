@@ -9,12 +9,14 @@ from dataclasses import dataclass
 
 import pytest
 
+from raft_config.cluster.operate.backup import take_last_backup
 from raft_config.cluster.operate.join import forget_all
+from raft_config.cluster.operate.recovery import restore_backup
 from raft_config.cluster.report.finding_types import Level
 
 from ..support.alerts import assert_firing, scrape
 from ..support.peers import GENERATION, URLS
-from .sites import follow_first_advice
+from .sites import follow_first_advice, operate
 from .troubles import OTHER_KEY, USUAL, TroubledSites
 
 STATED_SECONDS = 15
@@ -167,6 +169,23 @@ def test_node_has_the_change_or_says_so_and_finds_its_way_back(sites, name, role
     sites.run_until(lambda: sites.health(node_id) == (200, {"status": "has values"}))
     assert (sites.value(node_id, "FLAG"), sites.value(node_id, "KEY")) == (False, "sk_1")
     assert problems_in_metrics(sites, node_id) == []
+
+
+@pytest.mark.parametrize("role", ["follower", pytest.param("leader", marks=pytest.mark.slow)])
+def test_cluster_that_a_restore_leaves_behind_warns_and_stays_in_service(sites, role):
+    restored = sites.leader() if role == "leader" else min(URLS.keys() - {sites.leader()})
+    others, healthy = sorted(URLS.keys() - {restored}), (200, {"status": "has values"})
+    with sites.on(restored) as node:
+        restore_backup(node, take_last_backup(node))
+    sites.run(STATED_SECONDS)
+    leader = sites.leader(without=restored)
+    assert sites.health(leader) == (200, {"status": "has values", "warnings": ["other cluster"]})
+    assert problems_in_metrics(sites, leader) == ["other cluster"]
+    assert [sites.health(node_id) for node_id in URLS.keys() - {leader}] == [healthy] * 2
+
+    for node_id in others:
+        operate(sites, node_id, "raft_recover", "--join", URLS[restored])
+    sites.run_until(lambda: all(sites.health(node_id) == healthy for node_id in URLS))
 
 
 @pytest.mark.long

@@ -193,6 +193,24 @@ def test_values_that_differ_are_a_warning_without_a_time(node):
     assert (answer(), freshness().since) == (("unknown", "disagreement"), None)
 
 
+def test_leader_warns_only_while_a_silent_member_answers_from_another_cluster(one_of_three):
+    node = one_of_three
+    node.transport.down = {"c"}
+    elect(node)
+    node.dispatcher.close()
+
+    def warns_after(seconds):
+        node.clock.skipped += seconds
+        return "other cluster" in answer()
+
+    node.journal.refused("b", "wrong_incarnation")
+    node.journal.refused("former member", "other_generation")
+    assert not warns_after(20)
+    node.journal.refused("c", "other_generation")
+    assert warns_after(100)
+    assert not warns_after(21)
+
+
 def test_no_page_tries_a_write(node, admin_client, monkeypatch):
     monkeypatch.setattr("raft_config.storage.write_faults.node_transaction", pytest.fail)
     for url in ("/raft/health/ready", "/raft/metrics/", "/admin/raft_config/node/"):
