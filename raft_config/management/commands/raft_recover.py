@@ -87,14 +87,15 @@ class Command(TerminalCommand):
             "index": node.state.last_log_index,
             "members": ", ".join(found.members),
         }
+        lines = [text, _(KEEP_VISITORS_AWAY)]
         if options.plan:
-            return terminal.answer({"text": text}, [text])
+            return terminal.answer({"text": text}, lines)
         if node.state.last_log_index:
-            confirm_by_typing(text, f"forget {node.node_id}", options.confirm)
+            confirm_by_typing("\n".join(lines), f"forget {node.node_id}", options.confirm)
             terminal.notify(_("A backup of what this node had: %s") % write_last_backup(node))
         with terminal.progress(_("Waiting for the cluster ...")):
             index = join_again(node, url)
-        return terminal.answer({"index": index}, [text, _("Done (index %d).") % index])
+        return terminal.answer({"index": index}, [*lines, _("Done (index %d).") % index])
 
     def _detach(self, node: Node, terminal: Terminal, options: Namespace) -> Exit:
         standing = plan_detaching(node)
@@ -128,6 +129,10 @@ class Command(TerminalCommand):
 WARNING = noop(
     "Make sure that the other nodes are stopped. If they are running, and only the network is "
     "down, there will be two clusters with different settings."
+)
+KEEP_VISITORS_AWAY = noop(
+    "Keep visitors away from this node until `health/values` returns 200: a process that starts "
+    "before the settings have arrived serves the defaults."
 )
 
 
