@@ -124,6 +124,17 @@ def test_every_interface_gives_the_same_answer_and_time(node, admin_client, sett
         assert admin_client.get(f"/admin/raft_config/{page}").text.count(sentence) == 1
 
 
+def test_removed_node_says_that_its_values_are_old_once_the_cluster_has_gone_on(node):
+    node.transport.facts["b"] = without_us = {"role": "leader", "members": ("b", "c")}
+    without_us["last_log_index"] = 4
+    assert (overview.read().summary.code, overview.read().doubt) == ("removed", "")
+    without_us.update(AHEAD)
+    fall_silent(node)
+    found = overview.read()
+    assert found.summary.code == "removed"
+    assert found.doubt.startswith("This node serves old values")
+
+
 def test_evidence_outlasts_its_source_but_not_the_repair(node):
     node.transport.facts["b"] = AHEAD
     fall_silent(node)

@@ -69,7 +69,8 @@ def diagnose(observed: Observation, probes: Probes | None = None) -> list[Findin
                 "node": observed.own.node_id,
                 "url": seen.member.address,
             }
-            return [findings.REMOVED("node", **names)]
+            behind = [found for found in _freshness(observed) if found.code == findings.BEHIND.code]
+            return [findings.REMOVED("node", **names), *behind]
     found = _before_founding(observed, probes) or _of_cluster(observed, probes)
     return with_mistake_first(observed, found)
 
