@@ -22,10 +22,15 @@ class Difference(NamedTuple):
 
 
 def text_to_show(name: str, value: Any) -> str:
-    """The text that would be stored, with a secret's value masked."""
+    """The text that would be stored, with a secret's value masked.
+
+    Its conditions stay, each with a number for its value: the guard needs to know which are equal.
+    """
     setting = declared()[name]
-    if setting.is_secret:
-        return typed_text(ENCRYPTED, MASK)
     cases = value.cases if isinstance(value, Conditional) else ()
+    if setting.is_secret:
+        numbers: dict[str, int] = {}
+        masked = [(text, numbers.setdefault(repr(given), len(numbers))) for text, given in cases]
+        return typed_text(ENCRYPTED, MASK, masked)
     raw_cases = [(condition, setting.to_json(case_value)) for condition, case_value in cases]
     return typed_text(setting.kind.stored, setting.to_json(for_everybody(value)), raw_cases)

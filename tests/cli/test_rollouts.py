@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import pytest
+from django import forms
 
-from raft_config import config
+from raft_config import Setting, config
 from raft_config.history import records
 
 from ..support.rollouts import Supervisor, visit
@@ -81,3 +82,14 @@ def test_step_for_a_group_that_does_not_exist_gets_a_warning():
 def test_mistake_is_refused(words, problem):
     ended = run("rollout", *words)
     assert (ended.code, problem in ended.error) == (1, True), ended
+
+
+@pytest.mark.parametrize("dry_run", [(), ("--dry-run",)])
+def test_rollout_of_a_masked_setting_is_announced_as_watched(settings, dry_run):
+    masked = Setting("old-tulip", type=lambda: forms.CharField(widget=forms.PasswordInput))
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"WORD": masked}}
+    run("set", "WORD", "tulip", "--when", "staff", "staff-tulip")
+    said = run("rollout", "WORD", "new-tulip", "--step", "10 %", "1h", *dry_run).out
+    assert "To pass, step 1 needs about" in said
+    assert "Nothing watches" not in said
+    assert "tulip" not in said
