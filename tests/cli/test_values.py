@@ -387,3 +387,23 @@ def test_single_site_reads_no_word_of_raft(capsys):
     said = "".join(capsys.readouterr())
     assert "This site runs alone" in said
     assert not re.search(r"(?i)cluster|leader|member|\bterm\b|voter", said)
+
+
+@pytest.mark.parametrize(
+    ("item_type", "typed", "shown"),
+    [
+        ("timedelta", "90m\n14d", '["01:30:00", "14 00:00:00"]'),
+        ("date", "2030-01-31", '["2030-01-31"]'),
+        ("datetime", "2030-01-31 08:30Z", '["2030-01-31T08:30:00+00:00"]'),
+        ("decimal", "1.50", '["1.50"]'),
+        ("int", "1, 2", "[1, 2]"),
+    ],
+)
+def test_items_of_a_list_are_written_as_single_values_are(settings, item_type, typed, shown):
+    declared = {"ITEMS": Setting([], type=f"list[{item_type}]")}
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    assert run("set", "ITEMS", typed).lines[0] == f"ITEMS = {shown}"
+    assert "__type__" not in run("history").out + run("list").out
+    items = config.ITEMS
+    assert run("get", "ITEMS").lines == [declared["ITEMS"].write(items)]
+    assert declared["ITEMS"].parse(shown) == items

@@ -16,7 +16,9 @@ from ...live.value_set import Loaded
 from ...schema import MASK, Conditional, SchemaError, Setting, setting_of
 from ...schema.files import StoredFile
 from ...schema.formatting import described_text, json_value, written_text
-from ...schema.strict_json import parse_typed
+from ...schema.kinds import ITEM_KINDS
+from ...schema.strict_json import parse_typed, plain_value
+from ...schema.text import write
 from ...writing.differences import Difference
 from ...writing.plan import ChangePlan
 from .terminal import one_line
@@ -24,7 +26,11 @@ from .terminal import one_line
 
 def value_text(setting: Setting, value: Any) -> str:
     """The string that `set` takes for this value."""
-    return MASK if setting.is_secret else setting.write(value)
+    if setting.is_secret:
+        return MASK
+    if value and setting.checks_items and setting.items.kind in ITEM_KINDS:
+        return json.dumps([write(item) for item in plain_value(value)])
+    return setting.write(value)
 
 
 def value_line(setting: Setting, value: Any) -> str:
