@@ -32,7 +32,7 @@ from .lists import in_quotes_if_needed
 from .masking import MASK, reveals_unknown
 from .resolution import own, setting_of
 from .setting import Setting
-from .strict_json import parse_json, plain_value
+from .strict_json import parse_cases, parse_json, plain_value
 from .text import amount_and_unit, write
 from .wording import clock, isolated, shorten
 
@@ -123,12 +123,22 @@ def display_text(name: str, text: str | None) -> str:
 
 def described_text(name: str, text: str, write: Callable[[Setting, object], str]) -> str:
     """Like `written_text`; it also says if the setting is switched off, and what it keeps."""
-    value, kept_text = written_text(name, text, write), inner_texts(text)[0]
+    kept_text = inner_texts(text)[0]
+    kept = _("the default") if kept_text is None else _with_rules(name, kept_text, write)
     if not is_off(text):
-        return value
-    kept = _("the default") if kept_text is None else written_text(name, kept_text, write)
-    facts = {"value": value, "kept": kept.removesuffix(".")}
+        return kept
+    facts = {"value": written_text(name, text, write), "kept": kept.removesuffix(".")}
     return _("%(value)s (switched off for everybody; kept: %(kept)s)") % facts
+
+
+def _with_rules(name: str, text: str, write: Callable[[Setting, object], str]) -> str:
+    """Like `written_text`, which leaves out the rules of a setting that is not declared."""
+    value = written_text(name, text, write)
+    if value != MASK and setting_of(name) is None:
+        with suppress(SchemaError):
+            rules = [f"{condition}: {_json(raw)}" for condition, raw in parse_cases(text)[2]]
+            return "; ".join([*rules, _("else: %s") % value]) if rules else value
+    return value
 
 
 def written_text(

@@ -122,6 +122,17 @@ def test_restore_and_undo_take_maintenance_for_no_change(deploy):
     assert config.NEW == 7
 
 
+def test_stale_shows_the_rules_that_it_would_remove(deploy):
+    deploy(FLAG=Setting(default=False))
+    do("set", "FLAG", "off", "--when", "staff", "on")
+    deploy(OTHER=Setting(1))
+    assert run("stale").lines == ["FLAG: no longer declared: staff: true; else: false"]
+    deploy(FLAG=Setting(default=False))
+    do("switch-off", "FLAG")
+    deploy(OTHER=Setting(1))
+    assert run("stale").lines[0].endswith("for everybody; kept: staff: true; else: false)")
+
+
 # -- shares
 
 
