@@ -259,7 +259,10 @@ def test_prune_removes_it_as_one_entry_and_keeps_values_under_their_present_name
     found = history.changes(limit=3)
     index = found[0].index
     assert ended.code == 0
-    assert ended.lines[-1] == f"Removed NOTE, MAX_ITEMS (index {index})"
+    assert ended.lines[-2:] == [
+        "Removed the former name MAX_ITEMS; PAGE_SIZE keeps its value",
+        f"Removed NOTE (index {index})",
+    ]
     assert {(change.name, change.index, change.note.user) for change in found} == {
         (name, index, "eve") for name in ("NOTE", "MAX_ITEMS", "PAGE_SIZE")
     }

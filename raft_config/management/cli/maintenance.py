@@ -56,9 +56,13 @@ def _stale(terminal: Terminal, options: Namespace) -> Exit:
     if not (index := options.prune and _rewrite(options, command if lines else None).index):
         terminal.answer(data, lines or [_("Nothing is stale")])
         return Exit.FOUND if lines else Exit.DONE
+    lines += [
+        _("Removed the former name %(old)s; %(name)s keeps its value") % {"old": old, "name": name}
+        for old, name in stale.renamed.items()
+    ]
     ending = _("Done (index %d)") % index
-    if names := [*stale.removed, *stale.renamed]:
-        facts = {"names": one_line(", ".join(names)), "index": index}
+    if stale.removed:
+        facts = {"names": one_line(", ".join(stale.removed)), "index": index}
         ending = _("Removed %(names)s (index %(index)d)") % facts
     return terminal.answer({**data, "index": index}, [*lines, ending])
 
