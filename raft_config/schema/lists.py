@@ -238,6 +238,8 @@ class Items:
 
     def write_one(self, item: object) -> str:
         """An item as it is typed. It is in quotes if it could be taken for several, or for none."""
+        if self.enum and (label := _label_to_type(self.enum, item)):
+            return in_quotes_if_needed(label)
         if isinstance(item, str):
             is_text = self.kind is not None and BUILTIN[self.kind].stored == "text"
             return in_quotes_if_needed(item, is_text=is_text)
@@ -306,17 +308,29 @@ class ListField(JSONField):
         return self.items.clean(value) if isinstance(value, list | tuple) else value
 
 
+def _spellings(enum: type[Enum]) -> dict[str, Any]:
+    """The values of the members, by label and by how they are written. The latter wins."""
+    labelled = {label_of_member(member): member.value for member in enum}
+    return labelled | {write(member.value): member.value for member in enum}
+
+
+def _label_to_type(enum: type[Enum], value: object) -> str:
+    """The label of the member with this value; "" if there is none, or it would mean another."""
+    label = next((label_of_member(member) for member in enum if member.value == value), "")
+    return label if label and _spellings(enum)[label] == value else ""
+
+
 def _choosing(enum: type[Enum], clean: Callable[[Any], Any]) -> Callable[[Any], Any]:
     """Like `clean`, but it takes only the values of the members, or their labels."""
-    labelled = {label_of_member(member): member.value for member in enum}
-    known = labelled | {write(member.value): member.value for member in enum}
+    known = _spellings(enum)
 
     def choose(item: Any) -> Any:
         if isinstance(item, str) and item in known:
             return known[item]
         with suppress(ValidationError, ValueError):
             return enum(clean(item)).value
-        problem = _("is not one of %(values)s") % {"values": ", ".join(labelled)}
+        labels = (in_quotes_if_needed(label_of_member(member)) for member in enum)
+        problem = _("is not one of %(values)s") % {"values": ", ".join(labels)}
         raise ValidationError(_("The value %(problem)s.") % {"problem": problem})
 
     return choose

@@ -80,7 +80,7 @@ def test_list_takes_one_item_on_each_line_or_json(editor, declare, setting, type
         (Setting([5, 1.234]), "5\n1.2340", "One number on each line."),
         (Setting([DAY]), "2030-01-01", "One on each line, like 2030-01-31"),
         (Setting([], type=list[dt.datetime]), "", "08:30 · Time zone: America/Chicago"),
-        (Setting([], type=list[Size]), "", "One on each line: s, l"),
+        (Setting([Size.LARGE], type=list[Size]), "Large", "One on each line: Small, Large"),
         (Setting(["a\nb"]), '[\n  "a\\nb"\n]', ""),
         (Setting(["null"]), '[\n  "null"\n]', ""),
         (Setting([], type=list[Any]), "[]", ""),

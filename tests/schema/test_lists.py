@@ -219,6 +219,20 @@ def test_quotes_around_a_whole_variable_do_not_make_it_one_item(monkeypatch, tex
     assert list_of(str, env="SHOP_TAGS").environment_value() == ["a", "b"]
 
 
+def test_members_are_written_by_label_unless_that_would_mean_another():
+    class Speed(IntegerChoices):
+        FAST = 1, "Fast, risky"
+        SLOW = 2, "1"
+        CALM = 3, "Even"
+        FLAT = 4, "Even"
+
+    setting = list_of(Speed)
+    lines = setting.items.write(list(Speed))
+    assert lines == '"Fast, risky"\n2\n3\nEven'
+    assert setting.parse(lines) == list(Speed)
+    assert 'is not one of "Fast, risky", 1, ' in problem_of(setting.clean, ["x"])
+
+
 def test_choices_can_have_a_type():
     setting = list_of(dt.date, choices=[(EVE, "Eve"), (DAY, "Day")])
     assert setting.decode(setting.encode(setting.clean(["2030-12-25"]))) == [DAY]
