@@ -66,7 +66,7 @@ _NOT_ONLY_TEXT: Final = r"-?(0|[1-9][0-9]*)(\.[0-9]+)?|true|false|null"
 _WITH_THOUSANDS: Final = r"[+-]?\d{1,3}(,\d{2,3})*,\d{3}(\.\d+)?"
 _WITH_DECIMAL_COMMA: Final = r"[+-]?(\d+|\d{1,3}(\.\d{3})+),\d+"
 # Also JSON with a mistake, which must not become items. `[draft]` and `[2024] Sale` are items.
-_BEGINS_LIKE_JSON: Final = rf"\s*(\[\s*[{_QUOTES}\[{{]|\[[^\]\n]*(\n|\Z)|\{{\s*[{_QUOTES}}}])"
+_BEGINS_LIKE_JSON: Final = rf"\s*(\[\s*[{_QUOTES}\[{{]|\[[^\]\n]*(\n|\Z|, *\])|\{{\s*[{_QUOTES}}}])"
 
 
 @dataclass(frozen=True)
@@ -141,7 +141,6 @@ class Items:
         name, kind = self.kind or "str", BUILTIN[self.kind or "str"]
         field: Any = setting_field(kind.field(nullable=False, required=not kind.may_be_blank))
         field.time_zone = zone
-        # A number does not say its unit.
         accepts = (str, dt.timedelta) if name == "timedelta" else (str, *kind.accepts)
 
         def clean(item: Any) -> Any:
@@ -150,6 +149,8 @@ class Items:
             if isinstance(item, dict) and self.kind in ITEM_KINDS:  # as `to_json` writes it
                 with suppress(ArithmeticError, SchemaError, TypeError, ValueError):
                     return self._read(item)
+            if name == "timedelta" and type(item) in (int, float):
+                raise ValidationError(_('A number has no unit. Write a text like "90s" or "2h".'))
             if not isinstance(item, accepts) or isinstance(item, kind.refuses):
                 problem = _("must be of type %(kind)s, not %(type)s")
                 facts = {"kind": name, "type": type(item).__name__}
@@ -210,6 +211,12 @@ class Items:
         return found
 
     def _unquoted(self, text: str, line: str) -> list[str]:
+        if text.startswith('"') and line.count('"') == 1:
+            problem = _(
+                "The quote is not closed on this line. An item with a line break needs JSON, like "
+                '["two\\nlines"].'
+            )
+            raise ValidationError(problem)
         if text.startswith('"'):
             raise ValidationError(
                 _('Put the whole item in quotes, and write each quote within it twice: "a ""b""".')
