@@ -429,7 +429,12 @@ class Codec(Generic[T]):
             field: forms.Field = schema.lists.ListField(self.items, nullable=self.nullable)
         else:
             field = schema.fields.JSONField()
-        value: Any = field.to_python(text)
+        try:
+            value: Any = field.to_python(text)
+        except ValidationError:
+            if schema.form_fields.reads_own_format(self.type, text):
+                return text
+            raise
         is_list = self.kind_name == "list" and isinstance(value, list)
         return self.items.converted(value) if is_list else value
 

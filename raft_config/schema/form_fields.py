@@ -226,6 +226,18 @@ def _is_plain_text(field: forms.Field | None) -> bool:
     return given.to_python is forms.CharField.to_python and given.clean is forms.Field.clean
 
 
+def reads_own_format(given: object, text: str) -> bool:
+    """Whether the type is a field that makes a list or dict of this text, which is not JSON.
+
+    A text that begins like JSON has a mistake, and must not become items.
+    """
+    if not is_factory(given) or text.lstrip().startswith(("[", "{", '"', "'")):
+        return False
+    field = sample_field(given)
+    is_text = isinstance(field, forms.CharField) and not isinstance(field, forms.JSONField)
+    return is_text and not _is_plain_text(field)
+
+
 def _takes_only_lists(field: forms.MultipleChoiceField) -> bool:
     """Whether it cleans as Django's does. A project's subclass may give a string a meaning."""
     methods = ("clean", "to_python", "prepare_value")

@@ -8,6 +8,7 @@ from decimal import Decimal
 from uuid import UUID
 
 import pytest
+from django import forms
 from django.core import checks
 from django.core.exceptions import ValidationError
 from django.db.models import IntegerChoices
@@ -128,6 +129,9 @@ def test_what_people_type_gives_the_items(item_type, typed, items):
         (int, "17 42", "Line 1: “17 42”: Enter a whole number."),
         (int, "17\t3\n42\t1", "Line 1: This has several columns."),
         (int, "[1, 2", "Enter JSON"),
+        (int, "[1, 2,]", "Enter JSON"),
+        (str, '"two\nlines"', "Line 1: The quote is not closed on this line."),
+        (dt.timedelta, "[3600]", 'Item 1: A number has no unit. Write a text like "90s"'),
         (int, f"[1, {2**63}, 2]", "Enter JSON"),
         (int, f"[1, -{2**63}, 2]", "Enter JSON"),
         (int, '{"a": 1}', "The value must be a JSON list."),
@@ -231,6 +235,19 @@ def test_members_are_written_by_label_unless_that_would_mean_another():
     assert lines == '"Fast, risky"\n2\n3\nEven'
     assert setting.parse(lines) == list(Speed)
     assert 'is not one of "Fast, risky", 1, ' in problem_of(setting.clean, ["x"])
+
+
+def test_field_of_a_project_reads_its_own_format_beside_json():
+    class Tags(forms.CharField):
+        def to_python(self, value):
+            return value if isinstance(value, list) else value.lower().split("|")
+
+    setting = Setting(["a"], type=Tags)
+    assert setting.parse("A|b") == setting.parse('["a", "b"]') == ["a", "b"]
+    for mistake in ('["a", "b"', "'[1]'"):
+        assert "Enter JSON" in problem_of(setting.parse, mistake)
+    for other in (forms.CharField, forms.JSONField, None):
+        assert "Enter JSON" in problem_of(Setting(["a"], type=other).parse, "a|b")
 
 
 def test_choices_can_have_a_type():
