@@ -21,14 +21,17 @@ from ..schema.text import parse_duration
 APPROVED: Final = noop("Approved by %(user)s (request %(number)d):")
 RESTORED: Final = noop("Restored from the backup of node %(node)s, index %(index)d.")
 DETACHED: Final = noop("Detached: this database was a copy of that of node %(node)s.")
+OF_EARLIER_RELEASES: Final = (
+    noop("Replaces scheduled change %d."),
+    noop("Undoes the change at index %d."),
+    noop("Restores what was in force after index %d."),
+)
 SENTENCES: Final = (
+    *OF_EARLIER_RELEASES,
     APPROVED,
     RESTORED,
     DETACHED,
     noop("Ended early."),
-    noop("Replaces scheduled change %d."),
-    noop("Undoes the change at index %d."),
-    noop("Restores what was in force after index %d."),
     noop("Reverted %d"),
     noop("Restored %d"),
     # roll-outs
@@ -71,11 +74,9 @@ SENTENCES: Final = (
     noop("A client without cookies, such as a health check, counts once."),
     noop("These nodes run an older release, and must be upgraded first: %s."),
     noop("The counts of these nodes are missing: %s."),
-    noop("No request has come in the last %s. At this rate, the step will never pass."),
-    noop(
-        "It needs more visitors, and no new one has come in the last %s. At this rate, the "
-        "step will never pass."
-    ),
+    noop("No request has come in the last %s."),
+    noop("It needs more visitors, and no new one has come in the last %s."),
+    noop("At this rate, the step will never pass."),
     noop("At the present rate, there will be enough visitors in about %s."),
     noop("If these figures stay, the step will never pass."),
     noop(

@@ -55,4 +55,4 @@ def test_each_sentence_is_one_that_the_app_writes():
     nodes = (node for file in files for node in ast.walk(ast.parse(file.read_bytes())))
     written = {node.value for node in nodes if isinstance(node, ast.Constant)}
     imported = {comments.APPROVED, comments.RESTORED, comments.DETACHED}
-    assert set(comments.SENTENCES) - written == imported
+    assert set(comments.SENTENCES) - written == imported | {*comments.OF_EARLIER_RELEASES}
