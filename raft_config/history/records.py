@@ -331,7 +331,8 @@ def schedule_of(stored: Mapping[str, ValueRecord] | None) -> list[Scheduled]:
 
 def whole_state() -> State:
     """The values and the schedule by present names, with the ends that no longer apply."""
-    rows = [row for row in whole_schedule(database()) if not row.is_request]
+    stored = whole_schedule(database())
+    rows = [row for row in stored if not isinstance(read_scheduled(row), ChangeRequest)]
     return _renamed(cache.latest().stored, rows)
 
 

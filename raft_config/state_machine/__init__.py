@@ -48,6 +48,7 @@ if TYPE_CHECKING:
     from .schedule import Pending as Pending
     from .schedule import PlannedChange as PlannedChange
     from .schedule import TemporaryEnd as TemporaryEnd
+    from .schedule import is_end as is_end
     from .schedule import read_scheduled as read_scheduled
     from .snapshot import EMPTY_SNAPSHOT as EMPTY_SNAPSHOT
     from .snapshot import digest_of as digest_of
@@ -111,7 +112,14 @@ _NAMES = {
     ),
     ".requests": ("ChangeRequest",),
     ".rewriting": ("rewritten", "text_key"),
-    ".schedule": ("ChangePart", "Pending", "PlannedChange", "TemporaryEnd", "read_scheduled"),
+    ".schedule": (
+        "ChangePart",
+        "Pending",
+        "PlannedChange",
+        "TemporaryEnd",
+        "is_end",
+        "read_scheduled",
+    ),
     ".snapshot": ("EMPTY_SNAPSHOT", "digest_of", "dump_snapshot", "load_snapshot"),
     ".state": (
         "AUDIT_NAME",

@@ -53,6 +53,11 @@ class ChangePart:
 Pending = PlannedChange | TemporaryEnd | ChangeRequest | ChangePart
 
 
+def is_end(stored: Scheduled) -> bool:
+    """Whether the row is the end of a temporary value."""
+    return isinstance(read_scheduled(stored), TemporaryEnd)
+
+
 def read_scheduled(stored: Scheduled) -> Pending:
     """Convert a row of the schedule to the type that it stands for."""
     if stored.is_request:

@@ -16,7 +16,7 @@ from ..history.forecast import Timeline, timeline_in
 from ..history.timeline_text import Wording, timeline_in_words
 from ..live.setting_state import before_and_after, state_in
 from ..node.node import get_node
-from ..state_machine import Origin, Plan, Scheduled, State, Value
+from ..state_machine import Origin, Plan, Scheduled, State, Value, is_end
 from .consequences import OF_OVERLAPS, Consequence, ConsequenceKind, Effects
 from .trial import state_about
 
@@ -125,7 +125,7 @@ def _is_like(earlier: Timeline, coming: Timeline | None) -> bool:
 
 
 def _with_an_end(state: State) -> set[str]:
-    return {name for row in state.scheduled.values() if row.end_of for name in row.values}
+    return {name for row in state.scheduled.values() if is_end(row) for name in row.values}
 
 
 def _gives_index(change: records.Change) -> bool:

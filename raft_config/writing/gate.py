@@ -43,6 +43,7 @@ from ..state_machine import (
     Rewrite,
     SkipCommand,
     encode_command,
+    is_end,
     is_internal,
 )
 from .authors import account_note, find_account
@@ -214,7 +215,7 @@ def _kept_by(command: CancelSchedule) -> dict[str, str | None]:
     """The temporary values that it makes permanent; none if it cancels a planned change."""
     state = records.whole_state()
     end = state.scheduled.get(command.schedule_id)
-    if not (end and end.end_of):
+    if not (end and is_end(end)):
         return {}
     return {name: state.temporary_text(end, name) for name in state.still_wanted(end)}
 

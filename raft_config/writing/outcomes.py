@@ -19,7 +19,7 @@ from ..history.states import current_states
 from ..history.timeline_text import PLAIN, Wording
 from ..live.tracebacks import hides_secrets
 from ..node.node import get_node
-from ..state_machine import Answer, Plan
+from ..state_machine import Answer, Plan, is_end
 from . import delivery, gate
 from .command_builder import Author
 from .consequences import Consequence, Effects
@@ -78,7 +78,8 @@ class Outcome:
         made = records.changes(after_index=self.index - 1, before_index=self.index + 1)
         old = records.under_present_names({change.name: change.old for change in made})
         new = records.under_present_names({change.name: change.new for change in made})
-        return [Difference(name, old[name], new[name]) for name in sorted(new)]
+        names = sorted(new, key=lambda name: (new[name] is None, name))  # resets last, as in a plan
+        return [Difference(name, old[name], new[name]) for name in names]
 
     @property
     def names(self) -> list[str]:
@@ -158,14 +159,14 @@ def _coming_differences(plan: Plan) -> list[Difference]:
     for name, state in current_states(sorted(plan.values)).items():
         spans = timeline_of(state, get_node().clock()).changes
         # If it has no span of its own: it is no longer pending, or follows a temporary value.
-        ends = (row for row in plan.replaced if row.end_of and row.apply_at == plan.apply_at)
+        ends = (row for row in plan.replaced if is_end(row) and row.apply_at == plan.apply_at)
         old = next((row.values[name] for row in ends if name in row.values), state.text)
         difference = Difference(name, old, plan.values[name])
         for before, span in pairwise(spans):
             if span.schedule_id == plan.schedule_id:
                 difference = Difference(name, before.state.text, span.state.text)
         edited = (
-            row.values[name] for row in plan.replaced if name in row.values and not row.end_of
+            row.values[name] for row in plan.replaced if name in row.values and not is_end(row)
         )
         found.append(difference._replace(old=next(edited, difference.old)))
     return found

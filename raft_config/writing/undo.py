@@ -21,7 +21,7 @@ from .._time import datetime_at
 from ..exceptions import InvalidCommandError, noop
 from ..live.setting_state import state_in
 from ..node.node import get_node
-from ..state_machine import NEST_VERSION, Note, Scheduled, State
+from ..state_machine import NEST_VERSION, Note, Scheduled, State, is_end
 from .consequences import ConsequenceKind
 from .earlier_state import Earlier
 from .gate import names_that_wait
@@ -58,7 +58,7 @@ def _undo_of(earlier: Earlier) -> ChangePlan | Cancellation:
     own = _pending(earlier.present.scheduled.get(index), earlier.present)
     if row := _replaced_by(earlier, own):
         return _plan_again(row, own, earlier)
-    if own and not own.end_of:
+    if own and not is_end(own):
         has_replaced = earlier.planned and earlier.planned.replaced
         return Cancellation(
             index, own.values, earlier.timelines(own.values if has_replaced else ())
@@ -110,10 +110,10 @@ def _replaced_by(earlier: Earlier, own: Scheduled | None) -> Scheduled | None:
     if len(removed) != 1 or not (row := _pending(removed[0], earlier.state)):
         return None
     if own:
-        is_alike = bool(own.end_of) == bool(row.end_of) and own.values.keys() == row.values.keys()
+        is_alike = is_end(own) == is_end(row) and own.values.keys() == row.values.keys()
         return row if is_alike else None
     if not planned.is_cancelled:
-        return row if row.end_of and not planned.expires_at else None  # it was ended
+        return row if is_end(row) and not planned.expires_at else None  # it was ended
     is_back = any(
         (other.apply_at, other.expires_at, other.values.keys())
         == (row.apply_at, row.expires_at, row.values.keys())
@@ -125,7 +125,7 @@ def _replaced_by(earlier: Earlier, own: Scheduled | None) -> Scheduled | None:
 
 def _is_lost(row: Scheduled, before: State) -> bool:
     """Whether a cancelled row cannot come back as it was."""
-    if not row.end_of:  # a plan is made from values and conditions, and would lose a roll-out
+    if not is_end(row):  # a plan is made from values and conditions, and would lose a roll-out
         return any(state_in(name, text).rollout for name, text in row.values.items())
     # A new key or a new type has not reached what was to return.
     returning = ((name, end.values[name]) for name in row.values for end in before.ends_of(name))
@@ -135,7 +135,7 @@ def _is_lost(row: Scheduled, before: State) -> bool:
 def _plan_again(row: Scheduled, own: Scheduled | None, earlier: Earlier) -> ChangePlan:
     before = earlier.state
     texts, start, end = row.values, row.apply_at, row.expires_at
-    if row.end_of:
+    if is_end(row):
         texts, start, end = {name: before.temporary_text(row, name) for name in texts}, 0, start
     states = {name: state_in(name, text) for name, text in texts.items()}
     is_begun = start <= earlier.now
@@ -144,10 +144,10 @@ def _plan_again(row: Scheduled, own: Scheduled | None, earlier: Earlier) -> Chan
     if get_node().all_speak(NEST_VERSION):
         encloses = tuple(sorted({end.schedule_id for end in shorter if end}))
         plan = replace(plan, nests=bool(row.interrupts or encloses), encloses=encloses)
-    if row.end_of and earlier.planned and earlier.planned.is_cancelled:  # it was kept for good
+    if is_end(row) and earlier.planned and earlier.planned.is_cancelled:  # it was kept for good
         returns = {name: (text, row.interrupts.get(name, 0)) for name, text in row.values.items()}
         plan = replace(plan, returns=returns)
-    if row.end_of:  # it is about the values in force
+    if is_end(row):  # it is about the values in force
         expected = {name: earlier.present.index_of(name) for name in texts}
         later = () if own else changed_since(texts, earlier.index)
         plan = replace(plan, expected=expected, changed_since=later)

@@ -23,6 +23,7 @@ from raft_config.state_machine import (
     TemporaryEnd,
     Value,
     encode_command,
+    is_end,
     read_scheduled,
     version_needed,
 )
@@ -313,6 +314,7 @@ def test_each_row_of_the_schedule_is_read_as_what_it_is(machine):
         ChangeRequest(4, {"X": "4"}, "{}", 50.0, NOTE),
     ]
     assert [schedule.guard for schedule in machine.scheduled.values()] == [0, 2, 0, 0]
+    assert [*map(is_end, machine.scheduled.values())] == [False, True, False, False]
 
 
 @pytest.mark.parametrize("is_off_first", [False, True])

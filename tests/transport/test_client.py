@@ -412,7 +412,7 @@ def test_refusal_of_a_secret_is_shown_to_its_end(transport):
 def test_error_page_of_a_proxy_is_shown_by_its_title(transport):
     page = b"<!doctype html>\n<html><head>\n<title>\n  Not Found\n</title></head><h1>Not Found</h1>"
     with pytest.raises(
-        PeerRejectedError, match=r"unsigned: 'Not Found'\. Include raft_config\.urls"
+        PeerRejectedError, match=r"unsigned: 'Not Found'\. .* include raft_config\.urls"
     ):
         send(transport, plain(404, page))
 
