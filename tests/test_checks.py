@@ -247,6 +247,13 @@ def test_waits_that_make_no_sense_are_reported(ids, changes, found):
     assert ids({**CLUSTER, **changes}) == found
 
 
+def test_short_write_timeout_is_compared_with_the_time_of_an_election(ids):
+    assert ids({**CLUSTER, "HEARTBEAT_INTERVAL_SECONDS": 1}) == ["W020"]
+    (found,) = run_checks(tags=["raft_config"], databases=[])
+    assert "(5) is below the 8 seconds that an election may take" in found.msg
+    assert "HEARTBEAT_INTERVAL_SECONDS" in found.hint
+
+
 def test_alone_there_is_no_election_to_wait_for(ids):
     assert ids({**ALONE, "WRITE_TIMEOUT_SECONDS": 1}) == []
 

@@ -104,9 +104,11 @@ def check_proportions(config: RaftConfig) -> Iterator[CheckMessage]:
     # A follower waits up to twice the election timeout; then the new leader has to commit.
     if config.peers and config.write_timeout_seconds < 2 * election:
         yield Warning(
-            f"{name_of('WRITE_TIMEOUT_SECONDS')} ({config.write_timeout_seconds:g}) is below twice "
-            f"the election timeout ({election:g}), so changes fail during an election.",
-            hint=f"Set it to {5 * election:g}, or at least above {2 * election:g}.",
+            f"{name_of('WRITE_TIMEOUT_SECONDS')} ({config.write_timeout_seconds:g}) is below the "
+            f"{2 * election:g} seconds that an election may take, so changes fail during one.",
+            hint=f"Set it to {5 * election:g}, or at least above {2 * election:g}. An election "
+            "takes up to twice ELECTION_TIMEOUT_SECONDS, which a longer HEARTBEAT_INTERVAL_SECONDS "
+            "raises unless you set it.",
             id="raft_config.W020",
         )
 

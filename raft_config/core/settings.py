@@ -20,7 +20,8 @@ class RaftSettings:
 
     heartbeat_interval_seconds: float = 0.2
     """How often a leader sends a heartbeat; less than a third of the election timeout. In
-    RAFT_CONFIG, a longer interval raises the next two keys as needed, unless you set them."""
+    RAFT_CONFIG, a longer interval raises the next two keys as needed, unless you set them. It does
+    not raise `WRITE_TIMEOUT_SECONDS`: keep that above twice the election timeout."""
     election_timeout_seconds: float = 0.8
     """A follower without a leader waits between once and twice this long, then campaigns."""
     append_retry_seconds: float = 0.5
