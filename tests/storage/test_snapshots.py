@@ -68,6 +68,11 @@ def said_of_history(node):
     return [finding.text for finding in verify(node) if finding.subject == "history"]
 
 
+def matching(count, unchecked):
+    said = f"{count} entries match their checksums (not checked yet: {unchecked})"
+    return [f"up to the snapshot, {said}"]
+
+
 def test_a_small_history_is_stored_in_the_snapshot(node):
     write(2)
     node.process(TakeSnapshot())
@@ -134,10 +139,10 @@ def test_checksums_of_a_long_history_are_computed_over_several_snapshots(node, m
     monkeypatch.setattr(snapshots, "CHECKSUMMED_BYTES", 6000)
     write(5)
     node.process(TakeSnapshot())
-    assert said_of_history(node) == ["3 entries match their checksums; 2 have none yet"]
+    assert said_of_history(node) == matching(3, unchecked=2)
     write(1)
     node.process(TakeSnapshot())
-    assert said_of_history(node) == ["5 entries match their checksums; 1 have none yet"]
+    assert said_of_history(node) == matching(5, unchecked=1)
 
 
 def test_checksums_of_entries_that_the_history_has_lost_are_dropped(node, indexes, monkeypatch):
@@ -153,7 +158,7 @@ def test_a_damaged_snapshot_is_reported_and_replaced_by_the_next(node, indexes):
     assert "its content does not match its checksum" in errors(node)
     write(1)
     node.process(TakeSnapshot())
-    assert said_of_history(node) == ["6 entries match their checksums; 0 have none yet"]
+    assert said_of_history(node) == matching(6, unchecked=0)
 
 
 def test_the_checksum_of_a_record_never_changes():
@@ -181,12 +186,12 @@ def test_a_backup_has_the_whole_archive_and_restores_it(node, indexes):
     )
     assert (restored[:-2], len(history), bool(after.plans[-1].replaced)) == (history, 6, True)
     assert [bytes(file.content) for file in FileContent.objects.all()] == [b"Be kind."]
-    assert said_of_history(node) == ["6 entries match their checksums; 0 have none yet"]
+    assert said_of_history(node) == matching(6, unchecked=0)
 
 
 def test_a_node_that_continues_alone_keeps_its_history(node, indexes):
     detach(node)
-    assert said_of_history(node) == ["5 entries match their checksums; 0 have none yet"]
+    assert said_of_history(node) == matching(5, unchecked=0)
     assert errors(node) == []
 
 

@@ -15,6 +15,7 @@ from itertools import pairwise
 from typing import Any
 
 from django.utils.translation import gettext as _
+from django.utils.translation import ngettext
 
 from ...conf import ETCD
 from ...conf.translation import localized_message
@@ -172,7 +173,11 @@ def _history_check(found: Examined) -> Iterator[tuple[str, list[str], str]]:
     compared = sorted(index for index in {*expected, *actual} if first <= index <= last)
     wrong = [str(index) for index in compared if expected.get(index) != actual.get(index)]
     problem = _("entries do not match their checksums (%(count)d in all: %(indexes)s)")
-    text = _("%(count)d entries match their checksums; %(others)d have none yet")
+    text = ngettext(
+        "up to the snapshot, %(count)d entry matches its checksum (not checked yet: %(others)d)",
+        "up to the snapshot, %(count)d entries match their checksums (not checked yet: %(others)d)",
+        len(compared),
+    )
     yield (
         "history",
         [problem % {"count": len(wrong), "indexes": _first_of(wrong)}] if wrong else [],
