@@ -33,7 +33,9 @@ SENTENCES: Final = {
     "snapshot": gettext_lazy("A snapshot was taken, through index %(detail)s."),
     "restored": gettext_lazy("A snapshot was received and restored, through index %(detail)s."),
     "refused": gettext_lazy("Refused: %(subject)s. %(detail)s"),
-    "stranger": gettext_lazy("Node %(subject)s has called, but is neither a member nor in PEERS."),
+    "stranger": gettext_lazy(
+        "Node %(subject)s has contacted this node, but is neither a member nor in PEERS."
+    ),
     "removed": gettext_lazy("Node %(subject)s says that this node was removed."),
     "reachable": gettext_lazy("This node answers at its own URL again, and may lead."),
     "unreachable": gettext_lazy("This node does not answer at its own URL, and will not lead."),

@@ -43,7 +43,10 @@ class Command(TerminalCommand):
         parser.add_argument(
             "--force",
             action="store_true",
-            help=_("restore in spite of unreadable secrets, or later changes in `default`"),
+            help=_(
+                "restore even if secrets are unreadable, or the database `default` has changes "
+                "that are later than the backup"
+            ),
         )
 
     def run(self, terminal: Terminal, options: Namespace) -> Exit:

@@ -41,8 +41,8 @@ DATABASE_DISK_FAILS: Final = error(
     "database-disk-fails",
     noop("The disk of node %(node)s's database fails, so this node cannot store any change."),
     noop(
-        "Read the system's log, and repair the disk; a quota or a limit on file sizes has the same "
-        "effect. The node then continues by itself."
+        "Read the system's log, and repair the disk. If the disk is sound, raise any quota or "
+        "limit on file sizes: they cause the same error. The node then continues by itself."
     ),
     stops_changes=True,
 )

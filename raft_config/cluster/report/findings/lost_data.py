@@ -33,9 +33,10 @@ OTHER_CLUSTER: Final = error(
         "PEERS. Its log ends at index %(theirs)d, the log of this node at %(ours)d."
     ),
     noop(
-        "Compare the settings of both nodes, and decide which cluster to keep. On each node of "
-        "the other one, run `raft_recover --join` with the URL of a node to keep. It says so if "
-        "the node has to be removed there first."
+        "Compare the settings of both nodes, and decide which cluster to keep: after a restore, "
+        "normally that of the node where you ran `raft_restore`. On each node of the other one, "
+        "run `raft_recover --join` with the URL of a node to keep. It says so if the node has to "
+        "be removed there first."
     ),
 )
 """Each cluster accepts changes of its own, and they never mix. Do not run `raft_recover --join`

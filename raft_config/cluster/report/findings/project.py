@@ -34,12 +34,12 @@ default that depends on the machine or on the time shows this too. Do not set or
 settings until the deployment is finished.
 """
 FINISH_THE_DEPLOYMENT: Final = noop(
-    "Another node declares %(name)s differently, and may read this value well. Leave it as it is, "
-    "deploy the same release of your project on all nodes, and run `raft_doctor` again."
+    "Another node declares %(name)s differently, and may be able to read this value. Leave it as "
+    "it is, deploy the same release of your project on all nodes, and run `raft_doctor` again."
 )
 UNLESS_DURING_A_DEPLOYMENT: Final = noop(
-    "Other nodes may run another release, and read this value well: finish any deployment first. "
-    "If it is still unreadable then, replace it."
+    "Other nodes may run another release that is able to read this value: finish any deployment "
+    "first. If it is still unreadable then, replace it."
 )
 MISSING_NAMES: Final = warning(
     "missing-names",

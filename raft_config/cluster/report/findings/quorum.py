@@ -59,7 +59,10 @@ REFUSED_BY_MEMBERS: Final = error(
         "Messages between this node and others (%(nodes)s) are refused, so no change can be made "
         "from here."
     ),
-    noop("The cluster may be healthy without this node. See the findings about those nodes."),
+    noop(
+        "Correct the cause that the findings about those nodes name, such as a secret that differs "
+        "or a wrong clock. The cluster may be healthy without this node."
+    ),
     stops_changes=True,
 )
 """The usual causes are a secret, a clock, a certificate, a proxy or `ALLOWED_HOSTS`. Do not delete

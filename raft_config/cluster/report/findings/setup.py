@@ -76,8 +76,8 @@ SAME_NODE_ID: Final = noop(
     "run `raft_doctor` there. Otherwise correct the URL of node %(node)s."
 )
 NODE_ID_IS_TAKEN: Final = noop(
-    "This database is empty, so two machines have the NODE_ID %(node)s. Give this one its own, and "
-    "an empty database; run `migrate` for that, and restart it."
+    "This database is empty, so two machines have the NODE_ID %(node)s. Give this machine another "
+    "NODE_ID and an empty database. Run `migrate` on that database, and restart this node."
 )
 SEE_THE_REFUSAL: Final = noop(
     "Node %(refusing)s is running, but messages are refused. The next finding says what to correct."
