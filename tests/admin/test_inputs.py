@@ -398,3 +398,11 @@ def test_no_widget_makes_the_browser_require_a_value(editor, declare, widget):
         (tag,) = re.findall(r'<input [^>]*name="value-KEY"[^>]*>', markup_of(editor.get(url)))
         assert ('title="not required here"' in tag) == (widget is Picky)
         assert "required" not in tag.replace("not required here", "")
+
+
+def test_list_that_is_none_does_not_look_empty(editor, declare):
+    declare(Setting(None, type=list[int] | None))
+    folded = '<summary class="raft-one-line"><span class="raft-value">%s</span>'
+    assert folded % "\N{EN DASH}" in markup_of(editor.get(LIST))
+    config.set("KEY", [])
+    assert folded % "empty" in markup_of(editor.get(LIST))

@@ -61,7 +61,9 @@ class Row:
     def folded(self) -> str:
         """The text that the list shows in place of an input that is folded away."""
         text = self.details.value
-        return _("empty") if text == NOTHING else shorten(text, MAX_SUMMARY)
+        # A list that may be None can be empty too, which is another value.
+        is_empty = text == NOTHING and self.details.setting.kind_name not in ("list", "choices")
+        return _("empty") if is_empty else shorten(text, MAX_SUMMARY)
 
     @property
     def is_edited_elsewhere(self) -> bool:
