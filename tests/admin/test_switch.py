@@ -30,6 +30,7 @@ def state(editor):
     [
         ("OPEN", HALF, ["On for staff and 50 %"]),
         ("OPEN", Conditional(False, {"group is A": True}), ["On for A"]),
+        ("OPEN", Conditional(False, {'group is "Sales, EU", B': True}), ["On for “Sales, EU”, B"]),
         ("OPEN", Conditional(False, {"staff": False}), ["Off for everybody"]),
         ("OPEN", Conditional(True, {"staff": False}), ["On, except for staff"]),
         (

@@ -98,7 +98,7 @@ def audience(condition: Condition) -> str:
     if not others and (clause.is_share or (clause.attribute, clause.operator) in _PEOPLE):
         return clause_phrase(clause)
     if not others and clause.attribute in ("group", "user") and clause.operator in _NAMING:
-        return ", ".join(clause.operands)
+        return ", ".join(_("“%s”") % name if "," in name else name for name in clause.operands)
     return _("“%s”") % phrase(condition)
 
 
