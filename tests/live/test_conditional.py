@@ -309,7 +309,7 @@ def test_revert_and_import_restore_conditions_exactly():
             Conditional(value=False, when={"staff": True, "5 % and staff": False}),
             "never reached after",
         ),
-        ("CHECKOUT", Conditional(value=False, when={"0 %": True}), "never holds"),
+        ("CHECKOUT", Conditional(value=False, when={"0 %": True}), "leave it out for now"),
         ("CHECKOUT", Conditional(value=False, when={"staff and not staff": True}), "never holds"),
         ("CHECKOUT", Conditional(value=False, when={"user is a and user is b": 1}), "never holds"),
         ("TOKEN", Conditional("a", {"staff": "b"}), "the same for everybody"),

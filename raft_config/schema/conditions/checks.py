@@ -104,8 +104,10 @@ def _check_alone(condition: Condition) -> None:
     if len({clause.operands[1:] for clause in condition.clauses if clause.attribute == SHARE}) > 1:
         problem = noop("has the condition “%(text)s”, which has two shares; keep one")
         raise SchemaError(problem, text=condition)
-    pairs = permutations(condition.comparisons, 2)
-    if condition.share == 0 or any(_excludes(*pair) for pair in pairs):
+    if condition.share == 0:
+        problem = noop("has the condition “%(text)s”, which never holds; leave it out for now")
+        raise SchemaError(problem, text=condition)
+    if any(_excludes(*pair) for pair in permutations(condition.comparisons, 2)):
         raise SchemaError(noop("has the condition “%(text)s”, which never holds"), text=condition)
 
 
