@@ -421,7 +421,13 @@ class Codec(Generic[T]):
                 and self.kind.stored != "text"
                 and text.strip().lower() in ("none", "null")
             )
-            return self._clean(None if is_none else text, offline=offline)[0]
+            try:
+                return self._clean(None if is_none else text, offline=offline)[0]
+            except ValidationError:
+                labelled = schema.enums.values_by_label(self.enum) if self.enum else {}
+                if text not in labelled:
+                    raise
+                return self._clean(labelled[text], offline=offline)[0]
 
     def _parsed_json(self, text: str) -> Any:
         """A list with a declared type of items can also be written as in the admin."""

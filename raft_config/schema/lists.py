@@ -26,7 +26,7 @@ from django.utils import timezone
 from django.utils.translation import gettext as _
 
 from ..exceptions import SchemaError, noop
-from .enums import kind_of_enum, label_of_member
+from .enums import kind_of_enum, label_of_member, values_by_label
 from .fields import JSONField, setting_field
 from .kinds import BUILTIN, ITEM_KINDS, PYTHON_TYPES, TYPE, VALUE, Encoder, Kind, with_typed_items
 from .masking import REPEATS_A_PART
@@ -317,14 +317,13 @@ class ListField(JSONField):
 
 def _spellings(enum: type[Enum]) -> dict[str, Any]:
     """The values of the members, by label and by how they are written. The latter wins."""
-    labelled = {label_of_member(member): member.value for member in enum}
-    return labelled | {write(member.value): member.value for member in enum}
+    return values_by_label(enum) | {write(member.value): member.value for member in enum}
 
 
 def _label_to_type(enum: type[Enum], value: object) -> str:
     """The label of the member with this value; "" if there is none, or it would mean another."""
     label = next((label_of_member(member) for member in enum if member.value == value), "")
-    return label if label and _spellings(enum)[label] == value else ""
+    return label if label and _spellings(enum).get(label) == value else ""
 
 
 def _choosing(enum: type[Enum], clean: Callable[[Any], Any]) -> Callable[[Any], Any]:

@@ -232,9 +232,12 @@ def test_members_are_written_by_label_unless_that_would_mean_another():
 
     setting = list_of(Speed)
     lines = setting.items.write(list(Speed))
-    assert lines == '"Fast, risky"\n2\n3\nEven'
+    assert lines == '"Fast, risky"\n2\n3\n4'
     assert setting.parse(lines) == list(Speed)
     assert 'is not one of "Fast, risky", 1, ' in problem_of(setting.clean, ["x"])
+    single = Setting(Speed.CALM)
+    assert single.parse("Fast, risky") is single.parse("1") is Speed.FAST
+    assert "not one of" in problem_of(single.parse, "Even")
 
 
 def test_field_of_a_project_reads_its_own_format_beside_json():
