@@ -10,7 +10,7 @@ from raft_config.core.log import Entry
 from raft_config.core.messages import AppendEntries, Envelope
 from raft_config.core.state import Follower
 from raft_config.exceptions import InvariantViolatedError, UnknownCommandError
-from raft_config.models import LogEntry, SnapshotChunk
+from raft_config.models import LogEntry, SnapshotChunk, StoredValue
 from raft_config.models import Member as MemberRow
 from raft_config.state_machine import EMPTY_SNAPSHOT, MUTED, Value, digest_of, load_snapshot
 from raft_config.storage import DatabaseStorage
@@ -18,6 +18,7 @@ from raft_config.storage.rebuild import (
     begin_as_newcomer,
     begin_as_survivor,
     begin_from_backup,
+    may_take_another_id,
     snapshot_through_end,
 )
 from raft_config.storage.state_machine import HASHES, hash_of
@@ -174,3 +175,11 @@ def test_snapshot_through_the_end_of_the_log_has_what_is_not_committed_and_chang
 
 def test_digest_of_a_database_that_is_new_is_that_of_nothing():
     assert DatabaseStorage("default", state_of).digest() == (0, digest_of(EMPTY_SNAPSHOT))
+
+
+def test_only_a_single_node_that_has_stored_nothing_may_take_another_id():
+    assert not may_take_another_id("default")
+    begin_from_backup("default", founder(), [EMPTY_SNAPSHOT])
+    assert may_take_another_id("default")
+    StoredValue.objects.create(name="LIMIT", text="1", index=9)
+    assert not may_take_another_id("default")

@@ -11,7 +11,7 @@ from django.test.utils import CaptureQueriesContext
 
 from raft_config.core.log import Entry, SnapshotMeta
 from raft_config.state_machine import Command, Note, encode_command
-from raft_config.storage import sqlite_database
+from raft_config.storage import DatabaseStorage, sqlite_database
 from raft_config.storage.log import DatabaseLog
 from raft_config.storage.machines.failures import is_fault_of_node
 from raft_config.storage.state_machine import DatabaseMachine
@@ -260,3 +260,16 @@ def test_mysql_checks_constraints_at_once_but_cannot_undo_a_new_table():
         with pytest.raises(OperationalError, match="CREATE would commit"):
             vendor.require_undoable("\n create table t (a int)")
     assert cursor == []
+
+
+def test_server_shows_one_instant_within_a_transaction():
+    with Vendor(connection, cursor := Cursor()).frozen():
+        assert connection.in_atomic_block
+        assert cursor == ["SET TRANSACTION ISOLATION LEVEL REPEATABLE READ"]
+
+
+def test_real_write_that_has_failed_counts_although_the_database_looks_well(monkeypatch):
+    storage = DatabaseStorage("default", state_of)
+    assert storage.write_fault() is None
+    monkeypatch.setattr(storage.writes, "fault", lambda: WriteFault.FULL)
+    assert storage.write_fault() is WriteFault.FULL
