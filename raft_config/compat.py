@@ -238,6 +238,11 @@ def send_noting_refusals(
         return backend.send_messages([mail]) != 0, refusals
 
 
+def give_up_form(request: Any) -> None:
+    """Empty POST and FILES. Else Django would parse again for the files, and replace a new POST."""
+    request._mark_post_parse_error()  # noqa: SLF001 - no public way
+
+
 def socket_of(response: Any) -> Any:
     """The socket of a response of urllib3 whose body is not read yet.
 

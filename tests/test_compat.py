@@ -62,6 +62,11 @@ def test_request_of_django_is_found_in_that_of_the_rest_framework(rf):
     assert compat.django_request(Request(request)) is request
 
 
+def test_form_that_is_given_up_is_not_parsed(rf):
+    compat.give_up_form(request := rf.post("/", {"name": "value"}))
+    assert (dict(request.FILES), dict(request.POST)) == ({}, {})
+
+
 def test_uvicorn_is_known_to_stop():
     uvicorn = pytest.importorskip("uvicorn")
     server = uvicorn.Server(uvicorn.Config("none", log_config=None))

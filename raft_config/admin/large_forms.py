@@ -18,6 +18,7 @@ from django.http import HttpRequest, QueryDict
 from django.template.defaultfilters import filesizeformat
 from django.utils.translation import gettext as _
 
+from ..compat import give_up_form
 from ..conf import get_config
 from .problems import PageProblem, not_stored
 
@@ -69,8 +70,7 @@ def read_form(request: HttpRequest, *, is_trusted: bool) -> PageProblem | None:
         is_ours = is_trusted and request.content_type == _PLAIN
         limit = _own_limit() if is_ours else _djangos_limit()
         posted = _parsed(request, limit) if is_ours else None
-        # Else Django would try again when asked for the files, and replace what is set here.
-        request._mark_post_parse_error()  # type: ignore[attr-defined]  # noqa: SLF001
+        give_up_form(request)
         if posted is None:
             advice = _("Go back: your browser should still have what you typed.")
             return not_stored(limit.message, advice, HTTPStatus.REQUEST_ENTITY_TOO_LARGE)
