@@ -29,7 +29,7 @@ for chosen in (True, False) * 20:
 """
 CONDITIONS = (
     "Added “language is one of de, fr and language is not de-ch”: true; added staff: true; "
-    "added ann, bob: true; added Beta, all: true; "
+    "added ann, bob: true; added “Beta, all”: true; "
     "added “waffle_cookie is new-checkout=True”: true; "
     "added “waffle_cookie is new-checkout=False”: false; added 12.5 %: true"
 )
