@@ -79,7 +79,7 @@ class BaseNode(ABC):
         self.monotonic = monotonic
         self.jitter = jitter
         self.transport = transport
-        writes = WriteRecord(lambda: version_file_of(config).current_words(), monotonic)
+        writes = WriteRecord(lambda: version_file_of(config).current_words())
         self.storage = DatabaseStorage(
             config.database, self.first_state, rollback_detector_of(config), writes
         )
