@@ -21,6 +21,7 @@ from ..schema.text import parse_duration
 APPROVED: Final = noop("Approved by %(user)s (request %(number)d):")
 RESTORED: Final = noop("Restored from the backup of node %(node)s, index %(index)d.")
 DETACHED: Final = noop("Detached: this database was a copy of that of node %(node)s.")
+UNDOES: Final = noop("Undoes the change of %s.")
 OF_EARLIER_RELEASES: Final = (
     noop("Replaces scheduled change %d."),
     noop("Undoes the change at index %d."),
@@ -31,6 +32,7 @@ SENTENCES: Final = (
     APPROVED,
     RESTORED,
     DETACHED,
+    UNDOES,
     noop("Ended early."),
     noop("Reverted %d"),
     noop("Restored %d"),
@@ -106,6 +108,14 @@ def comment_in_words(comment: str) -> str:
             facts = {name: _fact(name, kind, text) for (name, kind), text in places}
             filled = translated % facts.get("", facts) if facts else translated
             return filled + found["end"] + comment_in_words(comment[found.end() :])
+    return comment
+
+
+def without_undo(comment: str) -> str:
+    """Remove the sentence that calls a change an undo, in English or in the reader's language."""
+    for sentence in (UNDOES, gettext(UNDOES)):
+        pattern = re.escape(sentence).replace("%s", r"[\d-]{10} [\d:]{5} [\w+-]+")
+        comment = re.sub(f"^{pattern} ?", "", comment)
     return comment
 
 

@@ -17,6 +17,7 @@ from django.utils.translation import gettext as _
 from .. import history
 from .._time import datetime_at
 from ..exceptions import ConflictError, InvalidCommandError, NotPendingError, noop
+from ..history.comments import without_undo
 from ..history.forecast import Timeline
 from ..history.states import current_states
 from ..history.timeline_text import PLAIN, Wording
@@ -231,10 +232,9 @@ def plan_of_states(
 
 
 def reason_of(note: Note) -> str:
-    """The comment that the author of a plan gave, without what an approval has put before it."""
-    return re.sub(r"^Approved by .*? \(request \d+\): ", "", note.comment).removeprefix(
-        WITHOUT_APPROVAL
-    )
+    """The comment that the author of a plan gave, without what an approval or an undo added."""
+    comment = re.sub(r"^Approved by .*? \(request \d+\): ", "", note.comment)
+    return without_undo(comment.removeprefix(WITHOUT_APPROVAL))
 
 
 def planned_times(row: Scheduled) -> tuple[datetime | None, datetime | None]:

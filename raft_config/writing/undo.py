@@ -19,6 +19,7 @@ from django.utils.translation import gettext as _
 
 from .._time import datetime_at
 from ..exceptions import InvalidCommandError, noop
+from ..history.comments import UNDOES
 from ..live.setting_state import state_in
 from ..node.node import get_node
 from ..state_machine import NEST_VERSION, Note, Scheduled, State, is_end
@@ -43,7 +44,7 @@ def plan_undo(index: int, earlier: Earlier | None = None) -> ChangePlan | Cancel
 
 def undo_in_words(note: Note) -> str:
     """The comment for the undo of the entry with this note."""
-    return _("Undoes the change of %s.") % made_at(note)
+    return _(UNDOES) % made_at(note)
 
 
 def made_at(note: Note) -> str:
@@ -132,6 +133,22 @@ def _is_lost(row: Scheduled, before: State) -> bool:
     return any(state_in(name, text).problem for name, text in returning)
 
 
+def _has_swallowed_a_sale(row: Scheduled, own: Scheduled, earlier: Earlier) -> bool:
+    """Whether `own` outlasts a value that `row` only interrupted, and that can go on again."""
+    before, present = earlier.state, earlier.present
+    # What was planned since then for the time afterwards must not be lost.
+    is_untouched = all(
+        before.lasting_text(name) == present.lasting_text(name)
+        and all(
+            end.schedule_id == own.schedule_id or end in before.ends_of(name)
+            for end in present.ends_of(name)
+        )
+        for name in row.values
+    )
+    outlasts = any(id_ and id_ != own.interrupts.get(name) for name, id_ in row.interrupts.items())
+    return outlasts and is_untouched and not _is_lost(row, before)
+
+
 def _plan_again(row: Scheduled, own: Scheduled | None, earlier: Earlier) -> ChangePlan:
     before = earlier.state
     texts, start, end = row.values, row.apply_at, row.expires_at
@@ -144,7 +161,8 @@ def _plan_again(row: Scheduled, own: Scheduled | None, earlier: Earlier) -> Chan
     if get_node().all_speak(NEST_VERSION):
         encloses = tuple(sorted({end.schedule_id for end in shorter if end}))
         plan = replace(plan, nests=bool(row.interrupts or encloses), encloses=encloses)
-    if is_end(row) and earlier.planned and earlier.planned.is_cancelled:  # it was kept for good
+    was_kept = earlier.planned and earlier.planned.is_cancelled
+    if is_end(row) and (was_kept or (own and _has_swallowed_a_sale(row, own, earlier))):
         returns = {name: (text, row.interrupts.get(name, 0)) for name, text in row.values.items()}
         plan = replace(plan, returns=returns)
     if is_end(row):  # it is about the values in force

@@ -54,5 +54,5 @@ def test_each_sentence_is_one_that_the_app_writes():
     files = set(Path(raft_config.__file__).parent.rglob("*.py")) - {Path(comments.__file__)}
     nodes = (node for file in files for node in ast.walk(ast.parse(file.read_bytes())))
     written = {node.value for node in nodes if isinstance(node, ast.Constant)}
-    imported = {comments.APPROVED, comments.RESTORED, comments.DETACHED}
+    imported = {comments.APPROVED, comments.RESTORED, comments.DETACHED, comments.UNDOES}
     assert set(comments.SENTENCES) - written == imported | {*comments.OF_EARLIER_RELEASES}

@@ -7,7 +7,7 @@ from datetime import timedelta
 import pytest
 import time_machine
 from django.contrib.auth.models import User
-from django.utils import timezone
+from django.utils import timezone, translation
 
 from raft_config import Conditional, approvals, config, history, proposals, rollouts
 from raft_config.approvals import requests
@@ -24,7 +24,7 @@ from raft_config.writing.plan import ChangePlan
 from raft_config.writing.reverts import plan_restore
 from raft_config.writing.schedule_changes import plan_edit, plan_end, plan_keep
 from raft_config.writing.trial import Present
-from raft_config.writing.undo import plan_undo
+from raft_config.writing.undo import plan_undo, undo_in_words
 
 START = timezone.now().replace(microsecond=0)
 HOURS = Wording(time=lambda at: f"{(at - START.timestamp()) / 3600:g}h")
@@ -398,3 +398,41 @@ def test_a_rollout_that_a_sale_interrupted_ends_if_the_sale_is_kept():
     assert rollouts.status("FEE").state == "ended"
     plan_undo(index).propose()
     assert rollouts.status("FEE").state == "interrupted"
+
+
+def test_undo_brings_back_the_sale_that_an_extended_flash_sale_has_swallowed(wait):
+    _long, short = two_sales()
+    index = made(plan_edit(short, expires_at=at(12)))
+    assert timeline() == "is 50 until 12h, then 5."
+
+    undo = plan_undo(index)
+    assert warnings(undo) == []
+    undo.propose()
+
+    assert timeline() == "is 50 until 3h, then 20 until 9h, then 5."
+    wait(4)
+    assert timeline() == "is 20 until 9h, then 5."
+
+
+def test_undo_of_an_extension_keeps_the_regular_price_that_was_planned_since():
+    _long, short = two_sales()
+    index = made(plan_edit(short, expires_at=at(12)))
+    made(ChangePlan({"FEE": 7}, nests=True))
+    assert timeline() == "is 50 until 12h, then 7."
+
+    undo = plan_undo(index)
+    assert "does not bring back all" in warnings(undo)[0]
+    undo.propose()
+
+    assert timeline() == "is 50 until 3h, then 7."
+
+
+@pytest.mark.parametrize("language", ["en", "de", "ja"])
+@pytest.mark.parametrize("reason", ["", "It was too early."])
+def test_edit_of_a_plan_that_an_undo_has_made_is_not_called_an_undo(language, reason):
+    config.FEE = 6
+    with translation.override(language):
+        comment = f"{undo_in_words(history.changes()[0].note)} {reason}".strip()
+        index = in_admin(20, None, 9).propose(comment=comment).index
+        proposals.edit_schedule(index, {"FEE": 25})
+    assert history.changes()[0].comment == reason
