@@ -65,6 +65,7 @@ _NEEDS_QUOTES: Final = rf"\A\Z|\A[\s{_QUOTES}{_INVISIBLE}]|[\s{_INVISIBLE}]\Z|[{
 _NOT_ONLY_TEXT: Final = r"-?(0|[1-9][0-9]*)(\.[0-9]+)?|true|false|null"
 _WITH_THOUSANDS: Final = r"[+-]?\d{1,3}(,\d{2,3})*,\d{3}(\.\d+)?"
 _WITH_DECIMAL_COMMA: Final = r"[+-]?(\d+|\d{1,3}(\.\d{3})+),\d+"
+_BETWEEN_DURATIONS: Final = r"(?<=[a-z])\s+(?=[\d.]+\s*[a-z])"
 # Also JSON with a mistake, which must not become items. `[draft]` and `[2024] Sale` are items.
 _BEGINS_LIKE_JSON: Final = rf"\s*(\[\s*[{_QUOTES}\[{{]|\[[^\]\n]*(\n|\Z|, *\])|\{{\s*[{_QUOTES}}}])"
 
@@ -230,6 +231,8 @@ class Items:
                 raise ValidationError(problem)
             if self.kind is None and re.fullmatch(_NOT_ONLY_TEXT, text):
                 raise _two_meanings(text, _('"%s" for a text') % text, _("JSON, like [%s]") % text)
+            if self.kind == "timedelta" and (parts := re.split(_BETWEEN_DURATIONS, text))[1:]:
+                raise _two_meanings(text, f'"{text}"', ", ".join(f'"{part}"' for part in parts))
         elif self.kind in NUMBERS and "," in text:
             has_fractions = self.kind != "int" or not self.is_declared
             if re.fullmatch(_WITH_THOUSANDS, text):

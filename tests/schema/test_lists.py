@@ -113,6 +113,8 @@ def test_each_simple_type_is_checked_in_every_form(item_type, text, item, wrong)
             ['5" disk, new', '5" disk', "'t Zandt", ""],
         ),
         (str, '"C:\\new, old"\n{name}', ["C:\\new, old", "{name}"]),
+        (dt.timedelta, '"1h 5m"\n1h5m', [dt.timedelta(minutes=65)] * 2),
+        (dt.timedelta, '"1h", "5m"', [dt.timedelta(hours=1), dt.timedelta(minutes=5)]),
     ],
 )
 def test_what_people_type_gives_the_items(item_type, typed, items):
@@ -146,6 +148,7 @@ def test_what_people_type_gives_the_items(item_type, typed, items):
         (str, "[2024]", "Item 1: The value must be of type str, not int."),
         ("url", "https://example.com/a,b", "Line 1: A comma or a semicolon"),
         (dt.timedelta, "1 hour, 30 minutes", "Line 1: A comma or a semicolon"),
+        (dt.timedelta, "1h 5m", 'Line 1: “1h 5m” has two meanings. Write "1h 5m" or "1h", "5m".'),
         (Stars, "Fine", "Line 1: “Fine”: The value is not one of Poor, Great."),
     ],
 )
