@@ -22,7 +22,7 @@ from django.views.decorators.csrf import csrf_exempt
 from django.views.decorators.debug import sensitive_post_parameters
 
 from .. import permissions, schema
-from ..models import AnsweredRequest, LogEntry
+from ..models import AnsweredRequest, LogEntry, StoredValue
 from ..storage import exempt_from_atomic_requests
 from .index import ReadOnlyAdmin
 
@@ -138,7 +138,8 @@ class RequestsAdmin(SettingsViewerAdmin):
 
     def get_model_perms(self, request: HttpRequest) -> dict[str, bool]:
         is_used = any(setting.approval for setting in schema.declared().values())
-        return super().get_model_perms(request) if is_used else {}
+        has_pages = self.admin_site.is_registered(StoredValue)  # the page of a request is there
+        return super().get_model_perms(request) if is_used and has_pages else {}
 
 
 class HistoryAdmin(SettingsViewerAdmin):

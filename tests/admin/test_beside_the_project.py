@@ -61,7 +61,7 @@ def test_other_pages_work_and_do_not_link_to_a_hidden_one(editor, plan, hide, mo
     for url in PAGES:
         if not url.startswith(gone):
             found = links(editor.get(url))
-            assert [link for link in found if link.startswith(hidden) or not link] == [], url
+            assert [link for link in found if link.startswith(gone) or not link] == [], url
 
 
 @pytest.mark.parametrize("model", [Change, ScheduledChange])
