@@ -138,7 +138,10 @@ def flag_required(flag: str, redirect_to: Any = None) -> Callable[[ViewFunction]
 
 
 class FlagRequiredMixin:
-    """`flag_required` for a class-based view. List it before the view's class."""
+    """`flag_required` for a class-based view. List it before the view's class.
+
+    Set `flag_required` to the name of the flag. For a redirect, set `flag_redirect_to` too.
+    """
 
     flag_required: str = ""
     """The name of the flag."""
