@@ -26,10 +26,9 @@ from ..history.states import pending
 from ..history.timeline_text import PLAIN, Wording, asked_period_in_words
 from ..live.cache import latest
 from ..live.tracebacks import hides_secrets
-from ..models import MAX_COMMENT_CHARACTERS, Change
+from ..models import MAX_COMMENT_CHARACTERS
 from ..schema import declared, label_of
 from ..state_machine import (
-    REQUEST,
     Answer,
     CancelSchedule,
     ChangeRequest,
@@ -84,9 +83,8 @@ def find_request(number: int) -> ChangeRequest | None:
 
 def events(limit: int = 1, **filters: Any) -> Iterator[tuple[int, ChangeRequest]]:
     """The filings and closings of requests in the history, newest first, with their indexes."""
-    rows = Change.objects.using(records.database()).filter(name=REQUEST, **filters)
-    for index, text in rows.values_list("index", "new_text")[:limit]:
-        yield index, _renamed(ChangeRequest.from_text(str(text)))
+    for index, request in records.request_events(limit, **filters):
+        yield index, _renamed(request)
 
 
 def _renamed(request: ChangeRequest) -> ChangeRequest:

@@ -32,6 +32,7 @@ from ..state_machine import (
     AUDIT_NAME,
     HISTORY_ENTRIES,
     INTERNAL,
+    REQUEST,
     ChangeRequest,
     Origin,
     Plan,
@@ -86,7 +87,12 @@ def changes(
     There may be more than `limit` changes, because those of one entry are kept together. The next
     page is that before the index of the last one.
     """
+    if not all(isinstance(at, datetime) for at in (since, until) if at):
+        raise TypeError("Give `since` and `until` as datetimes, such as timezone.now().")
+    if not limit or limit < 1:
+        raise ValueError("`limit` must be at least 1. For more changes, page with `before_index`.")
     if names is not None:
+        names = [names] if isinstance(names, str) else names
         names = {*names, *(old for old, name in present_names().items() if name in names)}
     filters: dict[str, Any] = {
         "name__in": names,
@@ -123,6 +129,13 @@ def _without_type(column: str) -> Concat:
     return Concat(
         Substr(column, 1, begin), Substr(column, end + len('"value":')), output_field=TextField()
     )
+
+
+def request_events(limit: int = 1, **filters: Any) -> Iterator[tuple[int, ChangeRequest]]:
+    """The filings and closings of requests as they are stored, newest first, with their indexes."""
+    rows = ChangeRow.objects.using(database()).filter(name=REQUEST, **filters)
+    for index, text in rows.values_list("index", "new_text")[:limit]:
+        yield index, ChangeRequest.from_text(str(text))
 
 
 def recent(name: str, limit: int) -> list[Change]:

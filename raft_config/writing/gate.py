@@ -40,6 +40,7 @@ from ..state_machine import (
     FileRequest,
     MachineCommand,
     Origin,
+    RequestStatus,
     Rewrite,
     SkipCommand,
     encode_command,
@@ -181,6 +182,9 @@ def filed_as(request_id: str) -> int | None:
         return filed_as(id_after_conflict(request_id))
     if not ScheduledChange.objects.using(get_config().database).filter(pk=first.index).exists():
         problem = noop("This change was request %(number)d, which is closed. See the history.")
+        last = records.request_events(new_text__startswith=f"[{first.index},")
+        if any(request.status == RequestStatus.APPROVED for _index, request in last):
+            problem = noop("This change was request %(number)d, which has already been approved.")
         raise StaleRequestError(problem, number=first.index)
     return first.index
 

@@ -232,3 +232,16 @@ def test_number_of_statements_does_not_depend_on_the_length_of_the_history(do, a
     with statements() as found:
         ask()
     assert len(found) == most
+
+
+def test_one_name_need_not_be_in_a_list(do):
+    do(put({"AB": "1"}), put({"A": "2"}))
+    assert [change.name for change in history.changes(names="AB")] == ["AB"]
+
+
+@pytest.mark.parametrize(
+    ("name", "value"), [("since", T0.date()), ("until", 1.5), ("limit", None), ("limit", -1)]
+)
+def test_wrong_argument_is_named(name, value):
+    with pytest.raises((TypeError, ValueError), match=f"`{name}`"):
+        history.changes(**{name: value})

@@ -331,7 +331,16 @@ def test_a_retry_of_a_request_gets_that_request_until_it_is_closed(name, interfa
     third = next(attempts)
 
     assert (second, version()) == (first, request.number + 1)
-    assert f"was request {request.number}, which is closed" in str(third)
+    assert f"was request {request.number}, which has already been approved" in str(third)
+
+
+def test_a_retry_of_a_declined_request_is_not_told_that_it_was_approved(deploy, ada):
+    deploy(approval=True)
+    attempts = attempts_at("set", "api", 0, ada)
+    next(attempts)
+    (request,) = approvals.open_requests()
+    approvals.decline(request.number, user=User.objects.create_superuser("bob"), comment="No")
+    assert f"was request {request.number}, which is closed" in str(next(attempts))
 
 
 @pytest.mark.parametrize("later", [changed, scheduled])
