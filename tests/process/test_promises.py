@@ -66,6 +66,7 @@ def silent_database(site, container):
     eventually(lambda: require_last_values(container))
     if isinstance(container, WebServer):
         health = container.get("raft/health/values").json()
+        assert health.pop("since")
         assert health == {"status": "has values", "warnings": ["database"]}
         assert "raft_config_values_age_seconds " in container.get("raft/metrics/").text
     site.switch_off()
