@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
 import pytest
-from asgiref.sync import async_to_sync
+from asgiref.sync import async_to_sync, iscoroutinefunction
 from django.contrib.auth.models import AnonymousUser, User
 from django.core.exceptions import ValidationError
 from django.db import connections
@@ -16,6 +16,7 @@ from django.test import RequestFactory
 from django.urls import path
 from django.utils import timezone
 from django.utils.decorators import method_decorator
+from django.utils.functional import SimpleLazyObject
 from django.views import View
 from rest_framework.authentication import BaseAuthentication
 from rest_framework.request import Request
@@ -71,16 +72,17 @@ def request_of(user=None, **headers):
 def outcome(view, request, **kwargs):
     """The status, or where it redirects to."""
     try:
-        response = view(request, **kwargs)
-        if not isinstance(response, HttpResponse):
-            response = async_to_sync(_awaited)(response)
+        if iscoroutinefunction(view):  # as Django decides it
+            response = async_to_sync(_awaited)(view, request, **kwargs)
+        else:
+            response = view(request, **kwargs)
     except Http404:
         return 404
     return response.get("Location", response.status_code)
 
 
-async def _awaited(coroutine):
-    return await coroutine
+async def _awaited(view, request, **kwargs):
+    return await view(request, **kwargs)
 
 
 # -- views
@@ -320,3 +322,16 @@ def test_list_is_not_edited_where_that_would_change_something_else():
     rollouts.start("NEW_CHECKOUT", value=True, steps=[("10 %", "1h")])
     with pytest.raises(InvalidCommandError, match="in a roll-out"):
         add_to_flag("NEW_CHECKOUT", "customer", 7)
+
+
+def test_user_who_is_not_saved_yet_is_in_no_group():
+    with override_config(SIZE=Conditional(1, {"group is Beta": 2, "staff": 3})):
+        assert config.context(user=STAFF).SIZE == 3
+
+
+def test_lazy_tenant_is_not_looked_up_again():
+    request, found = request_of(), iter([7, 8])
+    request.customer = SimpleLazyObject(lambda: next(found))
+    assert request.customer == 7
+    with override_config(NEW_CHECKOUT=Conditional(False, {"customer is 7": True})):
+        assert flag_is_active(request, "NEW_CHECKOUT")

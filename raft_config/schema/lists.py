@@ -142,7 +142,6 @@ class Items:
         name, kind = self.kind or "str", BUILTIN[self.kind or "str"]
         field: Any = setting_field(kind.field(nullable=False, required=not kind.may_be_blank))
         field.time_zone = zone
-        accepts = (str, dt.timedelta) if name == "timedelta" else (str, *kind.accepts)
 
         def clean(item: Any) -> Any:
             if _JSON_KINDS.get(type(item)) == name:  # a form field would take ten times as long
@@ -150,9 +149,9 @@ class Items:
             if isinstance(item, dict) and self.kind in ITEM_KINDS:  # as `to_json` writes it
                 with suppress(ArithmeticError, SchemaError, TypeError, ValueError):
                     return self._read(item)
-            if name == "timedelta" and type(item) in (int, float):
+            if name == "timedelta" and isinstance(item, int | float):
                 raise ValidationError(_('A number has no unit. Write a text like "90s" or "2h".'))
-            if not isinstance(item, accepts) or isinstance(item, kind.refuses):
+            if not isinstance(item, (str, *kind.accepts)) or isinstance(item, kind.refuses):
                 problem = _("must be of type %(kind)s, not %(type)s")
                 facts = {"kind": name, "type": type(item).__name__}
                 raise ValidationError(_("The value %(problem)s.") % {"problem": problem % facts})

@@ -261,3 +261,8 @@ def test_a_resumed_value_has_no_times_of_its_own():
 
     with pytest.raises(InvalidCommandError, match="cannot have other times"):
         check_command(encode_command(replace(command, expires_at=9)))
+
+
+def test_ordinary_change_has_no_field_that_an_earlier_release_lacks():
+    encoded = encode_command(Command("id", {"A": "1"}))
+    assert [key for key in (b"nesting", b"replaces", b"switch") if key in encoded] == []

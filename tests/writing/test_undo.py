@@ -422,6 +422,7 @@ def test_undo_of_an_extension_keeps_the_regular_price_that_was_planned_since():
 
     undo = plan_undo(index)
     assert "does not bring back all" in warnings(undo)[0]
+    assert any(one.timeline for one in undo.effects().consequences)
     undo.propose()
 
     assert timeline() == "is 50 until 3h, then 7."
@@ -436,3 +437,18 @@ def test_edit_of_a_plan_that_an_undo_has_made_is_not_called_an_undo(language, re
         index = in_admin(20, None, 9).propose(comment=comment).index
         proposals.edit_schedule(index, {"FEE": 25})
     assert history.changes()[0].comment == reason
+
+
+def test_edit_of_a_sale_does_not_claim_to_end_the_rollout_that_it_interrupts():
+    rollouts.start("FEE", 3, [("50 %", "1d")])
+    edit = plan_edit(config.set("FEE", 20, expires_at=at(2)), expires_at=at(3))
+    assert [text for text in warnings(edit) if "ends the roll-out" in text] == []
+
+
+def test_edit_of_an_interrupted_sale_leaves_running_and_planned_flash_sales_alone():
+    long, _short = two_sales()
+    save(70, 5, 6)
+    made(nested(plan_edit(long, {"FEE": 25}), Present()))
+    assert timeline() == (
+        "is 50 until 3h, then 25 until 5h, then 70 until 6h, then 25 until 9h, then 5."
+    )
