@@ -24,9 +24,9 @@ pytestmark = REAL_NODES
         ("['LERNER'] = False", "Did you mean 'LEARNER'?", "['LEARNER'] = False"),
         ("['SECRETS'] = ['short']", "of 5 characters, fewer than", "['SECRETS'] = [SECRET]"),
         (
-            "['SETTINGS']['SEATS'] = ('many', '', int)",
+            "['SETTINGS']['GOODS_SHOWN'] = ('many', '', int)",
             "has a default that is not valid",
-            "['SETTINGS']['SEATS'] = (4, '', int)",
+            "['SETTINGS']['GOODS_SHOWN'] = (4, '', int)",
         ),
     ],
 )
