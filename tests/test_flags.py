@@ -335,3 +335,10 @@ def test_lazy_tenant_is_not_looked_up_again():
     assert request.customer == 7
     with override_config(NEW_CHECKOUT=Conditional(False, {"customer is 7": True})):
         assert flag_is_active(request, "NEW_CHECKOUT")
+
+
+@pytest.mark.usefixtures("transactional_db")
+def test_adding_a_tenant_does_not_give_the_flag_to_those_who_are_excluded():
+    config.NEW_CHECKOUT = Conditional(False, {"customer is one of 7, 8": False})
+    add_to_flag("NEW_CHECKOUT", "customer", 7)
+    assert [config.context(customer=id_).NEW_CHECKOUT for id_ in (7, 8)] == [True, False]

@@ -21,7 +21,7 @@ from raft_config.live import pins
 from raft_config.live.cache import latest
 from raft_config.live.pins import pinned
 from raft_config.middleware import pinned_settings
-from raft_config.models import Node
+from raft_config.models import Node, StoredValue
 from raft_config.schema import Setting
 from raft_config.storage import queries, stored_settings
 from raft_config.storage.local.version_file import version_file_of
@@ -330,3 +330,13 @@ def test_request_does_not_wait_for_another_one_that_loads(node, monkeypatch):
     slow.join()
     other.join()
     assert not has_waited
+
+
+def test_single_site_has_its_defaults_once_its_tables_are_emptied(node):
+    """Unlike the member of a cluster, it has nobody to get the values back from."""
+    config.LIMIT = 20
+    assert config.LIMIT == 20
+    StoredValue.objects.all().delete()
+    Node.objects.all().delete()
+    let_a_second_pass()
+    assert config.LIMIT == 10
