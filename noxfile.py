@@ -42,7 +42,7 @@ CHOICE = ("-m", "not e2e", *(f"--ignore=tests/{path}" for path in LEFT_OUT))
 TOOLS = (
     *("aiosmtpd", "build", "django-constance", "django-waffle", "granian", "gunicorn", "hatchling"),
     *("hypothesis", "markdown", "polib", "pytest", "pytest-django", "pytest-randomly"),
-    *("pytest-xdist", "jinja2", "standardwebhooks", "time-machine", "uvicorn"),
+    *("pytest-xdist", "griffelib", "jinja2", "standardwebhooks", "time-machine", "uvicorn"),
 )
 """What these tests need beside the package and its extras."""
 

@@ -197,6 +197,7 @@ def test_every_feature_works_with_it_and_no_page_or_log_has_it(editor, staff, se
     check(f"{PASSWORD}-4")
 
 
+@pytest.mark.filterwarnings("ignore:.*will not have a default mailer")  # Django 6.1
 def test_error_mail_about_a_page_does_not_have_it(editor, settings, mailoutbox, monkeypatch):
     def fail(state):
         held = state.value  # noqa: F841 - a report shows variables

@@ -48,7 +48,11 @@ def test_plain_value_in_a_class_gets_a_warning_unless_it_is_marked_as_a_constant
         KIND = int
         _PRIVATE = note = 5
 
-    found = [message for message in run_checks(tags=["raft_config"]) if message.id.endswith("W058")]
+    found = [
+        message
+        for message in run_checks(tags=["raft_config"], databases=[])
+        if message.id.endswith("W058")
+    ]
     assert [message.msg.partition("Shop.")[2] for message in found] == [
         f"{name} is not a setting." for name in ("SIZE", "width", "PAIR")
     ]

@@ -276,7 +276,7 @@ def test_declaration_is_checked_and_an_empty_default_gets_advice(settings):
             "PICKED": Setting([], choices=[("a", "A")]),
         }
     }
-    found = checks.run_checks(tags=["raft_config"])
+    found = checks.run_checks(tags=["raft_config"], databases=[])
     assert [it.msg.split()[0] for it in found if it.id == "raft_config.I057"] == ["OPEN", "NONE"]
     assert declared()["IDS"].default == [1]
     with pytest.raises(SchemaError, match="which a list cannot check"):

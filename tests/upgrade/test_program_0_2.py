@@ -488,6 +488,7 @@ def test_app_adds_its_middleware_unless_told_not_to(settings, is_wanted):
         assert (added in settings.MIDDLEWARE) == is_wanted
 
 
+@pytest.mark.filterwarnings("ignore:Directly creating EmailBackend")  # Django 6.1
 @override_config(EMAIL_HOST="mail.example.com", EMAIL_PORT=587)
 def test_mail_uses_the_live_settings():
     backend = EmailBackend()
