@@ -506,9 +506,17 @@ def read_timeline(interface, name):
         bar = re.findall(r"raft-width.*?<bdi>(.*?)</bdi>", _read_page(f"{LIST}edit/?name={name}"))
         for shown, span in zip(bar, spans if spans[1:] else (), strict=True):
             value = span.get("rolls_out", span["value"])
-            words = {True: "on", False: "off"}[value] if isinstance(value, bool) else str(value)
-            assert " ".join(words.split()) in shown, f"the bar says {bar}, and not {spans}"
+            assert re.search(_as_in_bar(value), shown), f"the bar says {bar}, and not {spans}"
     return [{**span, "start": _seconds(span["start"]) or 0} for span in spans]
+
+
+def _as_in_bar(value):
+    """A pattern for the value that visitors get if no rule is for them."""
+    if value is True:
+        return r"\bon\b|^On, except for|^On for everybody"
+    if value is False:
+        return r"\boff\b|^On for (?!everybody)|^Off for everybody"
+    return re.escape(str(value).replace("\n", "↵"))
 
 
 def read_states():
