@@ -452,3 +452,21 @@ def test_edit_of_an_interrupted_sale_leaves_running_and_planned_flash_sales_alon
     assert timeline() == (
         "is 50 until 3h, then 25 until 5h, then 70 until 6h, then 25 until 9h, then 5."
     )
+
+
+@pytest.mark.parametrize("meanwhile", ["a rename", "a switch-off"])
+def test_swallowed_sale_also_comes_back_after(deploy, meanwhile):
+    config.FEE = Conditional(5, {"staff": 0})
+    _long, short = two_sales()
+    before = timeline()
+    index, name = made(plan_edit(short, expires_at=at(12))), "FEE"
+    if meanwhile == "a rename":
+        deploy(FEE=None, CHARGE=Setting(5, renamed_from="FEE"))
+        name = "CHARGE"
+    else:
+        config.switch_off("FEE")
+        config.resume("FEE")
+
+    plan_undo(index).propose()
+
+    assert timeline(name) == before
