@@ -31,6 +31,7 @@ class Node(models.Model):
     incarnation = models.TextField()
     role = models.TextField()
     role_data = models.TextField()
+    role_lag = models.TextField(null=True)  # noqa: DJ001 - earlier releases insert none
     current_term = models.PositiveBigIntegerField()
     voted_for = models.TextField(null=True)  # noqa: DJ001 - no vote is not a vote for ""
     last_log_index = models.PositiveBigIntegerField()

@@ -40,7 +40,8 @@ def _fields_by_key(kind: type) -> dict[str, Field[Any]]:
     return {field.metadata.get("key", field.name): field for field in fields(kind) if field.init}
 
 
-def _plain(value: Any) -> Any:
+def plain(value: Any) -> Any:
+    """What stands for the value in JSON. The fields of a dataclass stay as they are."""
     if isinstance(value, bytes):
         return b64encode(value).decode()
     if isinstance(value, frozenset):
@@ -52,7 +53,7 @@ def _plain(value: Any) -> Any:
 
 
 # json.dumps would make one for each call.
-_ENCODER: Final = json.JSONEncoder(separators=(",", ":"), allow_nan=False, default=_plain)
+_ENCODER: Final = json.JSONEncoder(separators=(",", ":"), allow_nan=False, default=plain)
 
 
 def dump_json(content: object) -> str:

@@ -1,7 +1,8 @@
 """The node's row: a `NodeState` as columns, read and written in plain SQL.
 
-What is not a number, a string or a boolean is JSON there (`core.encoding`). A new field of a role
-or of a configuration needs only a default; one of `NodeState` also needs a column.
+What is not a number, a string or a boolean is JSON there (`core.encoding`). A new field of
+`NodeState` needs a column. So does one of a role: the first two releases fail on a key that they do
+not know, and an operator may go back to them.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from typing import Any, Final, get_args
 from django.db import transaction
 
 from ..core.configuration import Configuration
-from ..core.encoding import Decoder, dump_json
+from ..core.encoding import Decoder, dump_json, plain
 from ..core.log import Entry
 from ..core.state import PROTOCOL_VERSION, IncomingSnapshot, NodeState, Role
 from ..models import NODE_ROW, Node
@@ -47,13 +48,14 @@ STATE_COLUMNS = (
     *PLAIN_COLUMNS,
     "role",
     "role_data",
+    "role_lag",
     "configuration",
     "previous_configuration",
     "incoming",
     "peer_saves",
 )
 
-_STORED_FIELDS: Final = tuple(name for name in STATE_COLUMNS if name != "role_data")
+_STORED_FIELDS: Final = tuple(name for name in STATE_COLUMNS if not name.startswith("role_"))
 _values_of: Final = attrgetter(*_STORED_FIELDS)
 
 Columns = dict[str, Any]
@@ -84,10 +86,16 @@ def _encode(state: NodeState, names: Iterable[str]) -> Columns:
         if name in PLAIN_COLUMNS:
             columns[name] = value
         elif name == "role":
-            columns |= {"role": value.name, "role_data": dump_json(value)}
+            columns |= _encode_role(value)
         else:
             columns[name] = "" if value is None else dump_json(value)
     return columns
+
+
+def _encode_role(role: Role) -> Columns:
+    content = plain(role)
+    lag = content.pop("lag", None)
+    return {"role": role.name, "role_data": dump_json(content), "role_lag": lag and dump_json(lag)}
 
 
 def decode_state(row: Mapping[str, Any]) -> NodeState:
@@ -97,7 +105,7 @@ def decode_state(row: Mapping[str, Any]) -> NodeState:
         | {name: bool(row[name]) for name in ("may_lead", "drained")},
         # The version of this process, not of the one that wrote the row: an upgrade changes it.
         version=PROTOCOL_VERSION,
-        role=decode_role(row["role"], row["role_data"]),
+        role=decode_role(row["role"], row["role_data"], row["role_lag"]),
         configuration=decode_configuration(row["configuration"]),
         previous_configuration=decode_configuration(row["previous_configuration"]),
         incoming=_DECODER.decode(IncomingSnapshot, json.loads(incoming)) if incoming else None,
@@ -105,9 +113,12 @@ def decode_state(row: Mapping[str, Any]) -> NodeState:
     )
 
 
-def decode_role(name: str, text: str) -> Role:
-    """The role of this name; `text` holds its fields as JSON."""
-    role: Role = _DECODER.decode(_ROLES[name], json.loads(text))
+def decode_role(name: str, text: str, lag: str | None = None) -> Role:
+    """The role of this name; `text` holds its fields as JSON, except for `lag`."""
+    content = json.loads(text)
+    if lag:
+        content["lag"] = json.loads(lag)
+    role: Role = _DECODER.decode(_ROLES[name], content)
     return role
 
 

@@ -27,7 +27,7 @@ ROOT = Path(__file__).resolve().parent.parent.parent
 SECRET = "for the tests only, thirty-two letters"
 CLUSTER = "attacked"
 THREADS = 8
-TIMERS = ("role_data",)
+TIMERS = ("role_data", "role_lag")
 """Columns of the node's row that only say when a leader was heard, or a wait ends."""
 
 

@@ -40,7 +40,8 @@ POSITIONS = {
     *("last_log_index", "last_log_term", "commit_index", "last_applied", "durable_saves"),
     *("base_index", "base_term", "snapshot_index", "unsnapshotted_bytes", "incoming"),
     *("checked_index", "checked_hash", "peer_saves"),
-    *("role_data", "rest_seconds", "rest_changed_at", "quiet_since"),  # when whom was heard
+    *("role_data", "role_lag"),
+    *("rest_seconds", "rest_changed_at", "quiet_since"),  # when whom was heard
 }
 """Of the node's row: what tells where in the log it is, and not what it has promised or applied."""
 

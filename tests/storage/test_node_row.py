@@ -14,6 +14,7 @@ from raft_config.core.state import (
     Candidate,
     Follower,
     IncomingSnapshot,
+    Lag,
     Leader,
     NodeState,
     PreCandidate,
@@ -126,6 +127,7 @@ def test_only_what_changed_is_written():
     assert encode_changes(before, replace(before, role=Follower(9.0))).keys() == {
         "role",
         "role_data",
+        "role_lag",
     }
 
 
@@ -139,7 +141,7 @@ def test_protocol_version_is_that_of_the_code_and_not_of_the_code_that_made_the_
 def test_every_field_of_a_state_has_its_column():
     """A field that the core gains and the table does not would be forgotten between two events."""
     stored = {field.name for field in fields(NodeState)} - {"version"}  # of the code, not the row
-    assert {*STATE_COLUMNS} - {"role_data"} == stored
+    assert {*STATE_COLUMNS} - {"role_data", "role_lag"} == stored
     assert {*STATE_COLUMNS} <= {field.name for field in Node._meta.get_fields()}
     assert {*PLAIN_COLUMNS} < {*STATE_COLUMNS}
 
@@ -214,3 +216,16 @@ def test_state_is_stored_in_the_texts_of_the_first_release(role, text):
     row = encode_state(state)
     assert {name: without_later_fields(row[name], pinned[name]) for name in pinned} == pinned
     assert decode_state(row | pinned) == state
+
+
+@pytest.mark.parametrize("lag", [None, Lag(7, 2.5)])
+@pytest.mark.parametrize(("role", "text"), ROLE_TEXTS[:3])
+def test_lag_is_stored_where_the_first_releases_do_not_read_it(role, text, lag):
+    state = NodeState("a", replace(role, lag=lag))
+    row = encode_state(state)
+    assert (row["role_data"], decode_state(row)) == (text, state)
+
+
+def test_lag_is_ignored_once_an_earlier_release_has_become_leader():
+    leader, text = ROLE_TEXTS[3]
+    assert decode_role("leader", text, '{"index":7,"since":2.5}') == leader
