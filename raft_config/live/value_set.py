@@ -12,7 +12,7 @@ from django.utils.translation import gettext as _
 from .._hooks import hook
 from ..conf.translation import localized_message
 from ..process.refresher import Refresher
-from ..schema import Conditional, DecryptionError, SchemaError, Setting, stored_name_of
+from ..schema import Conditional, DecryptionError, SchemaError, Setting, declared, stored_name_of
 from ..schema.resolution import declared_salt
 from ..schema.strict_json import ROLLOUT
 from ..state_machine import Value
@@ -82,9 +82,9 @@ class Loaded:
         return _count_reads(name, conditional, stored.text)
 
     def stored_value(self, name: str) -> Value | None:
-        """The stored value of a declared setting, even if it is under a former name."""
-        under = stored_name_of(name, self.stored)
-        return None if under is None else self.stored[under]
+        """The stored value, even if it is under a former name, or no longer declared."""
+        under = stored_name_of(name, self.stored) if name in declared() else None
+        return self.stored.get(under or name)
 
     def conditions_of(self, name: str) -> Conditional | None:
         """The value with its conditions, whether they are in force or switched off."""

@@ -242,9 +242,8 @@ def expectations(expected: Mapping[str, Any]) -> dict[str, int]:
 
 def with_former_names(replaced: Collection[str], reset: Sequence[str]) -> tuple[str, ...]:
     """The names to reset, with former ones: a value under a former name must not come back."""
-    former = {
-        old_name for name in (*replaced, *reset) for old_name in declared()[name].renamed_from
-    }
+    names = {*replaced, *reset} & declared().keys()
+    former = {old_name for name in names for old_name in declared()[name].renamed_from}
     if former:  # otherwise no value has to be loaded
         former &= latest().stored.keys()
     return tuple(dict.fromkeys([*reset, *sorted(former - {*replaced})]))
@@ -258,8 +257,8 @@ def move_needed(
     Without it, the change would hide a scheduled change or a switch-off under a former name. A
     temporary change must not hide a value either: after another rename, readers would find both.
     """
-    names = {*names, *switched}
-    if not any(known_setting(name).renamed_from for name in names):
+    names = {*names, *switched} & declared().keys()  # the end of a sale may have a removed one
+    if not any(declared()[name].renamed_from for name in names):
         return None
     found = scheduled_under_former_names(whole_schedule(get_config().database))
     renamed = {name: former for name, former in found.items() if name in names}

@@ -39,6 +39,7 @@ from .command_builder import (
     encoded,
     expectations,
     involves_conditions,
+    known_setting,
     move_needed,
     period,
     require_room,
@@ -277,6 +278,8 @@ class ChangePlan:
 
     def encoded(self) -> Encoded:
         """Raises InvalidCommandError, or ValidationError with all problems."""
+        for name in (*self.texts, *self.reset, *self.switch):
+            known_setting(name)
         require_room(self.values)
         self.require_readable()
         self._refuse_if_switched_off()

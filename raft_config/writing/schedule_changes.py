@@ -138,9 +138,8 @@ class EarlyEnd(Replacement):
         """CLEAN has a say: other settings may rely on the temporary value until its planned end."""
         states = [state_in(name, text) for name, text in self.texts.items()]
         values = {state.name: state.given for state in states if state.setting}
-        if self.texts:  # otherwise the base class checks the resets
-            check_together(values, [name for name in self.reset if name in declared()], {})
-        return super().encoded()
+        check_together(values, [name for name in self.reset if name in declared()], {})
+        return Encoded(dict(self.texts), {})
 
 
 # -- the plans
