@@ -97,8 +97,8 @@ class Earlier:
             index = next((change.index for change in changes if _gives_index(change)), 0)
             # A temporary value that has come back has the index of its plan.
             resumed = records.plan_at(index) if index not in self.present.scheduled else None
-            is_resumed = resumed and name in resumed.values
-            self._indexes[name] = resumed.schedule_id if resumed and is_resumed else index
+            index = resumed.schedule_id if resumed and name in resumed.values else index
+            self._indexes[name] = index
         return self._indexes[name]
 
 

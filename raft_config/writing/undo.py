@@ -158,9 +158,13 @@ def _plan_again(row: Scheduled, own: Scheduled | None, earlier: Earlier) -> Chan
     is_begun = start <= earlier.now
     plan = plan_of_states(states, None if is_begun else datetime_of(start), datetime_of(end))
     shorter = (before.end_before(name, [row.schedule_id]) for name in texts)
+    # A shorter value that has begun since goes on, although the earlier timeline lacks it.
+    waiting = [
+        name for name in texts if own and earlier.present.end_before(name, [own.schedule_id])
+    ]
     if get_node().all_speak(NEST_VERSION):
         encloses = tuple(sorted({end.schedule_id for end in shorter if end}))
-        plan = replace(plan, nests=bool(row.interrupts or encloses), encloses=encloses)
+        plan = replace(plan, nests=bool(row.interrupts or encloses or waiting), encloses=encloses)
     was_kept = earlier.planned and earlier.planned.is_cancelled
     if is_end(row) and (was_kept or (own and _has_swallowed_a_sale(row, own, earlier))):
         returns = {name: (text, row.interrupts.get(name, 0)) for name, text in row.values.items()}
@@ -169,5 +173,6 @@ def _plan_again(row: Scheduled, own: Scheduled | None, earlier: Earlier) -> Chan
         expected = {name: earlier.present.index_of(name) for name in texts}
         later = () if own else changed_since(texts, earlier.index)
         plan = replace(plan, expected=expected, changed_since=later)
-    plan = replace(plan, earlier=earlier.timelines(plan.names))
+    compared = {*plan.names}.difference(changed_since(waiting, earlier.index))
+    plan = replace(plan, earlier=earlier.timelines(compared))
     return Replacement.of(plan, [own.schedule_id] if own else [], reason_of(row.note))

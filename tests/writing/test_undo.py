@@ -2,23 +2,21 @@
 
 from __future__ import annotations
 
-from datetime import timedelta
+from dataclasses import replace
 
 import pytest
 import time_machine
 from django.contrib.auth.models import User
-from django.utils import timezone, translation
+from django.core.validators import MaxValueValidator
+from django.utils import translation
 
 from raft_config import Conditional, approvals, config, history, proposals, rollouts
 from raft_config.approvals import requests
-from raft_config.exceptions import AwaitingApprovalError, InvalidCommandError
+from raft_config.exceptions import AwaitingApprovalError, ConflictError, InvalidCommandError
 from raft_config.history.records import ends_of_begun
-from raft_config.history.timeline_text import Wording, timeline_in_words
 from raft_config.node.node import get_node
 from raft_config.rollouts.changes import plan_rollout
 from raft_config.schema import Setting
-from raft_config.writing.command_builder import Author
-from raft_config.writing.from_python import answer_of
 from raft_config.writing.overlaps import nested
 from raft_config.writing.plan import ChangePlan
 from raft_config.writing.reverts import plan_restore
@@ -26,63 +24,10 @@ from raft_config.writing.schedule_changes import plan_edit, plan_end, plan_keep
 from raft_config.writing.trial import Present
 from raft_config.writing.undo import plan_undo, undo_in_words
 
-START = timezone.now().replace(microsecond=0)
-HOURS = Wording(time=lambda at: f"{(at - START.timestamp()) / 3600:g}h")
+from ..cli.conftest import run
+from .sales import HOURS, at, in_admin, made, save, timeline, two_sales, warnings
 
-
-@pytest.fixture(autouse=True)
-def deploy(settings, tmp_path, transactional_db):
-    def deploy(**declared):
-        declared = {"FEE": Setting(5), "BANNER": Setting("none"), **declared}
-        settings.RAFT_CONFIG = {
-            "SETTINGS": {name: setting for name, setting in declared.items() if setting},
-            "VERSION_FILE": str(tmp_path / "version"),
-        }
-
-    deploy()
-    return deploy
-
-
-@pytest.fixture(autouse=True)
-def wait():
-    with time_machine.travel(START, tick=False) as clock:
-
-        def wait(hours):
-            clock.move_to(at(hours))
-            get_node().tick()
-
-        yield wait
-
-
-def at(hours):
-    return hours and START + timedelta(hours=hours)
-
-
-def in_admin(value, start=None, end=None, **others):
-    plan = ChangePlan({"FEE": value, **others}, apply_at=at(start), expires_at=at(end))
-    return nested(plan, Present())
-
-
-def save(*arguments, **others):
-    return in_admin(*arguments, **others).propose(comment=f"Sale {arguments[0]}").index
-
-
-def timeline(name="FEE"):
-    return timeline_in_words(history.timeline(name), HOURS).removeprefix(f"{name} ")
-
-
-def warnings(plan):
-    return [one.text for one in plan.effects(None, HOURS).consequences if one.is_warning]
-
-
-def made(plan):
-    return answer_of(lambda: plan, Author()).index
-
-
-def two_sales():
-    """A sale of two settings, and a flash sale of one that interrupts it now."""
-    return save(20, None, 9, BANNER="sale"), save(50, None, 3)
-
+pytestmark = pytest.mark.usefixtures("deploy", "wait")
 
 VERBS = {
     "end the long one": (lambda long, _: plan_end(long), "is 50 until 3h, then 5.", "stays none."),
@@ -470,3 +415,297 @@ def test_swallowed_sale_also_comes_back_after(deploy, meanwhile):
     plan_undo(index).propose()
 
     assert timeline(name) == before
+
+
+def test_undo_of_a_running_sale_says_that_the_expired_one_before_it_would_stay(wait):
+    save(20, None, 2)
+    index = config.set("FEE", 7, expires_at=at(9))
+    wait(3)
+
+    assert warnings(plan_undo(index)) == ["FEE no longer goes back to 5 (9h)."]
+
+
+def test_undo_of_a_sale_that_is_over_is_refused_only_if_it_would_revive_another(wait):
+    config.FEE = 6
+    first, second = save(20, None, 2), config.set("FEE", 7, expires_at=at(4))
+    wait(5)
+    config.FEE = 8
+
+    with pytest.raises(InvalidCommandError, match="so is the one before it"):
+        plan_undo(second)
+    assert plan_undo(first).values == {"FEE": 6}
+
+
+def test_undo_of_an_entry_that_changed_no_setting_is_empty():
+    assert plan_undo(config.reset("FEE")).is_empty
+
+
+def test_undo_of_an_edit_that_added_a_setting_cancels_it_and_names_the_lost_plan():
+    index = made(plan_edit(save(20, 1, 9), {"BANNER": "sale"}))
+
+    undo = plan_undo(index)
+
+    assert warnings(undo) == [
+        (
+            "This does not bring back all of the earlier plan, which was: FEE is 5 until "
+            "1h, then 20 until 9h, then 5."
+        )
+    ]
+    made(undo)
+    assert (timeline(), timeline("BANNER")) == ("stays 5.", "stays none.")
+
+
+def test_undo_of_starting_a_sale_early_sets_the_value_back_and_names_the_lost_plan():
+    undo = plan_undo(made(plan_edit(save(20, 1, 9), apply_at=None)))
+
+    assert warnings(undo) == [
+        (
+            "This does not bring back all of the earlier plan, which was: FEE is 5 until "
+            "1h, then 20 until 9h, then 5."
+        )
+    ]
+    made(undo)
+    assert timeline() == "stays 5."
+
+
+def test_undo_of_making_a_planned_price_at_once_sets_the_value_back():
+    made(plan_undo(made(plan_edit(save(20, 1), apply_at=None))))
+
+    assert config.FEE == 5
+
+
+def test_undo_of_a_cancelled_plan_does_not_drop_its_rollout_in_silence():
+    plan = replace(plan_rollout("FEE", 3, [("50 %", "1d")]), apply_at=at(1))
+    index = proposals.cancel_schedule(made(plan)).index
+
+    with pytest.raises(InvalidCommandError, match="cannot be undone any more"):
+        plan_undo(index)
+
+
+def test_undo_of_an_edit_of_a_running_sale_conflicts_with_a_change_made_meanwhile():
+    undo = plan_undo(made(plan_edit(save(20, None, 9), {"FEE": 25})))
+    save(50, None, 2)
+
+    with pytest.raises(ConflictError):
+        undo.propose()
+    assert timeline() == "is 50 until 2h, then 25 until 9h, then 5."
+
+
+def test_undo_of_an_edit_leaves_a_flash_sale_that_began_since():
+    index = made(plan_edit(save(20, None, 9), {"FEE": 25}))
+    save(50, None, 2)
+
+    undo = plan_undo(index)
+
+    assert (undo.changed_since, warnings(undo)) == ((), [])
+    made(undo)
+    assert timeline() == "is 50 until 2h, then 20 until 9h, then 5."
+
+
+def test_undo_of_ending_an_interrupted_sale_says_that_it_was_changed_since():
+    long, _short = two_sales()
+    index = made(plan_end(long))
+    config.BANNER = "new"
+
+    assert plan_undo(index).changed_since == ("BANNER",)
+    assert plan_undo(index).only(["FEE"]).changed_since == ()
+
+
+def test_undo_brings_back_a_sale_that_was_swallowed_within_a_longer_one():
+    save(20, None, 9)
+    save(30, None, 6)
+    index = made(plan_edit(save(50, None, 3), expires_at=at(7)))
+    assert timeline() == "is 50 until 7h, then 20 until 9h, then 5."
+
+    made(plan_undo(index))
+
+    assert timeline() == "is 50 until 3h, then 30 until 6h, then 20 until 9h, then 5."
+
+
+def test_undo_of_an_edit_of_a_flash_sale_does_not_revive_the_sale_that_was_ended_since():
+    long, short = two_sales()
+    index = made(plan_edit(short, {"FEE": 55}))
+    made(plan_end(long))
+
+    made(plan_undo(index))
+
+    assert timeline() == "is 50 until 3h, then 5."
+
+
+def test_undo_of_an_extension_does_not_bring_back_a_value_that_cannot_be_read(deploy):
+    deploy(FEE=Setting("free"))
+    config.FEE = "dear"
+    deploy()
+    _long, short = two_sales()
+
+    made(plan_undo(made(plan_edit(short, expires_at=at(12)))))
+
+    assert history.timeline("FEE").spans[1].end is None
+
+
+def test_undo_does_not_give_a_sale_an_end_that_has_passed():
+    save(20, None, 2)
+    index = config.set("FEE", 7)
+    with time_machine.travel(at(3), tick=False):  # no driver has removed that end yet
+        assert plan_undo(index).resumes == {}
+
+
+def test_a_sale_that_came_back_keeps_its_end_through_a_second_undo():
+    save(20, None, 9)
+    made(plan_undo(config.set("FEE", 7)))
+
+    made(plan_undo(config.set("FEE", 8)))
+
+    assert timeline() == "is 20 until 9h, then 5."
+
+
+def test_a_sale_keeps_its_end_through_an_undo_after_its_name_was_moved(deploy):
+    save(20, None, 9)
+    deploy(FEE=None, COST=Setting(5, renamed_from="FEE"))
+    assert run("stale", "--prune").code == 0
+    assert history.changes()[0].origin == "maintenance"
+
+    made(plan_undo(config.set("COST", 7)))
+
+    assert timeline("COST") == "is 20 until 9h, then 5."
+
+
+def test_undo_of_a_change_that_also_switched_off_takes_back_both():
+    config.FEE = Conditional(6, {"staff": 1})
+    index = made(ChangePlan({"FEE": 7}, switch={"FEE": True}))
+
+    made(plan_undo(index))
+
+    assert (config.FEE, config.is_switched_off("FEE")) == (6, False)
+
+
+def test_undo_of_saving_the_same_value_again_has_nothing_to_do():
+    config.FEE = 6
+
+    assert plan_undo(config.set("FEE", 6)).is_empty
+
+
+def interrupted_rollout():
+    """A sale that has not kept the rule of its step."""
+    config.FEE = 6
+    rollouts.start("FEE", 3, [("50 %", "1d")])
+    return config.set("FEE", Conditional(20), expires_at=at(2))
+
+
+def test_only_a_running_rollout_has_an_obstacle_and_only_an_interrupted_one_is_within_a_sale():
+    rollouts.start("FEE", 3, [("50 %", "1d")])
+    running = rollouts.status("FEE")
+    sale = config.set("FEE", 20, expires_at=at(2))
+    interrupted = rollouts.status("FEE")
+    assert (running.is_within_temporary_value, interrupted.is_within_temporary_value) == (
+        False,
+        True,
+    )
+    made(plan_keep(sale))
+    found = running, interrupted, rollouts.status("FEE")
+    assert [bool(one.obstacle) for one in found] == [True, False, False]
+
+
+@pytest.mark.parametrize(
+    "later",
+    [
+        lambda _sale: config.set("FEE", 7),
+        lambda _sale: made(ChangePlan({"FEE": 7}, nests=True)),
+        lambda sale: (made(plan_keep(sale)), save(6, 3)),
+    ],
+)
+def test_interrupted_rollout_that_another_value_replaces_is_not_called_taken_back(later):
+    later(interrupted_rollout())
+
+    assert rollouts.status("FEE").state == "ended"
+
+
+def test_rollout_that_a_plan_ended_is_not_taken_back_by_a_later_return_to_its_old_value():
+    config.FEE = 6
+    rollouts.start("FEE", 3, [("50 %", "1d")])
+    config.FEE = Conditional(7)
+    config.FEE = 6
+
+    assert rollouts.status("FEE").state == "ended"
+
+
+def test_take_back_does_not_validate_the_value_that_everybody_else_has(deploy):
+    config.FEE = 6
+    rollouts.start("FEE", 3, [("50 %", "1d")])
+    deploy(FEE=Setting(5, validators=[MaxValueValidator(5)]))
+
+    rollouts.take_back("FEE")
+
+    assert timeline() == "stays 6."
+
+
+def test_request_says_that_it_replaces_a_plan_and_a_declined_one_has_no_consequences(deploy):
+    planned = save(7, 3)
+    deploy(FEE=Setting(5, approval=True))
+    mira, otto = (User.objects.create_superuser(name) for name in ("mira", "otto"))
+    with pytest.raises(AwaitingApprovalError) as waiting:
+        plan_edit(planned, {"FEE": 8}).propose(user=mira, comment="Second thoughts")
+    request = requests.find_request(waiting.value.number)
+
+    assert (
+        requests.effect_in_words(request, ["FEE"], HOURS.time)
+        == "Replaces an earlier plan. Planned from 3h."
+    )
+    assert run("decline", request.number, "--user", otto, "--comment", "No").lines[1:] == []
+
+
+def test_undo_that_needs_an_approval_tells_the_approver_what_it_undoes(deploy):
+    config.FEE = Conditional(6, {"staff": 1})
+    index = config.set("FEE", 7)
+    config.switch_off("FEE")
+    resumed = config.resume("FEE")
+    assert plan_undo(index).summary == ""
+    deploy(FEE=Setting(5, approval=True))
+
+    assert plan_undo(index).summary.startswith("Undoes the change of")
+    assert plan_undo(resumed).summary == ""  # switching off never waits
+
+
+def test_undo_of_a_keep_gives_the_end_again_after_the_plan_has_come_back_once():
+    save(20, None, 9)
+    made(plan_undo(config.set("FEE", 7)))
+    save(50, None, 3)
+    index = config.set("FEE", 8)
+
+    made(plan_undo(index))
+
+    assert timeline() == "is 50 until 3h, then 20 until 9h, then 5."
+
+
+def test_value_that_was_kept_for_good_was_not_temporary_the_last_time():
+    made(plan_keep(save(20, None, 9)))
+    config.FEE = 7
+
+    assert warnings(in_admin(20)) == []
+
+
+def test_price_that_begins_has_no_end_and_takes_none_from_another_plan(wait):
+    config.set("FEE", 20, apply_at=at(1), comment="Price")
+    config.set("BANNER", "sale", apply_at=at(1), expires_at=at(9), comment="Price")
+    config.set("FEE", 20, apply_at=at(4), expires_at=at(5), comment="Sale")
+    wait(2)
+
+    ends = ends_of_begun(history.changes())
+    assert {change.name: ends.get(change.index) for change in history.changes()} == {
+        "FEE": None,
+        "BANNER": at(9).timestamp(),
+    }
+    assert None not in ends.values()
+
+
+def test_sale_that_begins_has_the_end_of_its_own_plan_among_equal_ones(wait):
+    config.set("FEE", 20, apply_at=at(1), expires_at=at(5), comment="First")
+    config.set("FEE", 20, apply_at=at(1), expires_at=at(9), comment="Second")
+    config.set("FEE", 30, expires_at=at(0.5), comment="First")
+    wait(2)
+
+    ends = ends_of_begun(history.changes())
+    assert {change.comment: ends[change.index] for change in history.changes(limit=2)} == {
+        "First": at(5).timestamp(),
+        "Second": at(9).timestamp(),
+    }

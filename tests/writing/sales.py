@@ -1,0 +1,46 @@
+"""Sales of the setting FEE, at whole hours from now. `conftest.py` has their fixtures."""
+
+from datetime import timedelta
+
+from django.utils import timezone
+
+from raft_config import history
+from raft_config.history.timeline_text import Wording, timeline_in_words
+from raft_config.writing.command_builder import Author
+from raft_config.writing.from_python import answer_of
+from raft_config.writing.overlaps import nested
+from raft_config.writing.plan import ChangePlan
+from raft_config.writing.trial import Present
+
+START = timezone.now().replace(microsecond=0)
+HOURS = Wording(time=lambda at: f"{(at - START.timestamp()) / 3600:g}h")
+
+
+def at(hours):
+    return hours and START + timedelta(hours=hours)
+
+
+def in_admin(value, start=None, end=None, **others):
+    plan = ChangePlan({"FEE": value, **others}, apply_at=at(start), expires_at=at(end))
+    return nested(plan, Present())
+
+
+def save(*arguments, **others):
+    return in_admin(*arguments, **others).propose(comment=f"Sale {arguments[0]}").index
+
+
+def timeline(name="FEE"):
+    return timeline_in_words(history.timeline(name), HOURS).removeprefix(f"{name} ")
+
+
+def warnings(plan):
+    return [one.text for one in plan.effects(None, HOURS).consequences if one.is_warning]
+
+
+def made(plan):
+    return answer_of(lambda: plan, Author()).index
+
+
+def two_sales():
+    """A sale of two settings, and a flash sale of one that interrupts it now."""
+    return save(20, None, 9, BANNER="sale"), save(50, None, 3)
