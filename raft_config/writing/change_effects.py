@@ -106,7 +106,9 @@ def effects_of_cancelling(
         running = (plan for plan in trial.without.plans if plan.start is None)
         kept = next((plan.state.text for plan in running if plan.schedule_id == schedule_id), None)
         is_end = kept is not None
-        differences.append(Difference(name, kept or trial.before.text, kept or text))
+        before = {span.schedule_id: old.state for old, span in pairwise(trial.without.changes)}
+        old = before.get(schedule_id, trial.before)
+        differences.append(Difference(name, kept or old.text, kept or text))
         if is_end:
             change = _Change(Command(""), trial, wording)
             found += islice(chain(change.not_resumed(schedule_id), change.dropped_end()), 1)
