@@ -21,6 +21,7 @@ from itertools import dropwhile
 
 from ..live.setting_state import SettingState, state_in
 from ..node.upkeep import ends_while_off
+from ..schema.resolution import is_same_given
 from ..state_machine import (
     AnyCommand,
     FireSchedule,
@@ -249,4 +250,6 @@ def _is_same_for_visitors(first: SettingState, second: SettingState) -> bool:
 def _has_same_values(first: SettingState, second: SettingState) -> bool:
     if first.is_off and second.is_off:
         return repr(first.in_force) == repr(second.in_force)
+    if first.is_default != second.is_default and first.setting:  # a plan may set the default
+        return not (first.problem or second.problem) and is_same_given(first.given, second.given)
     return first.has_value_of(second)

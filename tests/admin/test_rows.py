@@ -1,0 +1,235 @@
+"""The words of one row of the list, and of the sentence beside Save, without their pages."""
+
+import datetime as dt
+
+import pytest
+import time_machine
+from django.core.validators import MaxValueValidator, MinValueValidator
+
+from raft_config import Conditional, Setting, config, history
+from raft_config.admin.change_preview import WORDING, EffectsInWords, said_once, without_replaced
+from raft_config.admin.forms.inputs import field_of
+from raft_config.admin.settings.details import SettingDetails
+from raft_config.admin.settings.row import Row
+from raft_config.admin.settings.summary import Summary
+from raft_config.exceptions import AwaitingApprovalError
+from raft_config.history.states import current_state
+from raft_config.schema import declared
+from raft_config.writing.consequences import Consequence, ConsequenceKind
+from raft_config.writing.overlaps import nested
+from raft_config.writing.plan import ChangePlan
+from raft_config.writing.schedule_changes import plan_edit
+from raft_config.writing.trial import Present
+
+MONDAY = dt.datetime(2030, 1, 7, tzinfo=dt.timezone.utc)
+
+
+@pytest.fixture(autouse=True)
+def declare(configured, settings):
+    def declare(setting):
+        declared = {"KEY": setting, "FEE": Setting(5)}
+        settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+
+    settings.TIME_ZONE = "UTC"
+    declare(Setting(10))
+    with time_machine.travel(MONDAY, tick=False):
+        yield declare
+
+
+def at(hours):
+    return hours and MONDAY + dt.timedelta(hours=hours)
+
+
+def details(user=None, **more):
+    last = history.latest().get("KEY")
+    return SettingDetails(current_state("KEY"), declared()["KEY"], last, user, **more)
+
+
+def line():
+    summary = Summary(details())
+    return summary.line, summary.more
+
+
+# -- the state
+
+
+def test_value_with_a_plan_is_followed_by_that_plan():
+    config.set("KEY", 20, apply_at=at(3))
+    assert line() == ("10", "20 from today 3 a.m.")
+
+
+def test_temporary_value_is_followed_by_its_end():
+    config.set("KEY", 20, expires_at=at(3))
+    assert line() == ("20", "until today 3 a.m., then 10")
+
+
+def test_value_without_a_plan_is_for_everybody():
+    assert line() == ("10 for everybody", "")
+
+
+def test_request_follows_the_value(declare, admin_user):
+    declare(Setting(10, approval=True))
+    with pytest.raises(AwaitingApprovalError):
+        config.set("KEY", 20, user=admin_user, comment="More")
+    assert line() == ("10", "admin requests 20")
+    assert not Summary(details()).needs_person
+    assert Summary(details(to_answer=current_state("KEY").requests)).needs_person
+
+
+def test_rule_with_a_missing_group_needs_a_person():
+    assert Summary(details(missing=["It names a group that does not exist."])).needs_person
+
+
+def test_plan_of_a_setting_that_is_off_says_that_visitors_do_not_get_it():
+    config.set("KEY", Conditional(20, {"staff": 1}), expires_at=at(2))
+    config.set("KEY", 30, apply_at=at(3), expires_at=at(5))
+    config.set("KEY", 40, apply_at=at(4))
+    assert [fact.warning for fact in Summary(details()).facts] == [
+        "",
+        "The value 30 of KEY was to last until today 5 a.m., but ends today 4 a.m.",
+        "",
+    ]
+    config.switch_off("KEY")
+    assert [fact.warning for fact in Summary(details()).facts] == [
+        "",
+        "The value 30 of KEY was to last until today 5 a.m., but ends today 4 a.m.",
+        "Visitors get it only once the setting is resumed.",
+    ]
+    assert line() == ("20 for everybody", "until today 2 a.m., then 10 (switched off)")
+
+
+@pytest.mark.parametrize(
+    ("validators", "limits"),
+    [
+        ((), ""),
+        ((MaxValueValidator(50),), "at most 50"),
+        ((MinValueValidator(lambda: 1), MaxValueValidator(50)), "at most 50"),
+    ],
+)
+def test_limits_are_those_that_can_be_known(declare, validators, limits):
+    declare(Setting(10, validators=validators))
+    assert Row(details()).limits == limits
+
+
+@pytest.mark.parametrize(
+    ("setting", "folded"),
+    [
+        (Setting("Hello"), "Hello"),
+        (Setting(None, type=str), "empty"),
+        (Setting(None, type=list), "\N{EN DASH}"),
+    ],
+)
+def test_folded_input_shows_its_value(declare, setting, folded):
+    declare(setting)
+    assert Row(details()).folded == folded
+
+
+# -- inputs
+
+
+def input_of(declare, setting):
+    declare(setting)
+    return field_of("KEY", declared()["KEY"], declared()["KEY"].default, "value-KEY")
+
+
+def test_duration_is_offered_in_the_unit_of_its_default(declare):
+    def unit(setting):
+        return input_of(declare, setting).widget.decompress(None)[1]
+
+    assert unit(Setting(dt.timedelta(days=2))) == "d"
+    assert unit(Setting(None, type=dt.timedelta)) == unit(Setting(dt.timedelta(0))) == "m"
+
+
+def test_only_a_list_of_datetimes_names_the_time_zone(declare):
+    assert "Time zone" in input_of(declare, Setting([], type=list[dt.datetime])).hint
+    assert "Time zone" not in input_of(declare, Setting([], type=list[dt.date])).hint
+
+
+def test_list_that_may_be_none_is_none_only_without_items(declare):
+    field = input_of(declare, Setting(None, type=list[int] | None))
+    assert (field.clean(" "), field.clean("7")) == (None, [7])
+
+
+def test_json_that_may_be_a_list_is_not_typed_as_lines(declare):
+    field = input_of(declare, Setting(["a"], type="json"))
+    assert field.initial == '[\n  "a"\n]'
+    assert field.clean('["2030-01-01"]') == ["2030-01-01"]
+
+
+def test_json_that_may_be_none_can_be_emptied(declare):
+    assert input_of(declare, Setting(None, type=dict)).clean(" ") is None
+
+
+def test_choice_of_several_is_one_group_with_a_name(declare, editor):
+    declare(Setting([], choices=[("a", "A"), ("b", "B")]))
+    page = editor.get("/admin/raft_config/storedvalue/edit/?name=KEY").text
+    assert page.count('<div role="group" aria-label="KEY">') == 1
+
+
+# -- the sentence
+
+
+def in_words(plan):
+    return EffectsInWords(*plan.effects(None, WORDING), (plan.apply_at, plan.expires_at))
+
+
+def sale(value, start, end, **others):
+    plan = ChangePlan({"KEY": value, **others}, apply_at=at(start), expires_at=at(end))
+    return nested(plan, Present())
+
+
+def shown(plan):
+    return [(one.kind.value, one.text) for one in said_once(plan.effects(None, WORDING)[1])]
+
+
+def test_sentence_of_a_single_sale_has_its_period_and_what_returns():
+    assert (
+        in_words(sale(20, 1, 9)).sentence()
+        == "In force from today 1 a.m. until today 9 a.m. Then back to 10."
+    )
+
+
+def test_sentence_of_a_sale_among_others_is_the_timeline():
+    sale(20, 1, 9).propose()
+    assert in_words(sale(50, 2, 3)).sentence() == (
+        "KEY is 10 until today 1 a.m., then 20 until today 2 a.m., then 50 until today "
+        "3 a.m., then 20 until today 9 a.m., then 10."
+    )
+
+
+def test_sentence_of_plans_that_change_nothing_is_no_timeline():
+    sale(10, 1, 9).propose()
+    assert (
+        in_words(sale(10, 2, 3)).sentence()
+        == "In force from today 2 a.m. until today 3 a.m. Then back to 10."
+    )
+
+
+def test_sentence_leaves_out_a_setting_whose_value_stays():
+    sale(20, 1, 9).propose()
+    assert in_words(sale(50, 2, 3, FEE=5)).sentence() == (
+        "KEY is 10 until today 1 a.m., then 20 until today 2 a.m., then 50 until today "
+        "3 a.m., then 20 until today 9 a.m., then 10."
+    )
+
+
+def test_warnings_and_the_replaced_plan_are_not_in_the_sentence():
+    edit = plan_edit(sale(20, 1, 9).propose().index, {"KEY": Conditional(25, {"staff": 25})})
+    found = in_words(edit)
+    found.consequences.append(Consequence(ConsequenceKind.MUTED, "", "Nobody is notified."))
+    assert found.sentence() == "In force from today 1 a.m. until today 9 a.m. Then back to 10."
+    assert [text for text in found.warnings if "driver" not in text] == [
+        ("KEY: the rule for staff makes no difference, because it is 25 for everybody else too.")
+    ]
+    assert "cancels" not in [one.kind for one in without_replaced(found.consequences)]
+
+
+def test_bar_takes_the_place_of_the_sentences_unless_a_setting_has_none():
+    assert shown(sale(20, 1, 9)) == [("timeline", "")]
+    assert shown(sale(20, 1, 9, FEE=6)) == [("timeline", "FEE"), ("timeline", "KEY")]
+    assert [kind for kind, _text in shown(sale(20, 1, 9, FEE=5))] == [
+        "period",
+        "returns",
+        "returns",
+        "timeline",
+    ]
