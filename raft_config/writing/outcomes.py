@@ -6,6 +6,7 @@ request id is looked up first. The outcome is read from the history, and is the 
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
@@ -25,6 +26,8 @@ from .command_builder import Author
 from .consequences import Consequence, Effects
 from .differences import Difference
 from .replay import Replay
+
+logger = logging.getLogger("raft_config")
 
 
 class Writable(Protocol):
@@ -115,7 +118,11 @@ def write(
     """
 
     def earlier() -> Outcome | None:
-        return earlier_outcome(author.request_id, describe, may_wait=may_wait)
+        outcome = earlier_outcome(author.request_id, describe, may_wait=may_wait)
+        if outcome and not outcome.waiting:  # a script may have used one id for two changes
+            text = "Nothing was changed now: the request id %.200r was used before, for index %d."
+            logger.warning(text, str(author.request_id), outcome.index)
+        return outcome
 
     if outcome := earlier():
         return outcome
