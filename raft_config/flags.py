@@ -80,6 +80,9 @@ def add_to_flag(
 ) -> bool:
     """Add values to the rule "ATTRIBUTE is one of ...: on"; return whether one was new.
 
+        add_to_flag("NEW_CHECKOUT", "customer", customer.pk)
+        add_to_flag("NEW_CHECKOUT", "user", "ada")  # by username; `user=` is the author
+
     A new rule goes before the first share, or else last. An earlier rule that turns the flag off
     still wins, which is logged. An edit that somebody makes at the same time is kept. It raises
     like `config.set`, and InvalidCommandError during a roll-out or a temporary value.

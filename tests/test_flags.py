@@ -3,6 +3,7 @@
 import datetime as dt
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from types import SimpleNamespace
 
 import pytest
 from asgiref.sync import async_to_sync, iscoroutinefunction
@@ -24,7 +25,7 @@ from rest_framework.views import APIView
 from rest_framework.viewsets import ViewSet
 
 from raft_config import Conditional, Setting, config, history, rollouts
-from raft_config.exceptions import ConfigurationError, InvalidCommandError
+from raft_config.exceptions import ConfigurationError, InvalidCommandError, SchemaError
 from raft_config.flags import (
     FlagRequiredMixin,
     add_to_flag,
@@ -36,6 +37,8 @@ from raft_config.live.cache import latest
 from raft_config.middleware import settings_for_visitor
 from raft_config.testing import override_config
 from raft_config.writing import flag_lists
+
+from .support.single_node import store
 
 STAFF = User(username="ada", is_staff=True)
 urlpatterns = [
@@ -342,3 +345,98 @@ def test_adding_a_tenant_does_not_give_the_flag_to_those_who_are_excluded():
     config.NEW_CHECKOUT = Conditional(False, {"customer is one of 7, 8": False})
     add_to_flag("NEW_CHECKOUT", "customer", 7)
     assert [config.context(customer=id_).NEW_CHECKOUT for id_ in (7, 8)] == [True, False]
+
+
+@pytest.mark.usefixtures("transactional_db")
+def test_only_lists_of_that_attribute_are_edited():
+    others = ("user is 7", True), ("customer starts with 7", True), ("customer is 9", True)
+    config.NEW_CHECKOUT = Conditional(False, others)
+    assert not remove_from_flag("NEW_CHECKOUT", "customer", 7)
+    assert not add_to_flag("NEW_CHECKOUT", "customer", 9)
+    assert rules() == others
+    with pytest.raises(TypeError, match="Give an attribute and its values"):
+        add_to_flag("NEW_CHECKOUT", "customer is", 7)
+
+
+@pytest.mark.usefixtures("transactional_db")
+def test_only_an_exception_before_the_list_is_logged(caplog):
+    before = [("customer is 1", False), ("superuser", True), ("staff", False)]
+    config.NEW_CHECKOUT = Conditional(
+        False, [*before, ("customer is 2", True), ("user is x", False)]
+    )
+    add_to_flag("NEW_CHECKOUT", "customer", 7)
+    assert [text for text in caplog.messages if "stays off" in text] == [
+        "NEW_CHECKOUT stays off for a listed customer if its earlier rule “staff” holds."
+    ]
+
+
+@pytest.mark.usefixtures("node")
+def test_flag_that_cannot_be_read_is_not_overwritten_by_a_list():
+    store(PAY='{"type":"text","value":"maybe"}')
+    with pytest.raises(SchemaError):
+        add_to_flag("NEW_CHECKOUT", "customer", 7)
+
+
+def test_name_is_taken_as_it_is_declared_or_as_the_import_from_waffle_spells_it(settings, caplog):
+    declared = {"beta": Setting(True), "BETA": Setting(False), "FLAG_2FA": Setting(True)}
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    assert flag_is_active(None, "beta")
+    assert flag_is_active(None, "2fa")
+    assert Template('{% load raft_config %}{% setting "2fa" %}').render(Context()) == "True"
+    assert [text for text in caplog.messages if "not declared" in text] == []
+
+
+@pytest.mark.usefixtures("for_staff")
+def test_request_needs_either_its_headers_or_its_user():
+    assert flag_is_active(SimpleNamespace(user=STAFF), "NEW_CHECKOUT")
+    assert config.context(SimpleNamespace(user=STAFF)).NEW_CHECKOUT
+    assert not flag_is_active(RequestFactory().get("/"), "NEW_CHECKOUT")
+    assert not config.context(RequestFactory().get("/")).NEW_CHECKOUT
+
+
+@pytest.mark.usefixtures("for_staff")
+def test_other_request_has_its_own_visitor_while_one_is_answered():
+    def view(_request):
+        other = request_of(STAFF)
+        assert flag_is_active(other, "NEW_CHECKOUT")
+        assert config.context(other).NEW_CHECKOUT
+        return HttpResponse(str(config.NEW_CHECKOUT))
+
+    assert settings_for_visitor(view)(request_of()).content == b"False"
+
+
+def test_share_of_a_visitor_without_a_cookie_is_the_same_in_each_way_of_asking():
+    def view(request):
+        asked = [flag_is_active(request, "NEW_CHECKOUT"), config.context(request).NEW_CHECKOUT]
+        assert asked == [config.NEW_CHECKOUT] * 2
+        return HttpResponse()
+
+    with override_config(NEW_CHECKOUT=Conditional(False, {"50 %": True})):
+        for _ in range(30):
+            settings_for_visitor(view)(request_of())
+
+
+@pytest.mark.usefixtures("for_staff")
+def test_view_does_not_run_for_a_visitor_without_the_flag():
+    called = []
+
+    class Api(APIView):
+        authentication_classes, permission_classes = (), ()
+
+        @flag_required("NEW_CHECKOUT")
+        def get(self, _request):
+            called.append("api")
+
+    plain = flag_required("NEW_CHECKOUT")(called.append)
+    assert (outcome(plain, request_of()), outcome(Api.as_view(), request_of())) == (404, 404)
+    assert called == []
+
+
+@pytest.mark.usefixtures("for_staff")
+def test_answer_that_a_cache_gives_in_front_of_drf_needs_the_flag_too():
+    def cached(_request):
+        return HttpResponse()
+
+    cached.cls = APIView
+    view = flag_required("NEW_CHECKOUT")(cached)
+    assert (outcome(view, request_of()), outcome(view, request_of(STAFF))) == (404, 200)

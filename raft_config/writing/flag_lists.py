@@ -71,8 +71,8 @@ def _operand(value: Any) -> str:
     is_several = isinstance(value, Iterable) and not isinstance(value, str)
     if value is None or value == "" or isinstance(value, Model) or is_several:
         raise TypeError(
-            f"Give each value as the attribute has it, such as an id, not {type(value).__name__}. "
-            "For several, write *ids."
+            "Give each value as the attribute has it, such as an id or, for a user or a group, the "
+            f"name; not {type(value).__name__}. For several, write *ids."
         )
     return text_of(value, is_exact=True)
 
