@@ -5,8 +5,11 @@ from collections import Counter
 from enum import Enum
 from itertools import pairwise
 from types import SimpleNamespace
+from zoneinfo import ZoneInfo
 
 import pytest
+import time_machine
+from django.contrib.auth.models import Group
 from django.core.exceptions import ValidationError
 from hypothesis import example, given
 from hypothesis import strategies as st
@@ -15,6 +18,7 @@ from raft_config import Setting
 from raft_config.schema import Conditional, SchemaError
 from raft_config.schema.conditions import Clause, Condition, parse_condition
 from raft_config.schema.conditions.checks import distinct_conditions
+from raft_config.schema.conditions.localized import audience
 
 Plan = Enum("Plan", {"PRO": "pro", "SEATS": 5, "NONE": 0})
 
@@ -34,6 +38,14 @@ def values(when, salt="X", count=3000, **known):
         ("staff", {"staff": True}, True),
         ("staff", {}, False),
         ("staff", {"staff": "no"}, False),
+        ("staff", {"staff": ["no"]}, True),
+        ("version at least 0.0", {"version": "0.0.0"}, True),
+        ("age at least 1.5", {"age": dt.timedelta(hours=30)}, False),
+        ("age at least 1.5", {"age": dt.timedelta(hours=40)}, True),
+        ("ids starts with 1", {"ids": [15]}, True),
+        ("id contains 5", {"id": 15}, True),
+        ("ip is one of ::1/33, 11.0.0.0/9", {"ip": "11.1.1.1"}, True),
+        ("name ends with ada lovelace", {"name": "ada"}, False),
         ("not staff", {}, True),
         ("country is ch", {"country": "CH"}, True),
         ("country is not CH", {"country": "DE"}, True),
@@ -255,3 +267,78 @@ def test_previews_are_in_order_before_their_release():
     for earlier, later in pairwise(tags):
         visitor = SimpleNamespace(attribute={"v": f"2.0.0{earlier}"}.get)
         assert parse_condition(f"v before 2.0.0{later}").is_meant_for(visitor), earlier
+
+
+def test_day_begins_at_midnight_of_the_site_and_not_of_the_machine(settings):
+    settings.TIME_ZONE = "Asia/Tokyo"
+    rule, day = {"joined before 2030-01-01T16:00Z": True}, dt.date(2030, 1, 2)
+    with time_machine.travel(dt.datetime(2030, 1, 1, tzinfo=ZoneInfo("America/Lima"))):
+        assert values(rule, count=1, joined=day) == [True]
+
+
+def test_comparison_that_can_never_hold_is_logged_unless_a_client_sent_the_text(caplog):
+    assert values({"height at least 1.2.3": True}, count=1, height="tall") == [None]
+    assert values({"height at least 171": True}, count=1, height=170) == [None]
+    assert caplog.messages == []
+    values({"height at least 09:31": True}, count=2, height=170)
+    assert caplog.messages == [
+        (
+            "The condition “height at least 09:31” never holds: it cannot be compared with "
+            "a value of type int."
+        )
+    ]
+
+
+def test_object_without_a_key_is_compared_by_its_text():
+    assert values({"team is sales": True}, count=1, team=Group(name="sales")) == [True]
+    assert values({"team is None": True}, count=1, team=Group(name="sales")) == [None]
+
+
+@pytest.mark.parametrize(
+    ("text", "is_new"),
+    [
+        ("joined before 2030-01-01", False),
+        ("version at least 2.0.0-SNAPSHOT", True),
+        ("waffle_cookie is x", True),
+    ],
+)
+def test_clause_says_whether_the_first_release_could_read_it(text, is_new):
+    assert parse_condition(text).clauses[0].is_new is is_new
+
+
+@pytest.mark.parametrize(
+    ("text", "words", "who"),
+    [
+        ("10 % of plan", "For 10 % of plan: on", "10 % of plan"),
+        ("staff and 10 %", "For staff and 10 % of visitors: on", "“staff and 10 %”"),
+        ("paying", "For paying: on", "“paying”"),
+        ("not paying", "For not paying: on", "“not paying”"),
+    ],
+)
+def test_condition_in_words(text, words, who):
+    condition = parse_condition(text)
+    assert condition.in_words("on") == words
+    assert audience(condition) == who
+
+
+def test_value_without_conditions_is_written_as_it_is():
+    assert (Conditional(5).in_words(str), Conditional(5).written(str)) == ("5", "5")
+    assert Setting(1).write(Conditional(5, {"staff": 6})) == "staff: 6; else: 5"
+
+
+def test_only_rules_about_nodes_apply_outside_of_a_request():
+    rules = {"node is a and 50 %": 1, "node is b": 2, "50 % of node": 3, "staff": 4}
+    assert Conditional(0, rules).for_nodes.cases == (("node is b", 2), ("50 % of node", 3))
+
+
+@pytest.mark.parametrize(
+    ("rules", "deciding"),
+    [
+        ({"staff and 5 %": 1, "5 % of plan": 2, "10 %": 3}, "10 %"),
+        ({"plan is pro": 1, "10 %": 2}, ""),
+        ({"staff": 1}, ""),
+    ],
+)
+def test_visitor_without_an_id_is_told_the_share_that_would_decide(rules, deciding):
+    visitor = SimpleNamespace(visitor_id="", attribute={"plan": "pro"}.get)
+    assert Conditional(0, rules).share_for(visitor) == deciding

@@ -3,11 +3,13 @@
 import datetime as dt
 import enum
 from decimal import Decimal
+from typing import Any
 
 import pytest
 from django import forms
 from django.test import override_settings
 from django.utils import timezone, translation
+from django.utils.safestring import mark_safe
 
 from raft_config.schema import (
     MASK,
@@ -18,8 +20,11 @@ from raft_config.schema import (
     display_text,
     groups,
     labels_of,
+    shorten,
 )
+from raft_config.schema.formatting import written_text
 from raft_config.schema.masking import revealing_unknown
+from raft_config.state_machine.switching import switched_text
 
 NOTHING = "\N{EN DASH}"
 NOON = dt.datetime(2024, 7, 1, 12, 0, 0, 5, dt.timezone.utc)
@@ -175,3 +180,56 @@ def test_groups_keep_the_order_of_declaration():
     declared = {"A": Setting(1, group="x"), "B": Setting(1), "C": Setting(1, group="x")}
     with override_settings(RAFT_CONFIG={"SETTINGS": declared}):
         assert groups() == {"x": ["A", "C"], "": ["B"]}
+
+
+@pytest.mark.parametrize(
+    ("setting", "value", "shown"),
+    [
+        (Setting(default=False), Conditional(True, {"staff": True}), "On for everybody"),
+        (
+            Setting(default=False),
+            Conditional(True, {"staff": True, "10 %": False}),
+            "On, except for 10\xa0%, but on for staff",
+        ),
+        (
+            Setting(default=False, secret=True),
+            Conditional(False, {"staff": True}),
+            "******** for staff, else ********",
+        ),
+        (Setting(1, choices=[(1, "One star")]), 1, "“One star”"),
+        (Setting([1], choices=[(1, "One star"), (2, "Two")]), [1, 2], "One star, Two"),
+        (Setting([Level.VERY_LOW]), [Level.VERY_LOW], "VERY_LOW"),
+        (Setting([], type=list[Any]), [Carrier.POST, Speed.FAST], '"Post, letter", Speed 1'),
+        (Setting(NOON), dt.datetime(2024, 7, 1, 12), "July 1, 2024 noon"),  # noqa: DTZ001 - as without USE_TZ
+    ],
+)
+def test_value_in_a_sentence(setting, value, shown):
+    assert brief(setting, value, 80) == shown
+
+
+def test_value_of_a_removed_setting_shows_its_rules_only_where_it_is_revealed():
+    text = Setting(1).clean_with_text(Conditional(5, {"staff": 6}))[1]
+    assert display_text("GONE", text) == MASK
+    with revealing_unknown(is_allowed=True):
+        assert display_text("GONE", text) == "staff: 6; else: 5"
+        assert display_text("GONE", '{"other":1}') == '{"other": 1}'
+        assert written_text("GONE", Setting("").encode("long text"), display, 5) == '"long…'
+
+
+def test_default_that_is_switched_off_is_kept_as_the_default():
+    with override_settings(RAFT_CONFIG={"SETTINGS": {"OPEN": Setting(default=True)}}):
+        assert (
+            display_text("OPEN", switched_text(None, off=True))
+            == "off (switched off for everybody; kept: the default)"
+        )
+
+
+def test_label_that_is_the_name_of_another_setting_is_not_enough():
+    declared = {"TAX": Setting(1), "VAT": Setting(1, label="TAX")}
+    with override_settings(RAFT_CONFIG={"SETTINGS": declared}):
+        assert labels_of(["VAT"]) == "TAX (VAT)"
+
+
+def test_preview_of_a_file_is_never_cut():
+    preview = mark_safe('<img src="logo.png">')
+    assert shorten(preview, 5) is preview

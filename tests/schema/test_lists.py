@@ -17,6 +17,7 @@ from hypothesis import strategies as st
 
 from raft_config.exchange import read_settings
 from raft_config.schema import SchemaError, Setting, declared, display
+from raft_config.schema.kinds import TYPE, VALUE
 from raft_config.schema.lists import is_json
 
 EVE, DAY = dt.date(2030, 12, 24), dt.date(2030, 12, 25)
@@ -281,3 +282,131 @@ def test_declaration_is_checked_and_an_empty_default_gets_advice(settings):
     assert declared()["IDS"].default == [1]
     with pytest.raises(SchemaError, match="which a list cannot check"):
         list_of(dict).clean([])
+
+
+def test_item_that_is_a_list_or_an_object_is_refused_with_its_type():
+    assert (
+        problem_of(list_of(Mode).clean, [["safe"]]) == "Item 1: The value is not one of safe, fast."
+    )
+    assert (
+        problem_of(list_of(int).clean, [{TYPE: "int", VALUE: 1}])
+        == "Item 1: The value must be of type int, not dict."
+    )
+    assert (
+        problem_of(list_of(dt.date).clean, [{"day": 1}])
+        == "Item 1: The value must be of type date, not dict."
+    )
+
+
+@pytest.mark.parametrize("stored", ['[{"a":1}]', "[1.5]", "[[1]]"])
+def test_stored_item_of_another_type_is_not_read(stored):
+    with pytest.raises(SchemaError, match="not of type int"):
+        list_of(int).decode(f'{{"type":"json","value":{stored}}}')
+
+
+def test_stored_text_is_read_as_it_is_although_a_new_one_would_be_trimmed():
+    assert list_of(str).decode('{"type":"json","value":[" a "]}') == [" a "]
+
+
+def test_list_with_a_type_and_choices_offers_the_choices():
+    setting = list_of(int, choices=[(1, "One"), (2, "Two")])
+    assert isinstance(setting.formfield(), forms.MultipleChoiceField)
+    assert setting.clean(["2"]) == [2]
+    assert "3" in problem_of(setting.clean, [3])
+
+
+def test_items_of_a_list_with_lazy_choices_are_checked_without_asking_for_them():
+    setting = list_of(int, choices=lambda: 1 / 0)
+    assert setting.clean_offline(["2"]) == [2]
+    assert problem_of(setting.clean_offline, ["two"]).startswith("Item 1")
+
+
+@pytest.mark.parametrize(
+    ("setting", "text", "items"),
+    [
+        (Setting([1, 1.5]), "2\n2.5", [2, 2.5]),
+        (Setting([Stars.ONE]), "5", [Stars.FIVE]),
+        (Setting([[1]]), "a", ["a"]),
+        (Setting(None, type=list), "a", ["a"]),
+        (Setting(["a"]), "5m 6s", ["5m 6s"]),
+        (list_of("colour"), "#111,#222", ["#111111", "#222222"]),
+    ],
+)
+def test_items_are_read_as_the_default_suggests(setting, text, items):
+    assert setting.items.parse(text) == items
+
+
+@pytest.mark.parametrize("default", [[Stars.ONE], [True], [EVE]])
+def test_only_a_list_of_numbers_takes_a_fraction(default):
+    assert problem_of(Setting(default).items.parse, "2.5").startswith("Line 1: “2.5”")
+
+
+def test_items_that_are_no_numbers_are_not_taken_for_thousands():
+    assert "two meanings" not in problem_of(list_of(dt.date).parse, "1,000")
+
+
+@pytest.mark.parametrize(
+    ("setting", "given", "strangers"),
+    [
+        (Setting(["a"]), ["b", 1], [1]),
+        (Setting([1]), [1.5, "2"], ["2"]),
+        (Setting([Mode.SAFE]), [1], []),
+        (list_of(int), ["2"], []),
+    ],
+)
+def test_strangers_are_the_items_that_nothing_else_would_refuse(setting, given, strangers):
+    assert setting.items.strangers(given) == strangers
+
+
+def test_items_are_written_as_people_type_them(settings):
+    settings.TIME_ZONE = "UTC"
+    moment = dt.datetime(2030, 1, 31, 8, 30, tzinfo=dt.timezone.utc)
+    assert (
+        list_of(dt.datetime).items.write([moment, moment.replace(second=5)])
+        == "2030-01-31 08:30+00:00\n2030-01-31 08:30:05+00:00"
+    )
+    assert list_of(dt.timedelta).items.write([dt.timedelta(minutes=90)]) == "90m"
+
+
+def test_field_of_a_list_takes_a_list_from_a_program():
+    assert list_of(int).formfield().clean(["1", 2]) == [1, 2]
+
+
+def test_list_of_anything_checks_no_item():
+    setting = list_of(typing.Any)
+    assert (setting.checks_items, setting.clean_json([1, "a", None])) == (False, [1, "a", None])
+
+
+def test_only_items_of_a_list_get_the_type_of_the_default():
+    assert problem_of(Setting([EVE]).clean_json, "2030-12-24")
+    assert problem_of(Setting([EVE]).clean_json, {"2030-12-24": 1})
+    assert Setting([EVE], type="json").clean_json(["2030-12-25"]) == ["2030-12-25"]
+    assert Setting([EVE], type="json").parse('["2030-12-25"]') == ["2030-12-25"]
+    assert Setting([EVE]).parse('["2030-12-25"]') == [DAY]
+
+
+def test_type_with_two_arguments_is_refused():
+    with pytest.raises(SchemaError, match="which a list cannot check"):
+        _ = Setting([], type=list[int, str]).kind
+
+
+@pytest.mark.parametrize(
+    ("setting", "content", "name", "value"),
+    [
+        (Setting("", type="json"), '{"A": "[1]"}', "a.json", "[1]"),
+        (Setting("", type="json"), "A: '[1]'", "a.yaml", [1]),
+        (Setting([]), '{"A": "[1]"}', "a.json", [1]),
+        (Setting([EVE], type="json"), '{"A": ["2030-12-25"]}', "a.json", ["2030-12-25"]),
+        (list_of(int), '{"A": [1, 2]}', "a.json", [1, 2]),
+        (Setting(["a"]), "A: ['null', [1]]", "a.yaml", ["null", [1]]),
+        (list_of(str), "A: ['null']", "a.yaml", ["null"]),
+    ],
+)
+def test_file_gives_a_text_or_a_list_as_the_setting_can_hold_it(setting, content, name, value):
+    assert imported(setting, content, name) == value
+
+
+@pytest.mark.parametrize("setting", [Setting([EVE]), list_of(str)])
+def test_object_in_a_file_is_not_taken_for_the_list_of_its_keys(setting):
+    with pytest.raises((ValidationError, SchemaError)):
+        imported(setting, "A: {a: b}")

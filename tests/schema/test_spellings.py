@@ -10,7 +10,10 @@ import pytest
 from django import forms
 from django.core.exceptions import ValidationError
 
-from raft_config.schema import Kind, Setting, kinds, registry
+from raft_config.schema import Kind, SchemaError, Setting, declared, kinds, registry
+from raft_config.schema.kinds import MAX_EXPONENT, TYPE, VALUE
+from raft_config.schema.strict_json import is_same_value, typed_text
+from raft_config.schema.text import parse_datetime, parse_duration
 
 SPELLINGS = {
     # the kind: a spelling that differs from the stored one, and its value
@@ -69,3 +72,88 @@ def test_new_type_with_a_plain_char_field_accepts_only_the_stored_spelling(monke
     """The trap that the recipe warns of."""
     with pytest.raises(ValidationError, match="2001:db8::1"):
         address_setting(monkeypatch, forms.CharField).parse("2001:DB8:0::1")
+
+
+@pytest.mark.parametrize(
+    ("text", "meanings"),
+    [
+        ("1:30", ["“1:30” has two meanings. Write 1h30m or 1m30s."]),
+        ("2 1:30", ["“2 1:30” has two meanings. Write 2 1:30:00 or 2 0:1:30."]),
+        (
+            "2 5",
+            ["“2 5” has two meanings. Write 2 5:00:00 or 2 0:00:5."],
+        ),
+    ],
+)
+def test_duration_with_two_meanings_names_both(text, meanings):
+    with pytest.raises(ValidationError) as raised:
+        Setting(dt.timedelta(0)).parse(text)
+    assert raised.value.messages == meanings
+
+
+def test_default_and_variable_keep_the_meaning_that_a_short_duration_once_had(
+    settings, monkeypatch
+):
+    monkeypatch.setenv("SHOP_PAUSE", '"2:30"')
+    pause = Setting("1:30", type=dt.timedelta, env="SHOP_PAUSE")
+    settings.RAFT_CONFIG = {"SETTINGS": {"PAUSE": pause}}
+    assert declared()["PAUSE"].default == dt.timedelta(seconds=90)
+    assert pause.environment_value() == dt.timedelta(seconds=150)
+    monkeypatch.setenv("SHOP_PAUSE", "5m")
+    assert pause.environment_value() == dt.timedelta(minutes=5)
+
+
+@pytest.mark.parametrize(("raw", "seconds"), [(90, 90), (1500.5, 1500.5), (2_000_000, 2)])
+def test_number_in_json_is_the_duration_that_it_can_only_mean(raw, seconds):
+    assert Setting(dt.timedelta(0)).clean_json(raw) == dt.timedelta(seconds=seconds)
+
+
+@pytest.mark.parametrize("raw", [3600, True, [5], 1e30])
+def test_other_json_is_no_duration(raw):
+    with pytest.raises(ValidationError):
+        Setting(dt.timedelta(0)).clean_json(raw)
+
+
+def test_empty_text_is_no_duration():
+    with pytest.raises(ValueError, match=r"^$"):
+        parse_duration(" ")
+
+
+def test_time_that_the_clocks_skip_or_repeat_is_refused(settings):
+    settings.TIME_ZONE = "Europe/Berlin"
+    with pytest.raises(ValidationError, match=r"02:30:00[+]02:00.*02:30:00[+]01:00"):
+        parse_datetime("2030-10-27 02:30")
+
+
+def test_the_word_none_is_none_only_where_it_cannot_be_a_value():
+    assert Setting(None, type=int).parse(" None ") is None
+    assert Setting(None, type=str).parse("None") == "None"
+    with pytest.raises(ValidationError, match="whole number"):
+        Setting(1).parse("None")
+
+
+@pytest.mark.parametrize(
+    ("first", "second"), [({"a": 1}, [("a", 1)]), (["a"], "a"), ({}, None), ([], {}), ([1], 1)]
+)
+def test_values_of_different_shapes_are_not_the_same(first, second):
+    assert not is_same_value(first, second)
+    assert not is_same_value(second, first)
+
+
+def test_object_that_only_looks_like_a_typed_item_stays_an_object():
+    setting, value = Setting([dt.date(2030, 1, 1)]), [{TYPE: "other", VALUE: 1}]
+    assert setting.decode(setting.encode(value)) == value
+
+
+def test_decimal_with_too_many_digits_is_refused():
+    with pytest.raises(SchemaError):
+        Setting(Decimal(1)).decode(typed_text("decimal", "1." + "1" * MAX_EXPONENT))
+
+
+@pytest.mark.parametrize(("default", "is_set"), [("", True), (None, True), ("a", False)])
+def test_empty_variable_counts_for_lazy_choices_if_the_setting_may_be_empty(
+    monkeypatch, default, is_set
+):
+    monkeypatch.setenv("SHOP_PLAN", "")
+    setting = Setting(default, type="choice", choices=lambda: 1 / 0, env="SHOP_PLAN")
+    assert setting.is_set_in_environment is is_set

@@ -297,3 +297,18 @@ def test_visitors_cookie_goes_where_that_of_the_session_goes(settings):
     cookie = respond(lambda: config.FLAG).cookies[VISITOR_COOKIE]
     found = [cookie[attribute] for attribute in ("domain", "path", "samesite", "secure")]
     assert found == [".shop.example", "/shop/", "None", True]
+
+
+def test_text_that_only_resembles_a_mistake_gets_no_suggestion():
+    texts = ("plan is staff", "plan is not 1..5", "plan is CH DE", "plan is pro (old)")
+    texts += ("plan is (old) pro", "plan starts with 10.0.0.1")
+    assert {text: warnings_about(flag(text)) for text in texts} == {text: [] for text in texts}
+
+
+def test_built_in_attributes_offer_only_what_makes_sense_for_them(site):
+    site(CONTEXT=lambda _request: {"node": "its own"})
+    offered = {one.name: one for one in attributes()}
+    assert offered["staff"].operators == ("", "not")
+    assert "starts with" in offered["user"].operators
+    assert "at least" not in offered["user"].operators
+    assert "at least" in offered["node"].operators

@@ -18,12 +18,12 @@ from django.template import Context, Template
 from PIL import ExifTags, Image, features
 
 from raft_config import Conditional, config, history
-from raft_config.exceptions import InvalidCommandError, OutcomeUnknownError
+from raft_config.exceptions import ConfigurationError, InvalidCommandError, OutcomeUnknownError
 from raft_config.exchange import import_export
 from raft_config.models import FileContent
 from raft_config.node.node import get_node
-from raft_config.schema import Setting
-from raft_config.schema.files import StoredFile, _given
+from raft_config.schema import SchemaError, Setting, declared
+from raft_config.schema.files import StoredFile, _given, file_of, load_file
 from raft_config.schema.pictures import is_whole_picture
 from raft_config.storage.machines.file_contents import FileContents
 from raft_config.writing import delivery
@@ -341,3 +341,62 @@ def test_retry_with_the_id_of_an_unanswered_upload_sets_the_file(monkeypatch):
             config.set("LOGO", ContentFile(PNG, name="logo.png"))
     config.set("LOGO", ContentFile(PNG, name="logo.png"), request_id=raised.value.request_id)
     assert config.LOGO.read() == PNG
+
+
+@pytest.mark.parametrize("damage", [{"content": PNG[:9]}, None])
+def test_file_whose_content_is_lost_or_short_cannot_be_read(damage):
+    config.LOGO = ContentFile(PNG, name="logo.png")
+    forget_given()
+    FileContent.objects.update(**damage) if damage else FileContent.objects.all().delete()
+    with pytest.raises(FileNotFoundError):
+        config.LOGO.read()
+
+
+def test_file_can_be_given_as_a_path_or_without_a_name(tmp_path):
+    (path := tmp_path / "logo.png").write_bytes(PNG)
+    assert (file_of(path).name, file_of(path).read()) == ("logo.png", PNG)
+    assert file_of(ContentFile(PNG)).read() == PNG
+
+
+def test_text_that_is_no_data_url_is_refused():
+    with pytest.raises(ValidationError, match="Upload a file"):
+        config.LOGO = "logo.png"
+
+
+@pytest.mark.parametrize("wrong", [{"digest": "../other"}, {"size": 0}])
+def test_stored_file_needs_a_digest_and_a_size(wrong):
+    raw = {"name": "a", "content_type": "text/plain", "size": 1, "digest": "0" * 64}
+    assert load_file(raw).name == "a"
+    with pytest.raises(SchemaError, match="is not a file"):
+        load_file(raw | wrong)
+
+
+def test_stored_document_cannot_become_the_picture():
+    config.TERMS = ContentFile(b"%PDF-1", name="terms.pdf")
+    forget_given()
+    with pytest.raises(ValidationError, match="cannot show this as an image"):
+        config.LOGO = config.TERMS
+
+
+def test_process_keeps_only_the_latest_uploads_in_memory(monkeypatch):
+    monkeypatch.setattr("raft_config.schema.files.MAX_GIVEN_BYTES", 5)
+    digests = [file_of(ContentFile(content, name="a")).digest for content in (b"one", b"two")]
+    assert list(_given) == digests[1:]
+
+
+def test_field_of_a_file_has_changed_only_with_another_file():
+    field, logo = declared()["LOGO"].formfield(), file_of(ContentFile(PNG, name="logo.png"))
+    assert not field.has_changed(None, None)
+    assert not field.has_changed(logo, field.widget.format_value(logo))
+    assert field.has_changed(logo, "")
+    assert field.widget.value_from_datadict({"logo": ""}, {"logo": PNG}, "logo") == PNG
+    assert not field.widget.value_omitted_from_data({}, {"logo": PNG}, "logo")
+    field.disabled = True
+    assert not field.has_changed(logo, "")
+
+
+@pytest.mark.parametrize("option", [{"env": "SHOP_LOGO"}, {"secret": True}])
+def test_file_cannot_be_secret_or_come_from_the_environment(settings, option):
+    settings.RAFT_CONFIG = {"SETTINGS": {"LOGO": Setting(None, type="image", **option)}}
+    with pytest.raises(ConfigurationError, match="cannot use env or secret"):
+        declared()

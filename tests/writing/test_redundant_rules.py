@@ -36,6 +36,14 @@ def site(settings, tmp_path, transactional_db):
         (0, {"staff": 1, "authenticated": 1}, ["staff"]),
         (0, {"staff": 1, "group is a": 2, "authenticated": 1}, []),
         (0, {"staff": 1, "50 %": 1}, []),
+        (0, {"staff": 1, "100 % of plan": 1}, []),  # a visitor may have no plan
+        (0, {"not authenticated": 0, "staff": 1}, ["not authenticated"]),
+        (0, {"language is de-ch": 1, "language is de": 1}, ["language is de-ch"]),
+        (0, {"language is fr-ch": 1, "language is de": 1}, []),
+        (0, {"user is ada": 1, "user is not ada": 1}, []),
+        (0, {"plan is pro": 1, "plan starts with p": 1}, ["plan is pro"]),
+        (0, {"ip is 10.0.0.0/8": 1, "ip starts with 10.0": 1}, []),
+        (0, {"age at least 30 days": 1, "age at least 2": 1}, []),  # perhaps 2 years
     ],
 )
 def test_rule_is_redundant_only_if_nobody_would_miss_it(base, rules, redundant):
