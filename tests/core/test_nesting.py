@@ -266,3 +266,69 @@ def test_a_resumed_value_has_no_times_of_its_own():
 def test_ordinary_change_has_no_field_that_an_earlier_release_lacks():
     encoded = encode_command(Command("id", {"A": "1"}))
     assert [key for key in (b"nesting", b"replaces", b"switch") if key in encoded] == []
+
+
+def test_a_plan_that_outlasts_a_running_value_does_not_bring_it_back(shop):
+    shop.plan(end=50, X="20")
+    shop.fire(shop.plan(20, 90, X="50", nests=True), 20)
+
+    assert not any(row.interrupts.get("X") for row in shop.state.scheduled.values())
+
+
+def test_a_permanent_plan_interrupts_nothing(shop):
+    assert not shop.state.scheduled[shop.plan(20, X="7", nests=True)].interrupts
+
+
+def test_only_a_plan_that_has_not_begun_is_marked_as_enclosed(shop):
+    running = shop.plan(end=30, X="50")
+    before = shop.state.scheduled[running]
+
+    shop.plan(40, 90, X="20", encloses=(running,))
+
+    assert shop.state.scheduled[running] == before
+
+
+def test_a_value_that_goes_on_has_the_reason_of_its_own_plan(shop):
+    shop.do(Command("long", {"X": "20"}, note=replace(NOTE, comment="Weekend"), expires_at=90))
+    shop.fire(shop.plan(end=30, X="50", nests=True), 30)
+
+    assert shop.history[-1].note.comment == "Weekend"
+
+
+def test_the_record_of_an_end_that_applies_again_has_only_its_own_settings(shop):
+    sale = shop.plan(end=90, X="20")
+    shop.plan(X="7")
+
+    shop.plan(X="20", Y="other", resumes={"X": sale})
+
+    assert shop.state.plans[-1].values == {"X": "20"}
+
+
+def test_a_value_is_temporary_only_through_an_end_that_names_it():
+    rows = {
+        3: Scheduled(3, 90, {"X": None}, NOTE),
+        4: Scheduled(4, 90, {"X": None}, NOTE, end_of=4),
+    }
+    state = State({"X": Value("1", 3), "Y": Value("2", 4)}, {}, rows)
+
+    assert (state.ends_of("X"), state.ends_of("Y")) == ([], [])
+
+
+def test_a_snapshot_has_nothing_that_0_2_0_would_refuse_unless_it_is_used(shop):
+    shop.plan(40, 90, X="20")
+    shop.do(CancelSchedule("cancel", shop.plan(50, X="7"), NOTE))
+
+    stored = json.loads(dump_snapshot(shop.state, shop.history))
+
+    assert ([*map(len, stored["scheduled"])], len(stored["replaced"])) == ([6], 1)
+
+
+@pytest.mark.parametrize("end", [False, 0.0, -1, "7"])
+def test_the_end_of_what_returns_must_be_an_index_or_zero(end):
+    def check(end):
+        command = Command("r", {"X": "1"}, expires_at=90.0, returns={"X": ("5", end)})
+        check_command(encode_command(command))
+
+    check(7)
+    with pytest.raises(InvalidCommandError):
+        check(end)

@@ -168,3 +168,51 @@ def test_admin_notification_and_command_line_use_the_same_sentence(admin_client)
     message = Message("setting.changed", 1, Note(0), {"SIZE": (change.old, change.new)})
     assert f"SIZE: {sentence}" in message.text.splitlines()
     assert run("history").lines[0].endswith(f"SIZE: {sentence}".replace("→", "->"))
+
+
+LONG_LIST = [f"customer{number}" for number in range(12)]
+
+
+@pytest.mark.parametrize(
+    ("setting", "old", "new", "sentence"),
+    [
+        (Setting(["a"]), ["a", "b"], ["a", "c"], "a, b → a, c"),
+        (
+            Setting(None, type=list),
+            None,
+            LONG_LIST,
+            (
+                "\N{EN DASH} → customer0, customer1, customer2, customer3, customer4, customer5, "
+                "customer6, customer7, customer8, customer9, customer10, customer11"
+            ),
+        ),
+        (
+            Setting(None, type=list),
+            LONG_LIST,
+            None,
+            (
+                "customer0, customer1, customer2, customer3, customer4, customer5, customer6, "
+                "customer7, customer8, customer9, customer10, customer11 → \N{EN DASH}"
+            ),
+        ),
+        (Setting(["a"], secret=True), LONG_LIST, ["a"], "******** → ********"),
+    ],
+)
+def test_items_are_named_only_between_two_long_lists(settings, setting, old, new, sentence):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"IDS": setting}}
+    assert str(summarize("IDS", setting.encode(old), setting.encode(new))) == sentence
+
+
+def test_rollout_that_another_value_ends_is_stopped():
+    rollouts.start("SIZE", 30, [("50 %", "1d")])
+    config.SIZE = Conditional(40)
+    assert str(last("SIZE")) == "Roll-out stopped; removed 50 %; 20 → 40"
+
+
+def test_rollout_that_comes_back_at_a_later_step_is_continued():
+    rollouts.start("SIZE", 30, [("10 %", "1d"), ("50 %", "1d")])
+    rollouts.next_step("SIZE")
+    assert (
+        str(summarize("SIZE", None, history.latest()["SIZE"].new))
+        == "Roll-out continued; added 50 %: 30"
+    )

@@ -56,3 +56,21 @@ def test_each_sentence_is_one_that_the_app_writes():
     written = {node.value for node in nodes if isinstance(node, ast.Constant)}
     imported = {comments.APPROVED, comments.RESTORED, comments.DETACHED, comments.UNDOES}
     assert set(comments.SENTENCES) - written == imported | {*comments.OF_EARLIER_RELEASES}
+
+
+def test_name_that_looks_like_a_figure_stays_as_it_is():
+    with translation.override("de"):
+        for name in ("1,000", "3 hours"):
+            stored = comments.APPROVED % {"user": name, "number": 7}
+            assert comment_in_words(stored) == german(
+                comments.APPROVED, {"user": name, "number": 7}
+            )
+
+
+def test_reason_after_our_sentence_stays_as_it_is():
+    with translation.override("de"):
+        assert comment_in_words("Ended early. Sold out") == f"{german('Ended early.')} Sold out"
+        assert comment_in_words("Reverted 12. Too soon") == f"{german('Reverted %d', 12)}. Too soon"
+        step = "Step %(number)d of %(count)d: %(condition)s"
+        facts = {"number": 1, "count": 2, "condition": "Roll-out paused"}
+        assert comment_in_words(step % facts) == german(step, facts)

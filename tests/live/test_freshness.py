@@ -1,16 +1,19 @@
 """Whether a node's values are current. Whole clusters are in `tests/cluster/test_behind.py`."""
 
+import math
 import threading
 from contextlib import suppress
 from dataclasses import replace
-from datetime import datetime
+from datetime import datetime, timezone
 
 import pytest
 from django.db import OperationalError
 from django.test import Client
 
-from raft_config import Setting, config
+from raft_config import Setting, config, health
+from raft_config.admin.cluster import charts
 from raft_config.admin.cluster.headlines import headline
+from raft_config.admin.unanswered_saves import cluster_problem
 from raft_config.cluster import describe
 from raft_config.cluster.operate.executor import view_of
 from raft_config.cluster.operate.join import forget_all
@@ -18,9 +21,10 @@ from raft_config.cluster.report import overview
 from raft_config.core.events import Receive
 from raft_config.core.log import Entry
 from raft_config.core.messages import PreVoteResponse
-from raft_config.live.freshness import LATE_SECONDS, Freshness, freshness
+from raft_config.live.freshness import LATE_SECONDS, Freshness, Reason, freshness
 from raft_config.models import Node, StoredValue
 from raft_config.node import following
+from raft_config.node.copies import Standing
 from raft_config.process.refresher import refresher_of
 
 from ..support.alerts import scrape
@@ -239,9 +243,6 @@ def test_writes_that_fail_are_a_warning_until_one_succeeds(node):
 
 
 def test_process_that_cannot_read_its_database_still_learns_that_it_is_behind(node, monkeypatch):
-    def fail():
-        raise OperationalError("refused")
-
     monkeypatch.setattr(node.storage, "load_with_halt", fail)
     node.transport.facts["b"] = AHEAD
     assert answer() == ("unknown", "database")
@@ -282,3 +283,102 @@ def test_process_keeps_its_values_if_the_database_goes_back(node, is_wiped):
         Node.objects.all().delete()
     refresher_of(node.config).publish(0, "")
     assert (node.storage.values(), config.FLAG) == ({}, False)
+
+
+def fail(*_arguments):
+    raise OperationalError("refused")
+
+
+def test_process_without_values_is_behind(node, monkeypatch):
+    monkeypatch.setattr(type(refresher_of(node.config)), "stored", lambda _self: None)
+    assert freshness() == Freshness((Reason.DATABASE,), has_values=False)
+
+
+def test_process_whose_polls_fail_is_in_doubt(node, monkeypatch):
+    monkeypatch.setattr(type(refresher_of(node.config)), "problem", OperationalError("refused"))
+    assert answer() == ("unknown", "database")
+
+
+def test_process_that_lacks_what_its_node_has_is_not_put_into_service(node, monkeypatch):
+    monkeypatch.setattr("raft_config.live.freshness.shows", lambda _index: False)
+    assert answer() == ("current",)  # but one that is in service stays so
+    monkeypatch.setattr("raft_config.live.freshness._last", {})
+    assert answer() == ("behind", "catching up")
+
+
+def test_node_that_lacks_entries_stays_behind_since_then_when_its_database_fails(node, monkeypatch):
+    since = node.clock()
+    for _ in range(2):
+        node.receive(from_peer(node, append(1, previous=(3, 1), commit=4)))
+        found = freshness()
+        node.clock.skipped += LATE_SECONDS + 0.1
+    assert (found.reasons, found.since) == ((Reason.NOT_FOLLOWING,), pytest.approx(since, abs=1))
+
+    monkeypatch.setattr(node.storage, "load_with_halt", fail)
+
+    assert freshness() == found.with_reasons(Reason.DATABASE)
+
+
+def test_process_that_has_never_read_its_row_does_not_know_since_when(node, monkeypatch):
+    monkeypatch.setattr("raft_config.live.freshness._last", {})
+    monkeypatch.setattr(node.latest, "seen", None)
+    monkeypatch.setattr(type(refresher_of(node.config)), "age_seconds", math.inf)
+    monkeypatch.setattr(node.storage, "load_with_halt", fail)
+    assert freshness() == Freshness((Reason.DATABASE,))
+
+
+def test_copy_does_not_ask_the_members_of_its_original(node, monkeypatch):
+    monkeypatch.setattr(node.copies, "standing", lambda *_, **__: Standing.COPY)
+    node.transport.facts["b"] = AHEAD
+    fall_silent(node)
+    assert (answer(), asked(node)) == (("unknown", "copy", "no leader"), set())
+
+
+def test_follower_knows_how_long_ago_it_heard_its_leader(node):
+    node.clock.skipped += 0.5
+    assert config.meta.age_seconds == pytest.approx(0.5, abs=0.01)
+
+
+@pytest.mark.parametrize(
+    ("down", "kinds"),
+    [({"c"}, ["voter", "voter", "down"]), ({"b", "c"}, ["unsure", "down", "down"])],
+)
+def test_diagram_is_unsure_of_this_node_only_while_it_is_out_of_contact(node, down, kinds):
+    node.transport.down = down
+    fall_silent(node)
+    assert [spot.kind for spot in charts.draw(overview.read()).spots] == kinds
+
+
+def test_failed_save_names_the_trouble_of_the_cluster_and_the_doubt_once(node):
+    assert cluster_problem() is None
+    node.transport.down = {"b", "c"}
+    fall_silent(node)
+    assert cluster_problem().text.count(overview.read().doubt) == 1
+
+
+@pytest.mark.parametrize(
+    ("down", "banner"),
+    [(set(), ""), ({"c"}, "2 of 3 nodes are up. If one more fails, no setting can be changed.")],
+)
+def test_banner_is_empty_only_while_all_is_well(node, admin_client, down, banner):
+    node.transport.facts["b"] = {"role": "leader", "up": tuple({"a", "b", "c"} - down)}
+    node.transport.down = down
+    assert admin_client.get("/admin/raft_config/node/attention/").text == banner
+
+
+def test_health_of_a_process_without_values_names_the_database(node, monkeypatch):
+    monkeypatch.setattr(type(refresher_of(node.config)), "stored", lambda _self: None)
+    monkeypatch.setattr(node.storage, "write_fault", pytest.fail)  # it might hang
+    monkeypatch.setattr(node.storage, "due_times", pytest.fail)
+    assert Client().get("/raft/health/values").json()["problems"] == ["database"]
+    assert health.check().problems == ("database",)
+
+
+def test_doubt_is_dated_by_the_entry_that_is_lacking_and_not_by_the_last_heartbeat(node, settings):
+    settings.TIME_ZONE = "UTC"
+    node.transport.facts["b"] = AHEAD | {"role": "leader", "up": ("a", "b", "c")}
+    for _ in range(2):
+        node.clock.skipped += 100
+        node.receive(from_peer(node, append(1, previous=(3, 1), commit=4)))
+    since = datetime.fromtimestamp(freshness().since, timezone.utc)  # noqa: TID251 - it is today
+    assert f"{since:%H:%M:%S}" in overview.read().doubt

@@ -8,14 +8,18 @@ from pathlib import Path
 
 import pytest
 from django.contrib.auth.models import User
+from django.test import override_settings
 from django.utils import timezone
 
 import raft_config
 from raft_config import Conditional, config, history, rollouts
 from raft_config.exceptions import AwaitingApprovalError
+from raft_config.history.records import whole_schedule
 from raft_config.history.states import current_state, current_states
-from raft_config.live.setting_state import before_and_after
+from raft_config.live.cache import latest
+from raft_config.live.setting_state import before_and_after, setting_state_of, state_in
 from raft_config.schema import Setting
+from raft_config.state_machine import Note, Scheduled, Value, read_scheduled
 from raft_config.writing.plan import plan_switch
 
 SETTINGS = {
@@ -140,3 +144,62 @@ def test_only_known_modules_take_a_stored_text_apart():
     assert users(imported) == UNWRAPPING.keys()
     assert users(r"decode\(Rollout") == {"live/setting_state.py"}
     assert users(r"\.end_of\b|\.is_request\b") == {"storage/rows.py"}
+
+
+def test_variable_of_the_environment_is_what_is_in_force(deploy, monkeypatch):
+    config.FEE = 6
+    monkeypatch.setenv("SHOP_FEE", "7")
+    deploy({"FEE": Setting(5, env="SHOP_FEE")})
+    assert (current_state("FEE").value, current_state("FEE").in_force) == (6, 7)
+
+
+def test_only_a_flag_or_a_value_with_conditions_has_a_switch():
+    def switches():
+        states = current_states(["CHECKOUT", "FEE"]).values()
+        assert [state.has_switch for state in states] == [
+            *map(latest().has_switch, ["CHECKOUT", "FEE"])
+        ]
+        return [state.has_switch for state in states]
+
+    assert switches() == [True, False]
+    config.FEE = Conditional(5, {"staff": 0})
+    assert switches() == [True, True]
+    config.switch_off("FEE")
+    config.FEE = Conditional(5)
+    assert switches() == [True, True]
+
+
+def test_removed_setting_has_no_value_and_no_switch():
+    state = state_in("GONE", '{"type":"bool","value":true}')
+    assert (state.in_force, state.has_switch, latest().has_switch("GONE")) == (None, False, False)
+
+
+def test_only_a_value_that_visitors_still_get_is_temporary_while_off():
+    config.update({"FEE": Conditional(0, {"staff": 1}), "CHECKOUT": True}, expires_at=in_hours(1))
+    assert not current_state("FEE").is_temporary_while_off
+    config.switch_off("FEE")
+    config.switch_off("CHECKOUT")
+    assert current_state("FEE").is_temporary_while_off
+    assert not current_state("CHECKOUT").is_temporary_while_off
+
+
+def test_state_takes_only_its_own_plans_and_requests_from_the_whole_schedule():
+    config.set("CHECKOUT", value=True, apply_at=in_hours(1))
+    with pytest.raises(AwaitingApprovalError):
+        config.set("TAX", 7, user=User.objects.create_superuser("ada"), comment="New law")
+    pending = map(read_scheduled, whole_schedule("default"))
+    state = setting_state_of("FEE", {}, pending)
+    assert (state.planned, state.requests) == ((), ())
+
+
+def test_temporary_value_returns_to_the_one_under_a_former_name():
+    stored = {
+        "FEE": Value('{"type":"int","value":0}', 9),
+        "OLD": Value('{"type":"int","value":7}', 3),
+    }
+    end = read_scheduled(Scheduled(9, 100.0, {"FEE": None}, Note(0), end_of=9))
+    with override_settings(RAFT_CONFIG={"SETTINGS": {"FEE": Setting(5, renamed_from="OLD")}}):
+        assert setting_state_of("FEE", stored, [end]).end.returns.value == 7
+        # An end of the hidden value is not that of the value in force.
+        hidden = read_scheduled(Scheduled(3, 100.0, {"OLD": None}, Note(0), end_of=3))
+        assert setting_state_of("FEE", stored, [hidden]).end is None

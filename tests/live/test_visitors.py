@@ -1,0 +1,201 @@
+"""Where the attributes of a visitor come from, and how a value is explained to an editor."""
+
+from types import SimpleNamespace
+
+import pytest
+from django.contrib.auth.models import AnonymousUser, User
+from django.contrib.sessions.backends.signed_cookies import SessionStore
+from django.core.exceptions import ValidationError
+from django.test import RequestFactory
+from django.utils import translation
+from django.utils.translation import gettext_lazy
+
+from raft_config import Conditional, Setting, config
+from raft_config.exceptions import InvalidCommandError
+from raft_config.live.explanation import described_visitor, explain, explain_conditions
+from raft_config.live.visitors import Visitor, attribute_names, check_attributes, visiting
+from raft_config.testing import override_config
+
+from ..support.single_node import store
+
+
+@pytest.fixture(autouse=True)
+def site(settings, tmp_path):
+    """Adds keys to RAFT_CONFIG."""
+    declared = {"FEE": Setting(5), "SIZE": Setting(1)}
+    settings.RAFT_CONFIG = {"SETTINGS": declared, "VERSION_FILE": str(tmp_path / "version")}
+    return lambda **keys: setattr(settings, "RAFT_CONFIG", settings.RAFT_CONFIG | keys)
+
+
+def request_of(**attributes):
+    request = RequestFactory().get("/")
+    vars(request).update({"user": AnonymousUser(), **attributes})
+    return request
+
+
+def holds(condition, request=None, **known):
+    with override_config(FEE=Conditional(0, {condition: 1})):
+        return bool(config.context(request, **known).FEE)
+
+
+# -- attributes
+
+
+def test_translated_attribute_is_compared_as_its_text(site):
+    site(CONTEXT=lambda _request: {"plan": None})
+    assert Visitor(None, plan=gettext_lazy("Monday")).attribute("plan").__class__ is str
+
+
+def test_language_has_its_other_spellings():
+    assert Visitor(None, language="de").attribute("language") == ["de"]
+    assert Visitor(None, language="pt_BR").attribute("language") == ["pt-BR", "pt_BR", "pt"]
+    with translation.override(None):
+        assert Visitor(None).attribute("language") == [""]
+
+
+def test_user_without_groups_is_in_none():
+    user = SimpleNamespace(pk=1, is_authenticated=True)
+    assert Visitor(None, user=user).attribute("group") == []
+
+
+def test_user_who_is_not_logged_in_is_no_staff():
+    assert not holds(
+        "staff", request_of(user=SimpleNamespace(is_authenticated=False, is_staff=True))
+    )
+
+
+def test_cookies_of_waffle_keep_their_visitors():
+    cookies = {"dwf_beta": "True", "dwg_beta": "False"}
+    assert Visitor(request_of(COOKIES=cookies)).attribute("waffle_cookie") == ["beta=True"]
+    assert Visitor(None).attribute("waffle_cookie") == []
+
+
+def test_same_visitor_gets_the_value_of_the_new_conditions():
+    with visiting(Visitor(request_of())):
+        for value in (1, 2):
+            with override_config(FEE=Conditional(0, {"not staff": value})):
+                assert value == config.FEE
+
+
+def test_attribute_that_is_added_to_a_request_is_noticed(site):
+    site(CONTEXT=lambda request: {"plan": getattr(request, "data", {}).get("plan")})
+    request = request_of(data={})
+    with override_config(FEE=Conditional(0, {"plan is pro": 1})), visiting(Visitor(request)):
+        before = config.FEE
+        request.data["plan"] = "pro"
+        added = config.FEE
+        request.data["plan"] = "free"
+        assert (before, added, config.FEE) == (0, 1, 0)
+
+
+def test_value_that_is_changed_in_the_session_is_noticed(site):
+    site(CONTEXT=lambda request: {"plan": getattr(request, "session", {}).get("plan")})
+    request = request_of(session=SessionStore(), kind=User)
+    request.session["plan"] = "free"
+    with override_config(FEE=Conditional(0, {"plan is pro": 1})), visiting(Visitor(request)):
+        before = config.FEE
+        request.session["plan"] = "pro"
+        assert (before, config.FEE) == (0, 1)
+
+
+@pytest.mark.django_db
+def test_attributes_of_users_are_known_before_there_is_a_user(site):
+    site(USER_CONTEXT=lambda user: {"email": user.email})
+    assert "email" in attribute_names()
+    site(USER_CONTEXT=lambda user: {"plan": user.profile.plan})
+    assert attribute_names() is None
+
+
+def test_misspelled_attribute_gets_the_nearest_one():
+    with pytest.raises(ValidationError, match=r"Did you mean.*staff"):
+        check_attributes({"FEE": Conditional(0, {"staf": 1})})
+
+
+# -- names that are not declared
+
+
+@pytest.mark.parametrize("ask", [config.is_switched_off, config.source])
+def test_question_about_an_undeclared_name_is_a_key_error(ask):
+    with pytest.raises(KeyError, match="FEE"):
+        ask("FEES")
+
+
+def test_name_in_the_wrong_case_gets_the_right_one():
+    with pytest.raises(AttributeError, match="FEE") as raised:
+        _ = config.context(staff=True).fee
+    assert "no method" not in str(raised.value)
+
+
+def test_setting_that_is_declared_after_a_version_was_pinned_has_its_default(site):
+    with config.pinned():
+        site(SETTINGS={"NEW": Setting(7)})
+        assert config["NEW"] == 7
+
+
+# -- explanations
+
+
+def reasons(rules, *known, user=None):
+    found = explain_conditions("FEE", Conditional(0, rules), described_visitor(user, known))
+    return [found.reason, *(verdict.reason for verdict in found.verdicts), *found.assumed]
+
+
+def test_share_of_an_attribute_is_explained_with_that_attribute(site):
+    site(CONTEXT=lambda _request: {"team": None})
+    assert reasons({"50 % of team": 1}) == [
+        "Cannot tell: 1 if “50 % of team” holds for this visitor; else 0",
+        "unknown, because they could not be asked: team",
+    ]
+    assert reasons({"100 % of team": 1}, "team=sales") == [
+        "condition “100 % of team”",
+        "the team of this visitor is at 52 %, within 100 %",
+    ]
+    site(CONTEXT=None, USER_CONTEXT=None)
+    assert reasons({"50 % of team": 1}) == ["no condition holds", "this visitor has no team"]
+
+
+def test_share_counts_only_for_visitors_whom_its_condition_may_fit():
+    assert reasons({"staff and 50 %": 1, "100 %": 2}) == [
+        "condition “100 %”",
+        "“staff” does not hold for this visitor",
+        "it holds for this visitor",
+        "not logged in",
+    ]
+
+
+def test_share_with_the_value_of_everybody_else_leaves_no_doubt():
+    assert reasons({"50 %": 0}) == [
+        "the same for every condition",
+        "it depends on who the visitor is",
+    ]
+
+
+def test_node_is_assumed_with_its_whole_name(site):
+    site(NODE_ID="web1")
+    assert reasons({"node is web1": 1}) == [
+        "condition “node is web1”",
+        "it holds for this visitor",
+        "node is web1",
+    ]
+
+
+def test_site_that_is_given_decides():
+    assert reasons({"site is a.example": 1}, "site=b.example") == [
+        "no condition holds",
+        "“site is a.example” does not hold for this visitor",
+    ]
+
+
+@pytest.mark.parametrize("text", ["plan", "a plan=pro", "user=ada"])
+def test_attribute_needs_a_name_and_a_value(text):
+    with pytest.raises(InvalidCommandError, match="ATTRIBUTE=VALUE"):
+        described_visitor(None, [text])
+
+
+@pytest.mark.usefixtures("node")
+def test_default_is_explained_with_the_stored_value_that_cannot_be_read(site):
+    store(FEE=6)
+    site(SETTINGS={"FEE": Setting(default=False)})
+    assert explain("FEE", Visitor(None)).reason == (
+        "The default applies, because the value was stored as 'int', which cannot be read as bool."
+    )
