@@ -4,6 +4,7 @@ import ast
 import importlib
 import signal
 import socket
+import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -11,6 +12,7 @@ import pytest
 import requests
 from django.db import close_old_connections, connection
 from django.dispatch import Signal
+from django.utils.functional import SimpleLazyObject
 from rest_framework.request import Request
 
 from raft_config import compat
@@ -110,3 +112,14 @@ def test_test_environment_of_django_is_noticed(monkeypatch):
     assert compat.is_under_test()
     monkeypatch.delattr("django.test.utils._TestState.saved_data")
     assert not compat.is_under_test()
+
+
+def test_lazy_object_is_evaluated_only_on_request():
+    lazy = SimpleLazyObject(lambda: "tenant")
+    assert compat.lazy_target(lazy, evaluates=False) is None
+    assert compat.lazy_target(lazy, evaluates=True) == "tenant"
+
+
+def test_no_request_is_one_of_drf_while_that_is_not_imported(monkeypatch):
+    monkeypatch.delitem(sys.modules, "rest_framework.request", raising=False)
+    assert not compat.is_api_request(object())

@@ -11,7 +11,7 @@ from types import MappingProxyType
 import pytest
 from django.test import override_settings
 
-from raft_config import conf
+from raft_config import Setting, conf
 from raft_config.conf import get_config, parsers, problems
 from raft_config.core.settings import RaftSettings
 from raft_config.exceptions import ConfigurationError
@@ -440,3 +440,9 @@ def test_wrong_options_of_etcd_are_refused(changes, expected):
 
 def test_no_node_may_be_called_as_the_nodes_call_an_etcd():
     assert "'etcd'" in refusal(NODE_ID="etcd")
+
+
+def test_setting_beside_the_keys_is_not_taken_for_a_misspelled_key(settings):
+    settings.RAFT_CONFIG = {"SECRET": Setting("")}
+    with pytest.raises(ConfigurationError, match="To declare a setting"):
+        get_config()

@@ -4,6 +4,7 @@ import threading
 import time
 from dataclasses import replace
 from datetime import datetime, timedelta, timezone
+from unittest import mock
 from unittest.mock import Mock
 
 import pytest
@@ -18,7 +19,7 @@ from kombu.common import Broadcast
 
 from raft_config import tasks
 from raft_config.core.events import TakeSnapshot
-from raft_config.exceptions import ConfigurationError
+from raft_config.exceptions import ConfigurationError, NotLeaderError
 from raft_config.node.node import Node
 
 from .support.peers import (
@@ -466,3 +467,26 @@ def test_retry_of_a_copy_that_no_leader_has_begun_is_left_out(node, retried, mon
 
     monkeypatch.setitem(vars(node), "require_leadership", fail_once)
     assert retried("own.a", "a") == []
+
+
+@pytest.mark.parametrize(
+    ("request_fields", "runs"),
+    [
+        ({"retries": 1, "headers": {tasks.BEGUN_HEADER: "a"}}, True),
+        ({"retries": 1, "headers": None, tasks.BEGUN_HEADER: "a"}, True),
+        ({"retries": 1, "headers": None}, False),
+        ({"retries": 0, "headers": {tasks.BEGUN_HEADER: "a"}}, False),
+    ],
+)
+def test_follower_runs_only_a_retry_that_says_who_has_begun_it(
+    node, monkeypatch, request_fields, runs
+):
+    @Celery("test", set_as_current=False).task(shared=False)
+    @tasks.leader_only
+    def task():
+        return "run"
+
+    monkeypatch.setattr(node, "require_leadership", mock.Mock(side_effect=NotLeaderError("b", 4)))
+    monkeypatch.setattr(tasks, "current_task", task)
+    task.push_request(**request_fields)
+    assert (task.run() == "run") is runs

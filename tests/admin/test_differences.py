@@ -2,6 +2,11 @@
 
 from __future__ import annotations
 
+import json
+
+import pytest
+from django.utils.safestring import mark_safe
+
 from raft_config.schema.differences import difference, shortened
 
 OLD = "Good morning. We open at eight, and the bread is warm until nine. Ask for the rolls."
@@ -69,3 +74,33 @@ def test_objects_that_python_calls_equal_still_differ():
     assert marked(difference(old, reordered)) == f"order: [-{key}, on-][+on, {key}+]"
     nested = difference(f'{{"a": {old}, "b": 1}}', f'{{"a": {reordered}, "b": 2}}')
     assert marked(nested) == f"order of a: [-{key}, on-][+on, {key}+]\nb: [-1-][+2+]"
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "shown"),
+    [
+        (OLD, OLD, f"[-{OLD}-][+{OLD}+]"),
+        (f"{OLD} Bye. Bye.", f"{OLD} Bye.", f"{OLD} Bye.[- Bye.-]"),
+    ],
+    ids=["equal", "repeated"],
+)
+def test_only_what_differs_is_marked(old, new, shown):
+    assert marked(difference(old, new)) == shown
+
+
+def test_objects_that_differ_only_in_their_spelling_are_shown_whole():
+    old, new = json.dumps({"text": OLD}), json.dumps({"text": OLD}, separators=(",", ":"))
+    assert marked(difference(old, new)) == f"[-{old}-][+{new}+]"
+
+
+def test_line_of_a_list_keeps_a_few_words_around_each_difference():
+    long = "word " * 30
+    found = marked(shortened(difference(f"{long}one {long}", f"{long}two {long}")))
+    assert found == (
+        "… word word word word word word word [-one-][+two+] word word word word word word word …"
+    )
+
+
+def test_line_of_a_list_does_not_cut_the_preview_of_a_file():
+    preview = mark_safe(f'<img src="{"x" * 500}">')  # noqa: S308 - our own
+    assert [part.text for part in shortened(difference("none", preview))] == ["none", preview]

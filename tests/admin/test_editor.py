@@ -12,6 +12,7 @@ from django.contrib import admin
 from django.db import connections
 
 from raft_config import config, history
+from raft_config.admin.forms.why_and_when import WhenForm
 from raft_config.exceptions import OutcomeUnknownError
 from raft_config.models import StoredValue
 from raft_config.schema import Setting
@@ -390,3 +391,10 @@ def test_message_shows_where_a_long_text_differs(editor):
     config.NOTE = f"{'Many words. ' * 30}Open on Monday"
     saved = text_of(editor.send(LOOK, NOTE=config.NOTE.replace("Monday", "Friday")))
     assert re.search(r"Saved: NOTE ….* on \[Monday → Friday\]\.", saved)
+
+
+@pytest.mark.parametrize(("start", "problem"), [(None, "in the past"), (2, "after the start")])
+def test_end_that_is_too_early_says_what_it_has_to_follow(start, problem):
+    times = {"apply_at": start and moment(days=start), "expires_at": moment(days=-1)}
+    form = WhenForm({"when": "temporarily", **times})
+    assert problem in form.errors["expires_at"][0]

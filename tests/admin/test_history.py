@@ -5,14 +5,18 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 from datetime import datetime, timedelta
+from urllib.parse import urlencode
 from zoneinfo import ZoneInfo
 
 import pytest
+import time_machine
 from django.core.exceptions import ValidationError
+from django.http import QueryDict
 from django.utils import timezone
 
 from raft_config import config
 from raft_config.admin.history import page as pages
+from raft_config.admin.history.filters import HistoryForm
 from raft_config.exceptions import ConflictError, NotLeaderError, OutcomeUnknownError
 from raft_config.history import records
 from raft_config.models import Change
@@ -429,3 +433,32 @@ def test_secret_stays_masked_on_every_page_and_can_be_put_back(editor, settings,
         assert "secret" not in page.replace("raft_config", "")
     editor.send(revert(second))
     assert config.KEY == "first secret"
+
+
+def test_search_finds_a_masked_value_by_its_name_and_a_plain_one_by_its_stored_text(settings):
+    declared = {
+        "LIMIT": Setting(10),
+        "OPEN": Setting(default=False),
+        "KEY": Setting("", secret=True),
+    }
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    config.update({"OPEN": True, "KEY": "true"})
+
+    def left(text):
+        form = HistoryForm(declared, QueryDict(f"q={text}"))
+        assert form.is_valid()
+        return sorted(change.name for change in form.without_hidden_matches(records.changes()))
+
+    assert (left("true"), left("key"), left("")) == (["OPEN"], ["KEY", "OPEN"], ["KEY", "OPEN"])
+
+
+def test_comparison_names_its_two_points_as_they_were_asked_for(editor, elsewhere):
+    first, second = elsewhere(LIMIT=20), elsewhere(LIMIT=30)
+    by_index = editor.get(f"{DIFF}?from={first}&to={second}").context
+    assert by_index["before"].startswith("After the change of")
+    assert by_index["after"].startswith("After the change of")
+    later = f"{timezone.localtime(timezone.now() + timedelta(minutes=2)):%Y-%m-%dT%H:%M%z}"
+    with time_machine.travel(timezone.now() + timedelta(minutes=4)):
+        by_time = editor.get(f"{DIFF}?{urlencode({'then': later, 'later': later})}").context
+    assert re.fullmatch(f"(to|yester)day {TIME}", by_time["before"])
+    assert by_time["after"] == by_time["before"]

@@ -6,6 +6,7 @@ import re
 from urllib.parse import urlencode
 
 import pytest
+from django.test import RequestFactory
 
 from raft_config import Conditional, config
 from raft_config.admin import large_forms
@@ -66,3 +67,11 @@ def test_thousand_rules_can_be_edited(editor):
     form = editor.form(LIMIT) | {"then-999": "5"}
     assert as_a_browser(editor, LIMIT, form).status_code == 302
     assert current_state("LIMIT").cases[998:] == (("user is u998", 998), ("user is u999", 5))
+
+
+def test_site_without_one_of_the_limits_keeps_the_other(settings):
+    settings.DATA_UPLOAD_MAX_NUMBER_FIELDS, settings.DATA_UPLOAD_MAX_MEMORY_SIZE = None, 9
+    request = RequestFactory().post("/", "a=1234&b=5678", "application/x-www-form-urlencoded")
+    assert large_forms.read_form(request, is_trusted=True) is None
+    assert request.POST.dict() == {"a": "1234", "b": "5678"}
+    assert re.search(r"∞ fields and 9\sbytes", large_forms.Limit(None, 9).message)

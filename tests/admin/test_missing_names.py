@@ -1,5 +1,6 @@
 """Rules that name a group, a user or an attribute that is gone."""
 
+from django.apps import apps
 from django.contrib.auth.models import Group, User
 
 from raft_config import Conditional, config
@@ -37,3 +38,22 @@ def test_each_setting_gets_its_own_missing_names_and_users_are_not_revealed():
         "B": ["Its rules name users who do not exist on this site: “a”, “b”, “c”, “d”, “e”, …."],
     }
     assert missing_names(values, ada) == {"A": [plan]}
+
+
+def test_users_groups_and_attributes_of_one_name_are_told_apart(settings, admin_user):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CONTEXT": lambda _request: {"plan": None}}
+    Group.objects.create(name="sales")
+    values = {"A": Conditional(0, {"user is sales": 1, "group is sales": 2, "plan is sales": 3})}
+    assert missing_names(values, admin_user) == {
+        "A": ["Its rules name users who do not exist on this site: “sales”."]
+    }
+
+
+def test_nothing_is_looked_up_for_rules_without_names(django_assert_num_queries):
+    with django_assert_num_queries(0):
+        assert missing_names({"A": Conditional(0, {"staff": 1, "language is de": 2})}) == {}
+
+
+def test_nothing_is_missing_on_a_site_that_has_no_users_of_its_own(monkeypatch):
+    monkeypatch.setattr(apps, "is_installed", lambda name: name != "django.contrib.auth")
+    assert missing_names({"A": Conditional(0, {"user is ada": 1, "group is sales": 2})}) == {}

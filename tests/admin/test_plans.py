@@ -12,11 +12,18 @@ from django import forms
 from django.utils import timezone
 
 from raft_config import Conditional, Setting, config, history
+from raft_config.admin.change_preview import ChangePreview
+from raft_config.admin.changes import _is_undoable, scheduled_rows, stored_values
+from raft_config.admin.forms.why_and_when import Period
+from raft_config.admin.offers import offers_for
+from raft_config.history import records
 from raft_config.node.node import get_node
 from raft_config.proposals import cancel_schedule, edit_schedule
 from raft_config.writing import proposals
+from raft_config.writing.plan import ChangePlan
 from raft_config.writing.reverts import plan_restore, plan_revert
 
+from ..support.html_forms import read_form
 from .conftest import HISTORY, LIMIT, LIST, SCHEDULES, changed, text_of
 
 START = timezone.now().replace(microsecond=0) + timedelta(days=1)
@@ -394,3 +401,47 @@ def test_form_of_0_1_0_sets_a_permanent_value_during_a_sale(editor, when):
     editor.post(LIMIT, {"nonce": form["nonce"], "shown": form["shown"], "value-LIMIT": "7", **when})
 
     assert (config.LIMIT, history.scheduled()) == (7, [])
+
+
+def offered(value, start, end=None):
+    period = Period(at(start), at(end))
+    preview = ChangePreview(ChangePlan({"LIMIT": value}), period, stored_values(), None)
+    return [offer.label.partition(" (")[0] for offer in offers_for(preview)]
+
+
+def test_waiting_for_an_end_is_offered_only_to_a_planned_value_that_cuts_a_sale_short():
+    plan(20, 1, 9)
+    plan(30, 12)
+    assert offered(7, 3) == [
+        "Save, and begin when the temporary value ends",
+        "Save, and replace the other plan",
+    ]
+    assert offered(7, 12) == ["Save, and replace the other plan"]
+
+
+def test_only_a_plan_that_is_still_to_come_can_be_undone_from_the_history(admin_user):
+    def is_undoable(index):
+        pending = {row.schedule_id for row in history.scheduled()}
+        return _is_undoable(records.plan_at(index), pending, admin_user)
+
+    edited_twice = edit_schedule(plan(20, 1, 9), {"LIMIT": 21}).index
+    sale = edit_schedule(edited_twice, {"LIMIT": 22}).index
+    price = edit_schedule(plan(7, 12), {"LIMIT": 8}).index
+    assert [*map(is_undoable, (edited_twice, sale, price))] == [False, True, True]
+    with time_machine.travel(at(2)):
+        assert is_undoable(sale)
+    with time_machine.travel(at(13)):
+        assert not is_undoable(price)
+
+
+def test_list_of_plans_leaves_out_those_of_which_the_user_may_see_nothing(django_user_model):
+    plan(20, None, 9)
+    rows = scheduled_rows(stored_values(), django_user_model.objects.create_superuser("ada"))
+    assert [row.kind for row in rows] == ["running"]
+    assert scheduled_rows(stored_values(), django_user_model.objects.create_user("eve")) == []
+
+
+def test_plan_of_several_settings_is_edited_without_rules(editor):
+    page = editor.get(f"{SCHEDULES}{plan(20, 1, 9, LOOSE=2)}/edit/")
+    assert {"value-LIMIT", "value-LOOSE"} <= read_form(page.text).keys()
+    assert "Add a rule" not in page.text

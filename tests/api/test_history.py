@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
+
 import pytest
 from django.core.exceptions import ValidationError
+from django.utils import timezone
 
-from raft_config.live import config
+from raft_config import config, history
 from raft_config.models import StoredValue
 from raft_config.schema import Setting
 
@@ -303,3 +306,10 @@ def test_secret_of_a_former_name_stays_masked(api, site):
 def test_wrong_request_to_revert_or_restore_is_400(api, path):
     for body in [{}, {"index": -1}, {"index": "1"}, {"index": 1, "forced": True}]:
         problem(api.post(path, body), 400, "invalid")
+
+
+def test_undo_of_a_plan_has_a_dry_run_and_can_be_forced(api):
+    planned = config.set("MAX_ITEMS", 30, apply_at=timezone.now() + timedelta(days=1))
+    assert api.post("revert/", {"index": planned, "dry_run": True}).data["overtaken"] == []
+    assert api.post("revert/", {"index": planned, "force": True}).status_code == 200
+    assert history.scheduled() == []

@@ -395,3 +395,10 @@ def test_rule_that_makes_no_difference_is_saved_with_a_warning(api):
     answer = api.put("MAX_ITEMS/", {"value": 30, "when": [{"if": "staff", "value": 30}]}).data
     (warning,) = answer["consequences"]
     assert (warning["kind"], warning["is_warning"]) == ("redundant_rule", True)
+
+
+def test_conflict_names_only_the_setting_that_was_changed(api):
+    index = change({"MAX_ITEMS": 30})
+    body = {"values": {"MAX_ITEMS": 40, "BANNER": "Hi"}, "expected": {"MAX_ITEMS": 0, "BANNER": 0}}
+    found = problem(api.patch("", body), 409, "conflict")
+    assert (found["names"], found["actual"]) == (["MAX_ITEMS"], {"MAX_ITEMS": index})

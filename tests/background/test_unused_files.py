@@ -105,3 +105,14 @@ def test_a_failure_is_logged(site, job, monkeypatch, caplog):
     monkeypatch.setattr(files, "drop_unused", lambda _submit: 1 / 0)
     job.drop()
     eventually(lambda: "Cannot remove unused files until tomorrow: division" in caplog.text)
+
+
+def test_nothing_is_dropped_before_it_is_due_or_in_a_test_of_the_project(site, job, monkeypatch):
+    upload("in use")
+    monkeypatch.setattr(job, "drop", pytest.fail)
+    monkeypatch.setattr(job, "_next_at", time.monotonic() + 1000)
+    TimedWork().do_what_is_due()
+    drive(get_node(), 0)
+    monkeypatch.setattr(job, "_next_at", 0)
+    monkeypatch.setattr(jobs, "is_under_test", lambda: True)
+    assert not job.is_due

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import datetime as dt
+from datetime import timedelta
 
 import pytest
 from django.utils import timezone
@@ -331,3 +332,28 @@ def test_change_that_was_overtaken_meanwhile_is_refused_whole(action, overtaken,
     assert (ended.code, ended.out) == (5, "")
     assert "Somebody else has changed MAX_ITEMS" in ended.error
     assert (config.MAX_ITEMS, config.NOTE) == (77, "")
+
+
+@pytest.mark.parametrize(("verb", "title"), [("revert", "Reverted"), ("restore", "Restored")])
+def test_going_back_has_the_given_reason_or_else_says_what_it_is(verb, title):
+    first, second = config.set("MAX_ITEMS", 30), config.set("MAX_ITEMS", 40)
+    index = second if verb == "revert" else first
+    run(verb, index, "--comment", "Too many")
+    assert history.changes()[0].comment == "Too many"
+    config.MAX_ITEMS = 40
+    run(verb, index, *["--force"] * (verb == "revert"))
+    assert history.changes()[0].comment == f"{title} {index}"
+
+
+def test_revert_of_a_temporary_value_says_what_it_is_and_that_of_a_plan_cancels_it():
+    later = timezone.now() + timedelta(days=1)
+    sale = config.set("MAX_ITEMS", 30, expires_at=later)
+    run("revert", sale)
+    assert history.changes()[0].comment == f"Reverted {sale}"
+    planned = config.set("MAX_ITEMS", 40, apply_at=later)
+    assert run("revert", planned).lines[0] == f"Cancelled {planned} (index {planned + 1})"
+
+
+def test_keeping_a_temporary_value_is_not_called_a_cancellation():
+    sale = config.set("MAX_ITEMS", 30, expires_at=timezone.now() + timedelta(days=1))
+    assert "Cancelled" not in run("keep", sale).out

@@ -274,3 +274,11 @@ def test_end_that_will_change_nothing_is_not_announced():
     assert "end of a temporary change" in do("schedule").out
     do("set", "MAX_ITEMS=6")
     assert do("schedule").lines == ["Nothing is scheduled"]
+
+
+def test_reencrypt_names_a_secret_that_is_only_scheduled(deploy):
+    declared = {"KEY": Setting("", secret=True)}
+    deploy(**declared)
+    submit(Command("later", {"KEY": declared["KEY"].encode("later")}, apply_at=5e9))
+    deploy((NEW_KEY, OLD_KEY), **declared)
+    assert run("reencrypt", "--json").json["names"] == ["KEY"]

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from datetime import datetime
+
 import pytest
 from django import forms
+from django.utils import timezone
 
 from raft_config import Setting, config
 from raft_config.history import records
@@ -93,3 +96,11 @@ def test_rollout_of_a_masked_setting_is_announced_as_watched(settings, dry_run):
     assert "To pass, step 1 needs about" in said
     assert "Nothing watches" not in said
     assert "tulip" not in said
+
+
+def test_json_has_the_index_of_the_step_and_its_consequences_only_after_a_change():
+    started = run("rollout", "MAX_ITEMS", "30", "--step", "50%", "1h", "--json").json
+    shown = run("rollout", "MAX_ITEMS", "--json").json
+    assert (shown["index"], "consequences" in shown) == (started["index"], False)
+    assert started["consequences"]
+    assert datetime.fromisoformat(shown["due_at"]) > timezone.now()

@@ -199,3 +199,11 @@ def test_reencrypt_tells_which_secret_no_key_can_read(stdin, keys):
     assert ended.code == 0
     assert ended.lines[0].startswith("API_KEY: is encrypted with a key that is not among ")
     assert ended.lines[1] == "Nothing to do"
+
+
+def test_reencrypt_names_the_same_settings_at_a_retry_and_no_index_without_a_change(stdin, keys):
+    put(stdin)
+    assert run("reencrypt", "--json").json["index"] is None
+    keys(NEW_KEY, OLD_KEY)
+    first, again = (run("reencrypt", "--json", "--request-id", "one").json for _ in range(2))
+    assert first["names"] == again["names"] == ["API_KEY"]

@@ -20,6 +20,7 @@ from raft_config.exceptions import (
     OutcomeUnknownError,
     UnavailableError,
 )
+from raft_config.management.cli.diffs import value_text
 from raft_config.schema import Setting
 from raft_config.writing.plan import ChangePlan
 
@@ -407,3 +408,48 @@ def test_items_of_a_list_are_written_as_single_values_are(settings, item_type, t
     items = config.ITEMS
     assert run("get", "ITEMS").lines == [declared["ITEMS"].write(items)]
     assert declared["ITEMS"].parse(shown) == items
+
+
+def test_planned_value_is_shown_with_conditions_only_if_they_were_given():
+    run("set", "MAX_ITEMS=30", "--when", "staff", "40")
+    assert run("set", "MAX_ITEMS=50", "--apply-at", "+1h").lines[0] == "MAX_ITEMS = 50"
+    given = run("set", "MAX_ITEMS=60", "--when", "staff", "70", "--apply-at", "+2h")
+    assert given.lines[0] == "MAX_ITEMS = staff: 70; else: 60"
+
+
+def test_dry_run_refuses_what_the_change_would_be_refused_for():
+    assert run("set", "MAX_ITEMS=30", "--expires-at", "2020-01-01", "--dry-run").code == 1
+
+
+def test_times_of_a_change_are_printed_once():
+    words = ("set", "MAX_ITEMS=30", "--apply-at", "2999-01-01", "--expires-at", "2999-01-02")
+    assert run(*words, "--dry-run").lines == [
+        "MAX_ITEMS: 20 (default) -> 30",
+        "Nothing was changed: this is a dry run",
+        "In force from 2999-01-01T00:00:00+00:00 until 2999-01-02T00:00:00+00:00.",
+        (
+            "MAX_ITEMS is 20 until 2999-01-01T00:00:00+00:00, then 30 until "
+            "2999-01-02T00:00:00+00:00, then 20."
+        ),
+    ]
+    assert [re.sub(r"\b\d\b", "N", line) for line in run(*words).lines] == [
+        "MAX_ITEMS = 30",
+        ("Scheduled for 2999-01-01T00:00:00+00:00, until 2999-01-02T00:00:00+00:00 (index N)"),
+        (
+            "MAX_ITEMS is 20 until 2999-01-01T00:00:00+00:00, then 30 until "
+            "2999-01-02T00:00:00+00:00, then 20."
+        ),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("setting", "printed"),
+    [
+        (Setting(None, type=list[dt.date] | None), "null"),
+        (Setting([dt.date(2030, 1, 1)], type=list[dt.date]), '["2030-01-01"]'),
+        (Setting(dt.date(2030, 1, 1), type="date"), "2030-01-01"),
+        (Setting([dt.date(2030, 1, 1)]), '[{"__type__": "date", "__value__": "2030-01-01"}]'),
+    ],
+)
+def test_only_a_list_with_a_type_is_printed_with_plain_dates(setting, printed):
+    assert value_text(setting, setting.default) == printed

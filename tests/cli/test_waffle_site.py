@@ -232,3 +232,45 @@ def test_task_gets_what_waffle_gave_for_each_user_and_tenant(pages, site):
     theirs, ours = ([bool(pages.task(app, *case)) for case in cases] for app in pages.APPS)
     assert ours == theirs
     assert {*ours} == {True, False}
+
+
+def notes(*words):
+    return run("import_waffle", "--dry-run", "--json", *words).json["notes"]
+
+
+def test_switch_and_flag_of_one_name_are_not_guessed(site):
+    site.Flag.objects.create(name="plan", everyone=True)
+    apps.get_model("waffle.Switch").objects.create(name="PLAN", active=False)
+    apps.get_model("waffle.Switch").objects.create(name="FOR_ALL", active=True)
+    ended = run("import_waffle")
+    assert "PLAN: cannot be copied: waffle has more than one of this name" in ended.out
+    assert (ended.code, config.FOR_ALL) == (1, False)
+
+
+def test_switch_is_copied_without_a_note_unless_waffle_has_a_setting_that_we_lack(site, settings):
+    apps.get_model("waffle.Switch").objects.create(name="FOR_ALL", active=True)
+    assert notes() == []
+    settings.WAFFLE_SWITCH_DEFAULT = True
+    assert notes() == ["WAFFLE_SWITCH_DEFAULT has no counterpart here"]
+
+
+@pytest.mark.usefixtures("flag")
+def test_relation_that_is_left_out_gets_no_note_about_its_empty_rows():
+    assert notes("--relation", "customers__slug=") == [
+        "Your model Flag has code of its own that decides. Check that the rules match."
+    ]
+
+
+def test_flag_for_everybody_names_the_fields_that_are_not_copied(site):
+    site.Flag.objects.create(name="plan", everyone=True)
+    assert notes() == [
+        "PLAN: these fields are the project's own, and are not copied: customers",
+        "Your model Flag has code of its own that decides. Check that the rules match.",
+    ]
+
+
+def test_retry_of_an_import_says_what_the_first_attempt_has_copied(site):
+    apps.get_model("waffle.Switch").objects.create(name="FOR_ALL", active=True)
+    first, again = (run("import_waffle", "--request-id", "one") for _ in range(2))
+    assert again.lines[0].startswith("FOR_ALL: false")
+    assert again.lines[1:] == first.lines[1:]

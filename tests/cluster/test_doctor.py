@@ -5,7 +5,7 @@ import time
 from dataclasses import asdict, replace
 
 import pytest
-from django.db import connection
+from django.db import OperationalError, connection
 from django.test import override_settings
 
 from raft_config.cluster import describe
@@ -16,6 +16,7 @@ from raft_config.cluster.report.findings import NODE_UNREACHABLE
 from raft_config.conf import get_config
 from raft_config.exceptions import PeerRejectedError, PeerUnavailableError, PeerUnreachableError
 from raft_config.models import Node as NodeRow
+from raft_config.process.refresher import refresher_of
 from raft_config.schema import Setting
 from raft_config.state_machine import decode_command
 
@@ -372,3 +373,44 @@ def test_doctor_stores_nothing_on_an_unused_site(transactional_db, tmp_path, mor
     with override_settings(RAFT_CONFIG={"VERSION_FILE": str(tmp_path / "version"), **more}):
         assert doctor()["findings"][0]["code"] == "single-node"
     assert not NodeRow.objects.exists()
+
+
+def test_process_that_cannot_load_the_values_is_a_finding(well, monkeypatch):
+    problem = OperationalError("no such column\nSELECT ...")
+    monkeypatch.setattr(type(refresher_of(well.config)), "problem", problem)
+    assert text_of("values-not-loaded").endswith("no such column.")
+
+
+OWN_CLUSTER = {"members": ("b",), "generation": "its own", "leader_id": "b", "has_changes": False}
+
+
+@pytest.mark.parametrize(
+    ("facts", "is_left_out"),
+    [
+        (OWN_CLUSTER | {"peers": ("b", "c")}, True),
+        (OWN_CLUSTER | {"peers": ("a", "b", "c")}, False),
+        (OWN_CLUSTER | {"peers": ("b", "c"), "members": ()}, False),
+        (OWN_CLUSTER | {"peers": ("b", "c"), "members": ("a", "b")}, False),
+        (OWN_CLUSTER | {"peers": ("b", "c"), "has_changes": True}, False),
+        (OWN_CLUSTER | {"peers": ("b", "c"), "generation": GENERATION}, False),
+    ],
+)
+def test_peer_has_left_this_node_out_only_if_it_has_founded_an_empty_cluster_without_it(
+    well, peers, facts, is_left_out
+):
+    peers.facts["b"] |= facts
+    assert ("left-out-of-peers" in wrong()) is is_left_out
+
+
+@pytest.mark.parametrize(
+    ("owner", "is_second_copy"),
+    [({"has_changes": True}, True), ({"has_changes": False}, False)],
+)
+def test_peer_with_the_database_of_another_needs_its_own_only_if_that_one_has_the_settings(
+    well, peers, owner, is_second_copy
+):
+    peers.facts["b"] |= {"node_id": "c", "has_changes": True}
+    peers.facts["c"] |= owner
+    first, *others = doctor()["findings"]
+    assert (first["code"], first["subject"], bool(others)) == ("other-node-id", "node b", True)
+    assert ("of its own" in first["remedy"].partition(". ")[0]) is is_second_copy

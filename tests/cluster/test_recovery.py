@@ -14,13 +14,20 @@ from django.test import override_settings
 from django.utils import translation
 
 from raft_config import history
-from raft_config.cluster.operate.backup import decode_backup, encode_backup, take_backup
+from raft_config.cluster.operate.backup import (
+    decode_backup,
+    encode_backup,
+    refuse_empty_backup,
+    take_backup,
+)
 from raft_config.cluster.operate.recovery import AUDIT_NAME
+from raft_config.conf import get_config
 from raft_config.core import messages
 from raft_config.core.encoding import dump_json
 from raft_config.core.messages import Rejected, Rejection
 from raft_config.core.state import Follower
-from raft_config.exceptions import InvalidBackupError
+from raft_config.exceptions import InvalidBackupError, UnavailableError
+from raft_config.management.commands.raft_restore import describe as describe_backup
 from raft_config.models import LogEntry
 from raft_config.state_machine import SEAL
 
@@ -409,3 +416,42 @@ def test_single_site_is_restored_without_a_word_about_clusters(transactional_db,
     assert "The backup has 0 settings, and was taken at index 2" in asked.error
     assert done.out == "This site now has the settings of index 2.\n"
     assert caplog.messages == ["Restored from the backup of node node, index 2."]
+
+
+@pytest.mark.parametrize(
+    "damage",
+    [
+        lambda data: b"{}\n" + data.splitlines(True)[-1],
+        lambda data: data + b"more",
+        lambda data: data + b"\n",
+    ],
+    ids=["another file", "more text", "another line"],
+)
+def test_file_that_is_not_exactly_a_backup_is_refused(written, damage):
+    with pytest.raises(InvalidBackupError, match="not a backup"):
+        decoded(damage(encoded(take_backup(written))))
+
+
+@pytest.mark.parametrize(
+    ("keys", "words"),
+    [
+        ({}, ["of cluster"]),
+        ({"PEERS": {}}, []),
+        ({"PEERS": {}, "CLUSTER_ID": "other"}, ["of cluster", "another cluster"]),
+    ],
+)
+def test_backup_is_described_with_its_cluster_except_on_its_own_single_site(
+    written, raft_settings, keys, words
+):
+    backup = take_backup(written)
+    with override_settings(RAFT_CONFIG=raft_settings | keys):
+        text = describe_backup(backup, get_config())
+    assert [word for word in ("of cluster", "another cluster") if word in text] == words
+
+
+def test_only_a_node_with_peers_refuses_a_local_backup_of_nothing(node, monkeypatch):
+    refuse_empty_backup(node, is_local=False)
+    with pytest.raises(UnavailableError, match="no settings yet"):
+        refuse_empty_backup(node, is_local=True)
+    monkeypatch.setattr(node, "config", replace(node.config, peers={}))
+    refuse_empty_backup(node, is_local=True)
