@@ -4,6 +4,7 @@ import datetime as dt
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from types import SimpleNamespace
+from unittest import mock
 
 import pytest
 from asgiref.sync import async_to_sync, iscoroutinefunction
@@ -440,3 +441,13 @@ def test_answer_that_a_cache_gives_in_front_of_drf_needs_the_flag_too():
     cached.cls = APIView
     view = flag_required("NEW_CHECKOUT")(cached)
     assert (outcome(view, request_of()), outcome(view, request_of(STAFF))) == (404, 200)
+
+
+@pytest.mark.usefixtures("for_staff")
+def test_flag_is_checked_once_for_a_view(monkeypatch):
+    asked = mock.Mock(wraps=flag_is_active)
+    monkeypatch.setattr("raft_config.flags.flag_is_active", asked)
+    assert (outcome(flag_required("NEW_CHECKOUT")(page), request_of(STAFF)), asked.call_count) == (
+        200,
+        1,
+    )

@@ -139,7 +139,8 @@ class Items:
         return [item for item in plain_value(list(given)) if type(item) not in usual]
 
     def _cleaner(self, zone: dt.tzinfo | None = None) -> Callable[[Any], Any]:
-        name, kind = self.kind or "str", BUILTIN[self.kind or "str"]
+        name = self.kind or "str"
+        kind = BUILTIN[name]
         field: Any = setting_field(kind.field(nullable=False, required=not kind.may_be_blank))
         field.time_zone = zone
 
@@ -198,7 +199,7 @@ class Items:
             return self._unquoted(line, line) if line else []
         ends = re.finditer(rf"[^{_SEPARATORS}\s]\s?[{_SEPARATORS}]", line)
         require_room_for_items(count + len(list(islice(ends, most_items() + 1))))
-        cells = [cell for cell in re.finditer(_CELL, line) if cell[0]]
+        cells = list(re.finditer(_CELL, line))
         if any(cell["end"] == "\t" for cell in cells):
             raise ValidationError(_("This has several columns. Paste only one."))
         found = []
@@ -232,7 +233,7 @@ class Items:
                 raise _two_meanings(text, _('"%s" for a text') % text, _("JSON, like [%s]") % text)
             if self.kind == "timedelta" and (parts := re.split(_BETWEEN_DURATIONS, text))[1:]:
                 raise _two_meanings(text, f'"{text}"', ", ".join(f'"{part}"' for part in parts))
-        elif self.kind in NUMBERS and "," in text:
+        elif self.kind in NUMBERS:
             has_fractions = self.kind != "int" or not self.is_declared
             if re.fullmatch(_WITH_THOUSANDS, text):
                 raise _two_meanings(text, text.replace(",", ""), text.replace(",", ", "))
@@ -325,7 +326,7 @@ def _spellings(enum: type[Enum]) -> dict[str, Any]:
 def _label_to_type(enum: type[Enum], value: object) -> str:
     """The label of the member with this value; "" if there is none, or it would mean another."""
     label = next((label_of_member(member) for member in enum if member.value == value), "")
-    return label if label and _spellings(enum).get(label) == value else ""
+    return label if _spellings(enum).get(label) == value else ""
 
 
 def _choosing(enum: type[Enum], clean: Callable[[Any], Any]) -> Callable[[Any], Any]:

@@ -254,7 +254,7 @@ class Setting(Codec[T]):
         """Whether it is a list of which neither the type nor the default names the items."""
         given = schema.registry.without_none(self.type)
         is_plain = given in (None, list, tuple, "list") and self.kind_name == "list"
-        return is_plain and not (self.default or self.enum)
+        return is_plain and not self.default
 
     @property
     def is_overdue(self) -> bool:

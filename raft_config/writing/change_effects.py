@@ -200,14 +200,16 @@ class _Change:
             )
         elif new and (new != old or self.before.is_off):
             yield from self._steps(new)
-        elif old and not new and self.trial.own.until:
+        if new or not old:
+            return
+        if self.trial.own.until:
             text = _("The roll-out of %(name)s and its guard stop until this change ends.")
             yield self._consequence(ConsequenceKind.ROLLOUT_ENDED, text)
-        elif old and not new and old.is_finished_by(self.after.value_text):
+        elif old.is_finished_by(self.after.value_text):
             yield self._consequence(
                 ConsequenceKind.ROLLOUT, _("The roll-out of %(name)s is finished.")
             )
-        elif old and not new:
+        else:
             yield self._ends_rollout()
 
     def _ends_rollout(self) -> Consequence:

@@ -21,9 +21,9 @@ def nested(plan: ChangePlan, present: Present) -> ChangePlan:
 
     While a member runs an earlier release, it stays as it is, and warns of what it cuts short.
     """
-    states = [present.setting_state_of(name) for name in plan.names] if plan.expires_at else []
-    if not any(state.end or state.planned for state in states):
+    if plan.expires_at is None:
         return plan
+    states = [present.setting_state_of(name) for name in plan.names]
     if _only_moves_end(plan, states):
         return _as_edit(plan, states, present)
     return _among(plan, states)

@@ -98,8 +98,9 @@ def _revives_a_sale(plan: ChangePlan) -> bool:
 
 def _pending(row: Scheduled | None, state: State) -> Scheduled | None:
     """The row with the settings that it still applies to, if there are any."""
-    values = state.still_wanted(row) if row else {}
-    return replace(row, values=values) if row and values else None
+    if row is None or not (values := state.still_wanted(row)):
+        return None
+    return replace(row, values=values)
 
 
 def _replaced_by(earlier: Earlier, own: Scheduled | None) -> Scheduled | None:

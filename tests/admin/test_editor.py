@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import html
+import logging
 import re
 from datetime import datetime
 from zoneinfo import ZoneInfo
 
 import pytest
 from django.contrib import admin
+from django.contrib.messages import get_messages
+from django.core.exceptions import ValidationError
 from django.db import connections
 
 from raft_config import config, history
@@ -398,3 +401,28 @@ def test_end_that_is_too_early_says_what_it_has_to_follow(start, problem):
     times = {"apply_at": start and moment(days=start), "expires_at": moment(days=-1)}
     form = WhenForm({"when": "temporarily", **times})
     assert problem in form.errors["expires_at"][0]
+
+
+def test_save_is_logged_once_and_leads_back_to_its_row_with_a_link_to_undo_it(editor, caplog):
+    form = editor.form(LIMIT) | {"value-LIMIT": "20"}
+    assert "reset-LIMIT" not in editor.get(LIMIT).text
+    with caplog.at_level(logging.INFO, "raft_config"):
+        saved, _again = (editor.post(LIMIT, form) for _ in range(2))
+    assert [text for text in caplog.messages if text.startswith("User")] == [
+        f"User 'admin' changed LIMIT at index {history.changes()[0].index}"
+    ]
+    assert saved["Location"] == f"{LIST}#row-LIMIT"
+    (message, *_) = get_messages(saved.wsgi_request)
+    assert f'<a class="raft-undo" href="{HISTORY}' in message.message
+
+
+def test_refusal_that_names_no_setting_has_no_label(editor, settings):
+    def refuse(_values):
+        raise ValidationError("Not today.")
+
+    index = config.set("LIMIT", 20)
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CLEAN": refuse}
+    for page, typed in ((LIMIT, {"value-LIMIT": "30"}), (f"{HISTORY}{index}/revert/", {})):
+        text = text_of(editor.client.post(page, editor.form(page) | typed))
+        assert "Not today." in text
+        assert ": Not today." not in text

@@ -462,3 +462,16 @@ def test_comparison_names_its_two_points_as_they_were_asked_for(editor, elsewher
         by_time = editor.get(f"{DIFF}?{urlencode({'then': later, 'later': later})}").context
     assert re.fullmatch(f"(to|yester)day {TIME}", by_time["before"])
     assert by_time["after"] == by_time["before"]
+
+
+def test_undo_is_named_after_what_it_undoes_and_a_restore_after_its_time(editor, elsewhere):
+    index = elsewhere(LIMIT=20, LOOSE=2)
+    assert editor.get(revert(index)).context["title"] == "Undo: LIMIT, LOOSE"
+    assert editor.get(f"{revert(index)}?name=LOOSE").context["title"] == "Undo: LOOSE"
+    elsewhere(LIMIT=30)
+    assert editor.form(restore(index))["comment"].startswith("Restores the settings as of 20")
+
+
+def test_undo_of_a_new_plan_is_its_cancellation(editor):
+    planned = config.set("LIMIT", 20, apply_at=timezone.now() + timedelta(days=1))
+    assert editor.get(revert(planned), 302)["Location"].endswith(f"/{planned}/cancel/")

@@ -233,3 +233,26 @@ def test_bar_takes_the_place_of_the_sentences_unless_a_setting_has_none():
         "returns",
         "timeline",
     ]
+
+
+def test_sale_of_a_setting_with_an_idle_plan_says_so():
+    config.set("KEY", 10, apply_at=at(3))
+    assert line() == ("10", "its plans change nothing for visitors")
+
+
+def test_only_a_change_with_a_time_is_warned_of_a_missing_driver(monkeypatch):
+    monkeypatch.setattr("raft_config.admin.change_preview.missing_driver", lambda: "No driver.")
+    assert in_words(sale(20, 1, 9)).warnings == ["No driver."]
+    assert in_words(ChangePlan({"KEY": 20})).warnings == []
+
+
+def test_period_is_said_in_words_if_there_is_no_bar():
+    period = Consequence(ConsequenceKind.PERIOD, "", "In force from noon.")
+    assert said_once([period]) == [period]
+
+
+def test_list_with_other_items_than_lines_can_hold_is_typed_as_json(declare):
+    field = input_of(declare, Setting([{"a": 1}]))
+    assert (field.initial.lstrip()[0], field.hint) == ("[", "")
+    field = input_of(declare, Setting({"a": 1}))
+    assert (field.initial.lstrip()[0], field.hint) == ("{", "")

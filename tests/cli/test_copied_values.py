@@ -2,7 +2,13 @@
 
 from __future__ import annotations
 
+from constance import settings as constance
+from constance.backends.memory import MemoryBackend
+
+from raft_config import Conditional, config
 from raft_config.management.cli.copied_values import declarations_to_paste
+
+from .conftest import run
 
 
 def test_pasted_declarations_keep_what_the_project_has(settings):
@@ -12,3 +18,29 @@ def test_pasted_declarations_keep_what_the_project_has(settings):
     exec("\n".join(lines), module)  # noqa: S102 - as the project's settings would
     declared = {**before["SETTINGS"], "NEW": (1, "")}
     assert module["RAFT_CONFIG"] == {**before, "SETTINGS": declared, "FIELDS": {}}
+
+
+def test_constance_copies_the_declared_settings_only_if_asked_to_leave_out_the_others(monkeypatch):
+    theirs = {"MAX_ITEMS": (30, ""), "LOGO": ("", "", "upload")}
+    monkeypatch.setattr(constance, "CONFIG", theirs)
+    monkeypatch.setattr(constance, "ADDITIONAL_FIELDS", {"upload": ["django.forms.FileField", {}]})
+    monkeypatch.setattr(constance, "BACKEND", "constance.backends.memory.MemoryBackend")
+    monkeypatch.setattr(MemoryBackend, "_storage", {"MAX_ITEMS": 40})
+
+    refused = run(command="import_constance")
+    assert (refused.code, config.MAX_ITEMS) == (1, 20)
+    assert '"LOGO": Setting(None' in refused.out
+    assert (run("--partial", command="import_constance").code, config.MAX_ITEMS) == (0, 40)
+    del theirs["LOGO"]
+    assert run(command="import_constance").lines == ["Nothing to copy"]
+
+
+def test_value_of_constance_keeps_the_rules_that_were_added_here(monkeypatch):
+    monkeypatch.setattr(constance, "CONFIG", {"MAX_ITEMS": (30, "")})
+    monkeypatch.setattr(constance, "BACKEND", "constance.backends.memory.MemoryBackend")
+    monkeypatch.setattr(MemoryBackend, "_storage", {"MAX_ITEMS": 40})
+    config.MAX_ITEMS = Conditional(30, {"staff": 50})
+
+    run("--overwrite", command="import_constance")
+
+    assert (config.MAX_ITEMS, config.context(staff=True).MAX_ITEMS) == (40, 50)

@@ -2,6 +2,7 @@
 
 import logging
 from contextlib import closing
+from dataclasses import replace
 from unittest.mock import Mock
 
 import pytest
@@ -283,3 +284,22 @@ def test_follower_leaves_it_to_the_leader_whether_a_node_is_a_member(leader):
     leader.receive(from_peer(leader, append(leader.state.current_term + 1)))
     with pytest.raises(NotLeaderError):
         add_joining_node(leader, "c", URLS["c"], "another life")
+
+
+@pytest.mark.parametrize(
+    ("b", "asked"),
+    [
+        ({"role": "leader"}, ["b"]),
+        ({"role": "leader", "members": ("b", "c")}, []),
+        ({"role": "leader", "generation": "another"}, []),
+        ({}, []),
+    ],
+)
+def test_moved_follower_tells_its_url_only_to_a_leader_that_still_has_it(raft_settings, b, asked):
+    with override_settings(RAFT_CONFIG=raft_settings), closing(adopt(make_node(Peers()))) as node:
+        node.receive(from_peer(node, append(1, Entry(1, 1), commit=1)))
+        node.config = replace(node.config, url="http://a2.test/raft")
+        node.transport.facts["b"], node.transport.down = b, {"c"}
+        node.transport.answers["join"] = lambda **_: {"index": 5}
+        join_cluster()
+        assert [peer for peer, _url, name, _ in node.transport.calls if name == "join"] == asked

@@ -13,7 +13,7 @@ from raft_config.models import Event
 from raft_config.transport.auth import Signer
 from raft_config.transport.validation import load_json, read
 
-from ..support.peers import SECRETS
+from ..support.peers import SECRETS, put
 
 OPERATION = {
     "name": "snapshot",
@@ -106,3 +106,15 @@ def test_digest_is_that_of_all_that_is_applied(leader):
     assert answer("digest", {}) == dict(
         zip(("index", "digest"), leader.storage.digest(), strict=True)
     )
+
+
+@pytest.mark.parametrize(("sender", "is_used"), [("x", False), ("b", False), ("x", True)])
+def test_empty_node_remembers_a_caller_that_is_not_in_its_peers(
+    leader, monkeypatch, sender, is_used
+):
+    noted = []
+    monkeypatch.setattr(leader.journal, "note_stranger", noted.append)
+    if is_used:
+        leader.propose([put("LIMIT", "7")], timeout_seconds=10)
+    assert post("describe", {}, sender).status_code == 200
+    assert noted == ["x"] * (sender == "x" and not is_used)

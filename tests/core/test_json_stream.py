@@ -62,3 +62,8 @@ def test_a_snapshot_that_is_cut_off_or_malformed_is_refused():
     ):
         with pytest.raises(InvalidCommandError, match="not a valid snapshot"):
             load_snapshot(data)
+
+
+def test_snapshot_that_lacks_a_colon_is_refused():
+    with pytest.raises(InvalidCommandError):
+        load_snapshot(EMPTY_SNAPSHOT.replace(b":", b"=", 1))

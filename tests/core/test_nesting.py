@@ -10,6 +10,7 @@ from raft_config.state_machine import (
     CancelSchedule,
     Command,
     FileRequest,
+    Origin,
     Rewrite,
     Scheduled,
     State,
@@ -332,3 +333,14 @@ def test_the_end_of_what_returns_must_be_an_index_or_zero(end):
     check(7)
     with pytest.raises(InvalidCommandError):
         check(end)
+
+
+def test_a_part_of_a_large_change_replaces_a_plan_without_a_record(shop):
+    planned = shop.plan(40, X="20")
+    count = len(shop.state.plans)
+
+    shop.do(
+        Command("part", {"X": "7"}, note=replace(NOTE, origin=Origin.PART), replaces=(planned,))
+    )
+
+    assert (shop.state.scheduled, len(shop.state.plans)) == ({}, count)

@@ -2,11 +2,12 @@
 
 import pytest
 
-from raft_config.history.forecast import Span, Timeline, timeline_in
+from raft_config.history.forecast import Span, Timeline, machine_state_of, timeline_in
 from raft_config.history.timeline_text import Wording, bar_of, changes_in_words, timeline_in_words
-from raft_config.live.setting_state import state_in
+from raft_config.live.rollout import Rollout, Step
+from raft_config.live.setting_state import setting_state_of, state_in
 from raft_config.schema import Conditional, Setting
-from raft_config.state_machine import Command, State, apply
+from raft_config.state_machine import Command, State, apply, read_scheduled
 from raft_config.state_machine.switching import switched_text
 
 TIMES = Wording(time="{:g}".format)
@@ -120,3 +121,36 @@ def test_text_from_right_to_left_is_isolated_only_for_a_browser():
         state = state_in("NOTE", Setting("").clean_with_text(value)[1])
         assert "\N{POP DIRECTIONAL ISOLATE}" in for_browser.quoted(state)
         assert "\N{POP DIRECTIONAL ISOLATE}" not in TIMES.quoted(state)
+
+
+def test_rollout_that_a_plan_replaces_with_the_same_rules_is_a_span_of_its_own():
+    plain = text(Conditional(5, {"50 %": 3}))
+    rollout = Rollout(id="one", value=text(3), steps=(Step("50 %", 86400),), before=None).added_to(
+        plain
+    )
+
+    def count(*texts):
+        first, second = (state_in("FEE", stored) for stored in texts)
+        return len(Timeline("FEE", (Span(None, 3, first), Span(3, None, second))).spans)
+
+    off_plain, off_rollout = (switched_text(stored, off=True) for stored in (plain, rollout))
+    assert (count(rollout, plain), count(rollout, rollout)) == (2, 1)
+    assert (count(off_rollout, off_plain), count(off_rollout, plain)) == (1, 2)
+    assert count(rollout, off_plain) == 2
+
+
+def test_timeline_of_a_setting_has_the_ends_of_its_state():
+    state = State()
+    for index, fields in enumerate([plan(20, None, 9), plan(50, None, 3, nests=True)], 1):
+        state.apply_changes("", index, apply(state, Command(f"r{index}", **fields), index))
+    pending = map(read_scheduled, state.scheduled.values())
+
+    assert (
+        machine_state_of(setting_state_of("FEE", state.values, pending)).scheduled
+        == state.scheduled
+    )
+
+
+def test_salt_does_not_make_another_value():
+    salted = text(Conditional(5, {"50 %": 3}, "other"))
+    assert state_in("FEE", salted).has_value_of(state_in("FEE", text(Conditional(5, {"50 %": 3}))))

@@ -382,3 +382,46 @@ def test_doubt_is_dated_by_the_entry_that_is_lacking_and_not_by_the_last_heartbe
         node.receive(from_peer(node, append(1, previous=(3, 1), commit=4)))
     since = datetime.fromtimestamp(freshness().since, timezone.utc)  # noqa: TID251 - it is today
     assert f"{since:%H:%M:%S}" in overview.read().doubt
+
+
+def test_process_takes_the_values_of_a_backup_that_its_only_voter_has_restored(node):
+    alone = replace(node.state.configuration, members=(node.state.configuration.by_id["a"],))
+    node.receive(
+        from_peer(
+            node,
+            append(
+                1, Entry(4, 1, configuration=replace(alone, index=4)), previous=(3, 1), commit=4
+            ),
+        )
+    )
+    assert config.FLAG is False
+    StoredValue.objects.all().delete()
+    Node.objects.update(last_applied=1)
+    refresher_of(node.config).publish(0, "")
+    assert config.FLAG is True
+
+
+def test_process_keeps_its_values_if_its_log_goes_back_to_after_it_had_caught_up(node):
+    resume = Entry(4, 1, put("FLAG", OFF.replace("false", "true")))
+    node.receive(from_peer(node, append(1, resume, previous=(3, 1), commit=4)))
+    assert config.FLAG is True
+    StoredValue.objects.update(text=OFF)
+    Node.objects.update(last_applied=3)
+    refresher_of(node.config).publish(0, "")
+    assert config.FLAG is True
+
+
+@pytest.mark.usefixtures("_flag")
+def test_node_that_catches_up_slowly_after_joining_is_not_called_stuck(one_of_three):
+    node = one_of_three
+    for _ in range(2):
+        node.receive(from_peer(node, append(1, Entry(1, 1), commit=3)))
+        found = answer()
+        node.clock.skipped += LATE_SECONDS + 0.1
+    assert found == ("behind", "catching up")
+
+
+def test_silent_follower_is_in_doubt_since_its_last_heartbeat(node):
+    heard_at = node.state.role.heard_at
+    fall_silent(node)
+    assert freshness().since == heard_at

@@ -1,5 +1,6 @@
 """Where the attributes of a visitor come from, and how a value is explained to an editor."""
 
+from functools import partial
 from types import SimpleNamespace
 
 import pytest
@@ -199,3 +200,21 @@ def test_default_is_explained_with_the_stored_value_that_cannot_be_read(site):
     assert explain("FEE", Visitor(None)).reason == (
         "The default applies, because the value was stored as 'int', which cannot be read as bool."
     )
+
+
+def test_value_is_decided_once_for_a_visitor_and_again_when_the_user_changes(monkeypatch):
+    decided, decide = [], Visitor._decide
+    monkeypatch.setattr(Visitor, "_decide", lambda *given: decided.append(1) or decide(*given))
+    request = request_of(user=User(username="ada"))
+    read = partial(Visitor(request).value_of, "FEE", Conditional(0, {"staff": 1}))
+    assert (read(), read(), len(decided)) == (0, 0, 1)
+    request.user.is_staff = True
+    assert read() == 1
+
+
+def test_attribute_is_that_of_the_user_who_has_just_logged_in():
+    request = request_of()
+    visitor = Visitor(request)
+    assert not visitor.attribute("user")
+    request.user = User(username="ada")
+    assert visitor.attribute("user") == "ada"

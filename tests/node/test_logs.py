@@ -1,5 +1,6 @@
 """What real nodes write to their logs while one of them is refused: one line, not one a second."""
 
+import logging
 import os
 import subprocess
 import sys
@@ -10,6 +11,8 @@ import pytest
 
 from benchmarks.nodes import running, wait_for
 from demo_site import processes
+from raft_config.core.effects import LeaderChanged, RoleChanged
+from raft_config.node.notifications import announce
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long]
 
@@ -77,3 +80,19 @@ def test_removed_node_is_one_line_in_each_log(nodes):
         (line,) = found[node_id]
         assert f"the members are {', '.join(sorted((leader, other)))}" in line
     assert sum("was removed" in line for line in found[removed]) <= 2  # one for each process
+
+
+@pytest.mark.parametrize(
+    ("effect", "is_single", "level"),
+    [
+        (RoleChanged("leader", 1), False, "INFO"),
+        (RoleChanged("leader", 1), True, "DEBUG"),
+        (RoleChanged("candidate", 1), False, "DEBUG"),
+        (LeaderChanged("b", 1), False, "INFO"),
+        (LeaderChanged("a", 1), False, "DEBUG"),
+    ],
+)
+def test_only_the_result_of_an_election_in_a_cluster_is_news(caplog, effect, is_single, level):
+    with caplog.at_level(logging.DEBUG, "raft_config"):
+        announce(object, "a", effect, is_single=is_single)
+    assert [record.levelname for record in caplog.records] == [level]

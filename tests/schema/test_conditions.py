@@ -44,7 +44,7 @@ def values(when, salt="X", count=3000, **known):
         ("age at least 1.5", {"age": dt.timedelta(hours=40)}, True),
         ("ids starts with 1", {"ids": [15]}, True),
         ("id contains 5", {"id": 15}, True),
-        ("ip is one of ::1/33, 11.0.0.0/9", {"ip": "11.1.1.1"}, True),
+        ("ip is one of ::1/64, 11.0.0.0/9", {"ip": "11.1.1.1"}, True),
         ("name ends with ada lovelace", {"name": "ada"}, False),
         ("not staff", {}, True),
         ("country is ch", {"country": "CH"}, True),

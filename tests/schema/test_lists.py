@@ -410,3 +410,8 @@ def test_file_gives_a_text_or_a_list_as_the_setting_can_hold_it(setting, content
 def test_object_in_a_file_is_not_taken_for_the_list_of_its_keys(setting):
     with pytest.raises((ValidationError, SchemaError)):
         imported(setting, "A: {a: b}")
+
+
+def test_member_that_is_typed_as_a_number_is_found_by_its_label_first():
+    floors = IntegerChoices("Floors", {"GROUND": (0, "1")})
+    assert list_of(floors).parse("1") == [floors.GROUND]

@@ -12,12 +12,22 @@ from raft_config.core.state import Follower
 from raft_config.exceptions import InvariantViolatedError, UnknownCommandError
 from raft_config.models import LogEntry, SnapshotChunk, StoredValue
 from raft_config.models import Member as MemberRow
-from raft_config.state_machine import EMPTY_SNAPSHOT, MUTED, Value, digest_of, load_snapshot
+from raft_config.state_machine import (
+    EMPTY_SNAPSHOT,
+    MUTED,
+    SEAL,
+    Answer,
+    State,
+    Value,
+    digest_of,
+    load_snapshot,
+)
 from raft_config.storage import DatabaseStorage
 from raft_config.storage.rebuild import (
     begin_as_newcomer,
     begin_as_survivor,
     begin_from_backup,
+    lift_seal,
     may_take_another_id,
     snapshot_through_end,
 )
@@ -183,3 +193,9 @@ def test_only_a_single_node_that_has_stored_nothing_may_take_another_id():
     assert may_take_another_id("default")
     StoredValue.objects.create(name="LIMIT", text="1", index=9)
     assert not may_take_another_id("default")
+
+
+def test_lifting_the_seal_forgets_only_the_refusals_that_it_has_caused():
+    head = State({SEAL: Value("true", 1)}, {"made": Answer(2), "refused": Answer(3, (SEAL,))})
+    lift_seal(head)
+    assert (head.values, list(head.answered)) == ({}, ["made"])

@@ -28,7 +28,7 @@ from raft_config.storage.local.files import wal_path
 from raft_config.storage.machines import file_contents
 from raft_config.storage.node_row import NodeRow
 from raft_config.storage.snapshots import StoredSnapshot
-from raft_config.storage.spool import Spool
+from raft_config.storage.spool import IN_MEMORY_BYTES, Spool
 from raft_config.writing.schedule_changes import plan_edit
 
 from .helpers import IS_SQLITE
@@ -278,3 +278,10 @@ def test_the_tables_give_the_same_bytes_as_the_state_in_memory(node, indexes):
     assert node.storage.digest()[1] == digest_of(
         dump_snapshot(*load_snapshot(data), only_settings=True)
     )
+
+
+def test_large_spool_is_a_file_in_the_given_folder_or_else_in_that_of_the_system(tmp_path):
+    large = [bytes(IN_MEMORY_BYTES + 1)]
+    assert Spool(large).size_bytes == IN_MEMORY_BYTES + 1
+    with pytest.raises(FileNotFoundError):
+        Spool(large, tmp_path / "missing")

@@ -4,8 +4,9 @@ from datetime import timedelta
 
 from django.utils import timezone
 
-from raft_config import history
+from raft_config import Conditional, history
 from raft_config.history.timeline_text import Wording, timeline_in_words
+from raft_config.live.setting_state import state_in
 from raft_config.writing.command_builder import Author
 from raft_config.writing.from_python import answer_of
 from raft_config.writing.overlaps import nested
@@ -14,6 +15,8 @@ from raft_config.writing.trial import Present
 
 START = timezone.now().replace(microsecond=0)
 HOURS = Wording(time=lambda at: f"{(at - START.timestamp()) / 3600:g}h")
+HALF = [("50 %", "1d")]
+FOR_STAFF = Conditional(6, {"staff": 1})
 
 
 def at(hours):
@@ -44,3 +47,19 @@ def made(plan):
 def two_sales():
     """A sale of two settings, and a flash sale of one that interrupts it now."""
     return save(20, None, 9, BANNER="sale"), save(50, None, 3)
+
+
+def in_program(value, start=None, end=None, **others):
+    return ChangePlan({"FEE": value, **others}, apply_at=at(start), expires_at=at(end))
+
+
+def from_to(differences):
+    return [
+        f"{name}: {state_in(name, old).in_words} → {state_in(name, new).in_words}"
+        for name, old, new in differences
+    ]
+
+
+def preview(plan):
+    differences, consequences = plan.effects(None, HOURS)
+    return from_to(differences) + [f"{one.kind.value}: {one.text}" for one in consequences]

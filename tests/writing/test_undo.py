@@ -7,13 +7,11 @@ from dataclasses import replace
 import pytest
 import time_machine
 from django.contrib.auth.models import User
-from django.core.validators import MaxValueValidator
 from django.utils import translation
 
-from raft_config import Conditional, approvals, config, history, proposals, rollouts
+from raft_config import Conditional, approvals, config, history, proposals
 from raft_config.approvals import requests
 from raft_config.exceptions import AwaitingApprovalError, ConflictError, InvalidCommandError
-from raft_config.history.records import ends_of_begun
 from raft_config.node.node import get_node
 from raft_config.rollouts.changes import plan_rollout
 from raft_config.schema import Setting
@@ -266,16 +264,6 @@ def test_the_undo_of_a_keep_of_an_interrupted_sale_can_be_undone():
     assert timeline() == "is 50 until 2h, then 20."
 
 
-@pytest.mark.parametrize("remove", [proposals.cancel_schedule, proposals.edit_schedule])
-def test_a_sale_that_begins_has_not_the_end_of_a_plan_that_was_removed(wait, remove):
-    config.set("FEE", 20, apply_at=at(1), expires_at=at(5))
-    other = config.set("FEE", 20, apply_at=at(1), expires_at=at(9))
-    remove(other, **({"apply_at": at(8)} if remove is proposals.edit_schedule else {}))
-    wait(2)
-
-    assert [*ends_of_begun(history.changes()).values()] == [at(5).timestamp()]
-
-
 def test_a_keep_is_not_undone_if_what_was_to_return_cannot_be_read(deploy):
     deploy(FEE=Setting("free"))
     config.FEE = "dear"
@@ -301,48 +289,6 @@ def test_an_edit_keeps_the_reason_without_the_words_of_its_approval():
     for comment in ("Approved by otto (request 5): Sale", "Without approval: Sale"):
         index = config.set("FEE", 20, apply_at=at(1), comment=comment)
         assert plan_edit(index, {"FEE": 25}).reason == "Sale"
-
-
-# -- a roll-out
-
-
-def test_a_sale_interrupts_a_rollout_which_can_be_taken_back_meanwhile(wait):
-    config.FEE = 6
-    config.set("FEE", 20, apply_at=at(1), expires_at=at(2))
-    plan = plan_rollout("FEE", 3, [("50 %", "1d")])
-    assert "That interrupts the roll-out, which goes on afterwards." in warnings(plan)[-1]
-    plan.propose()
-    wait(1.5)
-    found = rollouts.status("FEE")
-    assert (found.state, found.is_over, found.waiting_for) == ("interrupted", False, "")
-    with pytest.raises(InvalidCommandError, match="can only be taken back"):
-        rollouts.next_step("FEE")
-
-    rollouts.take_back("FEE")
-
-    assert (timeline(), rollouts.status("FEE").state) == ("is 20 until 2h, then 6.", "taken back")
-
-
-def test_a_take_back_ends_a_sale_that_would_go_on_giving_the_new_value():
-    rollouts.start("FEE", 3, [("staff", "1d")])
-    config.set("FEE", 20, expires_at=at(2))
-    assert config.context(staff=True).FEE == 3
-
-    rollouts.take_back("FEE")
-
-    assert (timeline(), rollouts.status("FEE").state) == ("stays 5.", "taken back")
-
-
-def test_a_rollout_that_a_sale_interrupted_ends_if_the_sale_is_kept():
-    rollouts.start("FEE", 3, [("50 %", "1d")])
-    keep = plan_keep(config.set("FEE", 20, expires_at=at(2)))
-    assert "This change ends the roll-out of FEE, and its guard." in warnings(keep)
-
-    index = made(keep)
-
-    assert rollouts.status("FEE").state == "ended"
-    plan_undo(index).propose()
-    assert rollouts.status("FEE").state == "interrupted"
 
 
 def test_undo_brings_back_the_sale_that_an_extended_flash_sale_has_swallowed(wait):
@@ -382,12 +328,6 @@ def test_edit_of_a_plan_that_an_undo_has_made_is_not_called_an_undo(language, re
         index = in_admin(20, None, 9).propose(comment=comment).index
         proposals.edit_schedule(index, {"FEE": 25})
     assert history.changes()[0].comment == reason
-
-
-def test_edit_of_a_sale_does_not_claim_to_end_the_rollout_that_it_interrupts():
-    rollouts.start("FEE", 3, [("50 %", "1d")])
-    edit = plan_edit(config.set("FEE", 20, expires_at=at(2)), expires_at=at(3))
-    assert [text for text in warnings(edit) if "ends the roll-out" in text] == []
 
 
 def test_edit_of_an_interrupted_sale_leaves_running_and_planned_flash_sales_alone():
@@ -585,60 +525,6 @@ def test_undo_of_saving_the_same_value_again_has_nothing_to_do():
     assert plan_undo(config.set("FEE", 6)).is_empty
 
 
-def interrupted_rollout():
-    """A sale that has not kept the rule of its step."""
-    config.FEE = 6
-    rollouts.start("FEE", 3, [("50 %", "1d")])
-    return config.set("FEE", Conditional(20), expires_at=at(2))
-
-
-def test_only_a_running_rollout_has_an_obstacle_and_only_an_interrupted_one_is_within_a_sale():
-    rollouts.start("FEE", 3, [("50 %", "1d")])
-    running = rollouts.status("FEE")
-    sale = config.set("FEE", 20, expires_at=at(2))
-    interrupted = rollouts.status("FEE")
-    assert (running.is_within_temporary_value, interrupted.is_within_temporary_value) == (
-        False,
-        True,
-    )
-    made(plan_keep(sale))
-    found = running, interrupted, rollouts.status("FEE")
-    assert [bool(one.obstacle) for one in found] == [True, False, False]
-
-
-@pytest.mark.parametrize(
-    "later",
-    [
-        lambda _sale: config.set("FEE", 7),
-        lambda _sale: made(ChangePlan({"FEE": 7}, nests=True)),
-        lambda sale: (made(plan_keep(sale)), save(6, 3)),
-    ],
-)
-def test_interrupted_rollout_that_another_value_replaces_is_not_called_taken_back(later):
-    later(interrupted_rollout())
-
-    assert rollouts.status("FEE").state == "ended"
-
-
-def test_rollout_that_a_plan_ended_is_not_taken_back_by_a_later_return_to_its_old_value():
-    config.FEE = 6
-    rollouts.start("FEE", 3, [("50 %", "1d")])
-    config.FEE = Conditional(7)
-    config.FEE = 6
-
-    assert rollouts.status("FEE").state == "ended"
-
-
-def test_take_back_does_not_validate_the_value_that_everybody_else_has(deploy):
-    config.FEE = 6
-    rollouts.start("FEE", 3, [("50 %", "1d")])
-    deploy(FEE=Setting(5, validators=[MaxValueValidator(5)]))
-
-    rollouts.take_back("FEE")
-
-    assert timeline() == "stays 6."
-
-
 def test_request_says_that_it_replaces_a_plan_and_a_declined_one_has_no_consequences(deploy):
     planned = save(7, 3)
     deploy(FEE=Setting(5, approval=True))
@@ -677,35 +563,64 @@ def test_undo_of_a_keep_gives_the_end_again_after_the_plan_has_come_back_once():
     assert timeline() == "is 50 until 3h, then 20 until 9h, then 5."
 
 
-def test_value_that_was_kept_for_good_was_not_temporary_the_last_time():
-    made(plan_keep(save(20, None, 9)))
+def test_only_the_undo_of_a_plan_that_replaced_others_is_compared_with_earlier_timelines():
+    save(20, 1, 2)
+
+    assert plan_undo(save(7, 3)).earlier == {}
+
+
+def test_undo_of_a_running_sale_is_not_refused_although_the_one_before_it_is_over(wait):
+    save(20, None, 2)
+    save(7, None, 9)
+    index = save(8, None, 12)
+    config.FEE = 6
+    wait(10)
+
+    assert plan_undo(index).values == {"FEE": 7}
+
+
+def test_undo_of_a_regular_price_within_a_sale_is_refused_because_it_has_no_plan_of_its_own():
+    save(20, None, 9)
+    index = made(ChangePlan({"FEE": 7}, nests=True))
+
+    with pytest.raises(InvalidCommandError, match="changed only the schedule"):
+        plan_undo(index)
+
+
+def test_undo_of_setting_the_value_of_a_later_change_again_gives_no_end():
+    save(20, None, 9)
     config.FEE = 7
+    index = config.set("FEE", 8)
 
-    assert warnings(in_admin(20)) == []
-
-
-def test_price_that_begins_has_no_end_and_takes_none_from_another_plan(wait):
-    config.set("FEE", 20, apply_at=at(1), comment="Price")
-    config.set("BANNER", "sale", apply_at=at(1), expires_at=at(9), comment="Price")
-    config.set("FEE", 20, apply_at=at(4), expires_at=at(5), comment="Sale")
-    wait(2)
-
-    ends = ends_of_begun(history.changes())
-    assert {change.name: ends.get(change.index) for change in history.changes()} == {
-        "FEE": None,
-        "BANNER": at(9).timestamp(),
-    }
-    assert None not in ends.values()
+    assert (plan_undo(index).values, plan_undo(index).resumes) == ({"FEE": 7}, {})
 
 
-def test_sale_that_begins_has_the_end_of_its_own_plan_among_equal_ones(wait):
-    config.set("FEE", 20, apply_at=at(1), expires_at=at(5), comment="First")
-    config.set("FEE", 20, apply_at=at(1), expires_at=at(9), comment="Second")
-    config.set("FEE", 30, expires_at=at(0.5), comment="First")
-    wait(2)
+def test_undo_of_a_change_is_empty_if_its_old_value_is_back_without_a_plan():
+    config.FEE = 6
+    index = config.set("FEE", 7)
+    config.FEE = 6
 
-    ends = ends_of_begun(history.changes())
-    assert {change.comment: ends[change.index] for change in history.changes(limit=2)} == {
-        "First": at(5).timestamp(),
-        "Second": at(9).timestamp(),
-    }
+    assert plan_undo(index).is_empty
+
+
+def test_undo_does_not_resume_a_flash_sale_whose_longer_sale_is_gone():
+    long, _short = two_sales()
+    index = config.set("FEE", 7)
+    proposals.cancel_schedule(long)
+
+    assert plan_undo(index).resumes == {}
+
+
+def test_value_that_was_set_with_a_switch_is_not_the_sale_before_it():
+    config.set("FEE", Conditional(20, {"staff": 1}), expires_at=at(9))
+    made(ChangePlan({"FEE": 7}, switch={"FEE": True}))
+    config.resume("FEE")
+
+    assert plan_undo(config.set("FEE", 8)).resumes == {}
+
+
+def test_edit_of_an_interrupted_sale_is_undone_under_a_former_name(deploy):
+    index = made(plan_edit(save(20, 1, 9), {"FEE": 25}))
+    deploy(FEE=None, COST=Setting(5, renamed_from="FEE"))
+
+    assert [[*row.values] for row in history.records.plan_at(index).replaced] == [["COST"]]

@@ -80,7 +80,7 @@ class Operands:
         for length in self._lengths:
             last = len(text) - length
             starts = {"starts with": [0], "ends with": [last]}.get(operator, range(last + 1))
-            yield from (text[start : start + length] for start in starts if last >= 0)
+            yield from (text[start : start + length] for start in starts)
 
     @cached_property
     def _lengths(self) -> frozenset[int]:

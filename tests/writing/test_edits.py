@@ -1,0 +1,217 @@
+"""Sales that overlap, and what an edit or an early end makes of a plan."""
+
+import pytest
+
+from raft_config import config, history
+from raft_config.exceptions import ConflictError, InvalidCommandError, NotPendingError
+from raft_config.node.node import get_node
+from raft_config.schema import Setting
+from raft_config.writing.overlaps import nested
+from raft_config.writing.plan import ChangePlan
+from raft_config.writing.schedule_changes import (
+    Replacement,
+    plan_cancel,
+    plan_edit,
+    plan_end,
+    plan_keep,
+)
+from raft_config.writing.trial import Present
+from raft_config.writing.undo import plan_undo
+
+from .sales import at, in_admin, made, save, timeline, two_sales
+
+pytestmark = pytest.mark.usefixtures("deploy", "wait")
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "result"),
+    [
+        (
+            (20, 1, 9),
+            (50, 2, 3),
+            (
+                "is 5 until 1h, then 20 until 2h, then 50 until 3h, then 20 until 9h, then 5.",
+                "nests",
+            ),
+        ),
+        (
+            (50, 2, 3),
+            (20, 1, 9),
+            (
+                "is 5 until 1h, then 20 until 2h, then 50 until 3h, then 20 until 9h, then 5.",
+                "encloses",
+            ),
+        ),
+        (
+            (20, 2, 9),
+            (50, 1, 3),
+            ("is 5 until 1h, then 50 until 2h, then 20 until 9h, then 5.", ""),
+        ),
+        (
+            (20, 1, 3),
+            (50, 2, 9),
+            ("is 5 until 1h, then 20 until 2h, then 50 until 9h, then 5.", ""),
+        ),
+        ((20, 1, 9), (50, 1, 9), ("is 5 until 1h, then 50 until 9h, then 5.", "")),
+        ((20, None, 3), (50, None, 9), ("is 50 until 9h, then 5.", "")),
+        ((20, None, 9), (20, 2, 3), ("is 20 until 9h, then 5.", "nests")),
+        ((20, None, 9), (7, 2, None), ("is 20 until 2h, then 7.", "")),
+    ],
+)
+def test_only_a_sale_that_lies_within_another_interrupts_it(first, second, result):
+    save(*first)
+    plan = in_admin(*second)
+    made(plan)
+    assert (timeline(), "nests" * plan.nests + "encloses" * bool(plan.encloses)) == result
+
+
+def test_sale_at_the_present_price_is_no_edit_of_a_planned_one():
+    config.FEE = 20
+    save(50, 2, 3)
+    made(in_admin(20, None, 9))
+    assert timeline() == "is 20 until 2h, then 50 until 3h, then 20."
+
+
+def test_other_end_for_one_setting_of_a_sale_leaves_the_others_alone():
+    save(20, None, 9, BANNER="sale")
+    made(in_admin(20, None, 3))
+    assert (timeline(), timeline("BANNER")) == (
+        "is 20 until 3h, then 5.",
+        "is sale until 9h, then none.",
+    )
+
+
+def test_other_end_for_a_sale_edits_that_sale_and_not_an_earlier_plan():
+    save(20, None, 9)
+    save(50, 2, 3)
+    made(in_admin(20, None, 6))
+    assert timeline() == "is 20 until 2h, then 50 until 3h, then 20 until 6h, then 5."
+
+
+def test_plan_that_is_not_pending_cannot_be_validated():
+    with pytest.raises(NotPendingError):
+        plan_cancel(999).validate()
+
+
+def test_running_sale_cannot_get_a_start():
+    with pytest.raises(InvalidCommandError, match="in force already"):
+        plan_edit(save(20, None, 9), apply_at=at(1))
+
+
+def test_edit_asks_for_a_new_value_if_the_planned_one_cannot_be_read(deploy):
+    planned = save(7, 3)
+    deploy(FEE=Setting(default=False))
+    with pytest.raises(InvalidCommandError, match=r"cannot be read. Give a new one"):
+        plan_edit(planned, apply_at=at(4))
+
+
+def test_planned_reset_stays_a_reset_unless_it_gets_an_end():
+    config.FEE = 6
+    planned = config.reset("FEE", apply_at=at(1))
+    assert plan_edit(planned, apply_at=at(2)).reset == ("FEE",)
+    made(plan_edit(planned, expires_at=at(3)))
+    assert timeline() == "is 6 until 1h, then 5 until 3h, then 6."
+
+
+def test_edit_of_a_planned_price_is_no_conflict_with_a_price_for_now():
+    edit = plan_edit(save(7, 3), {"FEE": 8})
+    config.FEE = 6
+    made(edit)
+    assert timeline() == "is 6 until 3h, then 8."
+
+
+def test_interrupted_sale_that_loses_its_end_becomes_the_regular_price():
+    long, _short = two_sales()
+    made(plan_edit(long, expires_at=None))
+    assert (timeline(), timeline("BANNER")) == ("is 50 until 3h, then 20.", "stays sale.")
+
+
+@pytest.mark.parametrize("banner", ["old", None])
+def test_sale_can_be_ended_after_one_of_its_settings_was_removed(deploy, banner):
+    if banner:
+        config.BANNER = banner
+    sale = save(20, None, 9, BANNER="sale")
+    deploy(BANNER=None)
+    made(plan_end(sale))
+    deploy()
+    assert (timeline(), timeline("BANNER")) == ("stays 5.", f"stays {banner or 'none'}.")
+
+
+def test_sale_with_a_removed_setting_can_be_kept_and_its_edit_names_that_setting(deploy):
+    sale = save(20, None, 9, BANNER="sale")
+    deploy(BANNER=None)
+    with pytest.raises(InvalidCommandError, match="no setting BANNER"):
+        made(plan_edit(sale, {"FEE": 25}))
+    index = made(plan_keep(sale))
+    assert timeline() == "stays 20."
+    with pytest.raises(InvalidCommandError, match="no setting BANNER"):
+        plan_undo(index)
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"texts": {"GONE": "1"}},
+        {"texts": {"FEE": Setting(5).encode(6)}, "reset": ("GONE",)},
+        {"switch": {"GONE": True}},
+    ],
+)
+def test_no_other_plan_changes_what_is_not_declared(fields):
+    with pytest.raises(InvalidCommandError, match="no setting GONE"):
+        made(ChangePlan({}, **fields))
+
+
+def test_change_has_the_given_reason_or_else_that_of_its_plan():
+    made(plan_end(save(20, None, 9)))
+    assert history.changes()[0].comment == "Ended early."
+    save(20, None, 9)
+    made(in_admin(20, None, 5))
+    assert history.changes()[0].comment == "Sale 20"
+    edit = Replacement.of(plan_edit(history.scheduled()[0].schedule_id, {"FEE": 21}), ())
+    assert edit.reason == "Sale 20"
+    edit.propose(comment="Typo")
+    assert history.changes()[0].comment == "Typo"
+
+
+def test_edit_of_a_running_sale_is_a_conflict_with_a_flash_sale_made_meanwhile():
+    edit = plan_edit(save(20, None, 9), {"FEE": 25})
+    save(50, None, 2)
+    with pytest.raises(ConflictError):
+        made(edit)
+
+
+def test_edit_lets_a_sale_interrupt_others_only_if_it_did_before():
+    assert not plan_edit(save(7, 12), {"FEE": 8}).nests
+    assert not plan_edit(save(20, None, 9), {"FEE": 25}).nests
+    flash = save(50, 2, 3)
+    assert plan_edit(flash, {"FEE": 55}).nests
+    assert not plan_edit(flash, expires_at=None).nests
+
+
+def test_edit_of_a_sale_does_not_lie_within_the_plan_that_it_replaces():
+    edit = nested(plan_edit(save(20, 1, 9), expires_at=at(5)), Present())
+    assert (edit.nests, edit.encloses) == (False, ())
+
+
+def test_edit_of_a_sale_in_the_admin_still_encloses_the_sales_within_it():
+    sale, flash = save(20, None, 9, BANNER="sale"), save(50, 2, 3)
+    edit = nested(plan_edit(sale, {"BANNER": "sale"}, expires_at=at(6)), Present())
+    assert (edit.replaces, edit.encloses) == ((sale,), (flash,))
+
+
+def test_end_for_the_regular_price_is_no_edit_of_another_plan():
+    config.FEE = 20
+    flash = save(50, 2, 3)
+    assert in_admin(20, None, 9).encloses == (flash,)
+
+
+def test_other_end_edits_the_running_sale_and_not_a_plan_of_the_same_settings():
+    sale = save(20, None, 9)
+    save(7, 2)
+    assert in_admin(20, None, 1).replaces == (sale,)
+
+
+def test_sale_ends_a_longer_one_while_a_node_runs_an_earlier_release(monkeypatch):
+    save(20, None, 9)
+    monkeypatch.setattr(type(get_node()), "all_speak", lambda _node, version: version < 5)
+    assert not in_admin(50, None, 3).nests
