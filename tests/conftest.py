@@ -16,6 +16,7 @@ from .support.quick_starts import quick_starts
 
 IS_MISSING = re.compile("not installed|could not import|has no commit|Chromium|C compiler")
 
+gc.set_threshold(20_000)  # the usual 700 costs a twentieth of the time
 compat.notices_tests = False
 poll_connection.is_under_test = lambda: True  # a kept one would outlive the test's database
 refresher.WAIT_SECONDS = 60.0  # a loaded machine is no silent database

@@ -51,6 +51,7 @@ def config_of(**given):
 # -- what is read
 
 
+@pytest.mark.slow
 def test_config_in_the_settings_themselves_is_refused_with_the_reason(tmp_path):
     (tmp_path / "half_read.py").write_text(
         "from raft_config import config\nRAFT_CONFIG = {'SETTINGS': {'A': (1,)}}\nB = config.A\n"

@@ -97,6 +97,7 @@ def test_fresh_deletes_what_the_demo_made_and_nothing_else(tmp_path):
 # -- what it refuses before anything starts
 
 
+@pytest.mark.slow
 def test_port_in_use_is_named_with_the_remedy_and_nothing_is_made(tmp_path):
     first = free_ports(3)
     with socket.socket() as holder:
@@ -134,6 +135,7 @@ def test_demo_takes_no_nonsense(tmp_path, monkeypatch, settings, name, nonsense)
     assert list(refused.value.error_dict) == [name]
 
 
+@pytest.mark.slow
 def test_start_without_a_running_demo_says_what_to_do(tmp_path):
     assert "make demo" in run_demo(tmp_path, "start", "b").stderr
     clusters.save(clusters.plan(Request(tmp_path)))
@@ -170,6 +172,7 @@ def processes_of(data_dir):
     return found
 
 
+@pytest.mark.slow
 @pytest.mark.e2e
 def test_ctrl_c_while_the_nodes_are_prepared_starts_none_of_them(demo):
     demo.wait_for("word of the beginning", lambda: "Preparing 3 nodes" in demo.text())

@@ -107,6 +107,7 @@ def _forgotten():
         known.update(before)
 
 
+@pytest.mark.slow
 @pytest.mark.django_db(transaction=True)
 @pytest.mark.usefixtures("_forgotten")
 @pytest.mark.parametrize("page", PAGES_ABOUT_THE_PROJECT)

@@ -92,6 +92,7 @@ def test_web_driver_needs_the_thread_that_drives():
         assert [problem.setting for problem in problems()] == ['RAFT_CONFIG["DRIVER"]']
 
 
+@pytest.mark.slow
 def test_import_needs_no_settings_and_loads_no_large_library():
     code = (
         "import sys; from raft_config import from_environment; from_environment({});"

@@ -74,6 +74,7 @@ def dependencies(folder):
     }
 
 
+@pytest.mark.slow
 def test_package_has_no_import_cycle():
     TopologicalSorter(dependencies(Path(raft_config.__file__).parent)).prepare()
 

@@ -68,6 +68,7 @@ def modules_of(program: str, folder: Path) -> set[str]:
     return set(found.stdout.split())
 
 
+@pytest.mark.slow
 def test_start_of_django_loads_the_tables_and_hardly_more(tmp_path):
     """Many commands of a project read no setting."""
     loaded = {module for module in modules_of(START, tmp_path) if module.startswith("raft_config")}
@@ -83,6 +84,7 @@ def test_start_of_django_loads_the_tables_and_hardly_more(tmp_path):
     }
 
 
+@pytest.mark.slow
 def test_declaring_settings_loads_none_of_their_types(tmp_path):
     """Every process runs the README's lines in settings.py, and in a cluster imports `storage`."""
     lines = "from raft_config import Setting; import raft_config.storage; Setting(1, 'Help')"
@@ -91,6 +93,7 @@ def test_declaring_settings_loads_none_of_their_types(tmp_path):
     assert not loaded & {f"raft_config.{module}" for module in (*heavy, "core", "state_machine")}
 
 
+@pytest.mark.slow
 def test_class_of_settings_reads_the_value_in_force_although_nobody_imports_config(tmp_path):
     program = """
 from raft_config import Setting, Settings
@@ -109,6 +112,7 @@ def loaded(tmp_path_factory):
     return modules_of(START + READER, tmp_path_factory.mktemp("node"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("module", HEAVY)
 def test_reading_a_setting_loads_nothing_that_speaks_to_peers(loaded, module):
     assert {"raft_config.live.cache", "raft_config.live.reader"} <= loaded
@@ -163,12 +167,14 @@ def web_processes(tmp_path_factory):
     return [modules_of(WEB_PROCESS + program, folder) for program in (EDITOR, VISITOR)]
 
 
+@pytest.mark.slow
 def test_single_node_needs_no_celery_drf_or_requests_for_checks_changes_and_pages(web_processes):
     editing, _ = web_processes
     assert "raft_config.admin.cluster.page" in editing
     assert not editing & {"celery", "kombu", "rest_framework", "requests", "urllib3"}
 
 
+@pytest.mark.slow
 def test_site_and_index_of_the_admin_load_no_page_and_nothing_that_writes(web_processes):
     _, reading = web_processes
     own = {name for name in reading if name.startswith("raft_config")}
@@ -178,6 +184,7 @@ def test_site_and_index_of_the_admin_load_no_page_and_nothing_that_writes(web_pr
     assert len(own) <= MAX_MODULES, sorted(own)
 
 
+@pytest.mark.slow
 def test_driver_loads_no_pages(tmp_path):
     loaded = modules_of(START + DRIVER, tmp_path)
     assert "raft_config.node.node" in loaded
@@ -220,6 +227,7 @@ def test_project_can_keep_its_middleware_as_it_is(settings, monkeypatch, adds, c
     assert len(settings.MIDDLEWARE) == count
 
 
+@pytest.mark.slow
 def test_each_hook_is_registered_with_a_function():
     source = "".join(path.read_text("utf-8") for path in (ROOT / "raft_config").rglob("*.py"))
     declared = {*re.findall(r'\bhook\("(\w+)"\)', source), *(f"{name}_node" for name in ENGINES)}

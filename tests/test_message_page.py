@@ -6,6 +6,7 @@ import ast
 import re
 from pathlib import Path
 
+import pytest
 from django.core.management import get_commands
 
 from raft_config.cluster.report import findings
@@ -16,6 +17,7 @@ TEXT = "".join(page.read_text("utf-8") for page in PAGES)
 ENTRIES = re.findall(r"^- .+\n(?:  .+\n)*", TEXT, re.MULTILINE)
 
 
+@pytest.mark.slow
 def test_every_quoted_message_exists() -> None:
     quoted = QUOTED.findall(TEXT)
     assert len(quoted) == len(set(quoted)) > 100
@@ -40,6 +42,7 @@ def test_every_entry_has_a_message_a_meaning_and_a_remedy() -> None:
         assert entry.startswith("- **") or QUOTED.search(entry)
 
 
+@pytest.mark.slow
 def test_every_remedy_is_followed_by_a_test() -> None:
     """See `tests/remedies`."""
     names = {

@@ -215,6 +215,7 @@ class Page(models.Model):
 """
 
 
+@pytest.mark.slow
 def test_model_that_reads_a_setting_gets_the_default_and_a_warning(project):
     project.configure('INSTALLED_APPS += ["shop"]')
     project.write("shop/__init__.py", "")

@@ -35,6 +35,7 @@ def site(settings, tmp_path, transactional_db):
     }
 
 
+@pytest.mark.slow
 def test_each_documented_member_exists(site, admin_user):
     config.TERMS = ContentFile(b"None", name="terms.txt")
     config.set("LIMIT", 30, apply_at=timezone.now() + timedelta(days=1))

@@ -271,6 +271,7 @@ def beat_of(scheduler, monkeypatch):
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seconds", [-3600, 3600])
 def test_beats_go_on_when_the_clock_is_set(monkeypatch, seconds):
     app = Celery("test", broker="memory://", set_as_current=False)

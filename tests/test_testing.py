@@ -404,6 +404,7 @@ def test_pytest_finds_the_fixture_in_an_installed_package():
     assert declared in (ROOT / "pyproject.toml").read_text()
 
 
+@pytest.mark.slow
 def test_the_kit_can_be_imported_before_django_is_set_up():
     code = "import raft_config.testing, raft_config.pytest_plugin"
     subprocess.run([sys.executable, "-c", code], cwd=ROOT, env={}, check=True, timeout=60)  # noqa: S603

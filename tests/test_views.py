@@ -464,6 +464,7 @@ def test_incomplete_body_is_400(node):
     assert view_with(Stream(b"x", OSError("reset")), vote()).status_code == 400
 
 
+@pytest.mark.slow
 @override_settings(DATA_UPLOAD_MAX_MEMORY_SIZE=10)
 def test_djangos_limit_for_forms_does_not_refuse_a_batch(node):
     batch = messages.AppendEntries(3, 0, 0, (Entry(1, 3, bytes(3_000_000)),), 0)
@@ -652,6 +653,7 @@ def test_the_projects_defaults_of_drf_have_no_influence(node, hostile_project):
     assert post("raft", vote()).status_code == 500
 
 
+@pytest.mark.slow
 def test_a_hundred_messages_a_second_are_not_too_many(node, hostile_project):
     assert {post("raft", vote()).status_code for _ in range(100)} == {200}
 

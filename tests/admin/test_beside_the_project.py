@@ -86,6 +86,7 @@ def test_plan_cannot_be_cancelled_through_the_history_if_its_page_is_hidden(edit
     editor.get(f"{HISTORY}{plan}/revert/", 403)
 
 
+@pytest.mark.slow
 def test_each_registered_model_has_the_urls_that_django_documents(editor, plan):
     ours = [model for model in admin.site._registry if model._meta.app_label == "raft_config"]
     for model in ours:

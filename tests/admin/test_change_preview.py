@@ -23,6 +23,7 @@ def review(editor, **typed):
     return text_of(editor.send(LIMIT, status=200, _preview="", **typed))
 
 
+@pytest.mark.slow
 def test_temporary_value_over_another_goes_back_to_the_lasting_one(editor):
     config.set("LIMIT", 20, expires_at=hours(2))
     assert "Then back to 10." in text_of(editor.send(LIMIT, LIMIT="30", expires_at=moment(hours=3)))
@@ -36,6 +37,7 @@ def test_change_that_is_scheduled_during_a_rollout_is_shown_without_its_step(edi
     assert "Else: 10. 8 This change ends the roll-out" in page
 
 
+@pytest.mark.slow
 def test_later_change_is_compared_with_the_value_that_it_will_find(editor):
     config.set("LIMIT", 6, apply_at=hours(1))
     page = review(editor, LIMIT="8", apply_at=moment(hours=2), expires_at=moment(hours=3))
@@ -50,11 +52,13 @@ def test_change_that_another_will_replace_promises_no_return(editor):
     assert "Then back" not in page
 
 
+@pytest.mark.slow
 def test_correction_of_a_temporary_value_says_that_it_will_not_end(editor):
     config.set("LIMIT", 20, expires_at=hours(2))
     assert "LIMIT no longer goes back to 10" in text_of(editor.send(LIMIT, LIMIT="21", when="now"))
 
 
+@pytest.mark.slow
 def test_undo_names_the_default_and_an_end_that_it_prevents(editor, elsewhere):
     first = elsewhere(LIMIT=15)
     second = proposals.propose({"LIMIT": 20}, expires_at=hours(2)).index
@@ -78,6 +82,7 @@ def test_default_can_apply_temporarily(editor):
     assert "LIMIT Removed staff; 20 → to 10" in editor.text(SCHEDULES)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("values", "before"), [([20], 10), ([15, 20], 15)])
 def test_present_value_can_be_made_temporary(editor, values, before):
     for value in values:
@@ -87,6 +92,7 @@ def test_present_value_can_be_made_temporary(editor, values, before):
     assert f"LIMIT 20 → to {before}" in editor.text(SCHEDULES)
 
 
+@pytest.mark.slow
 def test_end_of_a_temporary_value_can_be_moved(editor):
     config.set("LIMIT", 20, expires_at=hours(1))
     editor.send(LIMIT, expires_at="2101-01-01T00:00")
@@ -94,23 +100,27 @@ def test_end_of_a_temporary_value_can_be_moved(editor):
     assert (page.count("LIMIT 10 (default) → to 20"), "2101" in page) == (1, True)
 
 
+@pytest.mark.slow
 def test_present_value_can_be_planned_to_return(editor):
     config.set("LIMIT", 6, apply_at=hours(1))
     editor.send(LIMIT, apply_at=moment(hours=2))
     assert "LIMIT 6 → to 10" in editor.text(SCHEDULES)
 
 
+@pytest.mark.slow
 def test_review_of_a_reset_shows_the_conditions_that_it_removes(editor):
     config.LIMIT = Conditional(10, {"staff": 50})
     assert "For staff: 50. Else: 10. 10 (default)" in review(editor, reset__LIMIT="on")
 
 
+@pytest.mark.slow
 def test_conditions_of_a_former_type_do_not_break_the_review(editor, settings):
     config.LIMIT = Conditional(10, {"staff": 50})
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"LIMIT": Setting("few")}}
     assert "LIMIT few (default) many" in review(editor, LIMIT="many")
 
 
+@pytest.mark.slow
 def test_conditions_can_be_scheduled(editor):
     page = f"{LIST}visitors/?name=LIMIT"
     editor.send(page, if__0="staff", then__0="50", apply_at=moment(hours=1))

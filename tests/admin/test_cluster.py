@@ -97,6 +97,7 @@ def test_end_of_the_log_hides_what_the_reader_may_not_see(staff, elsewhere):
     assert "1 other setting" in text
 
 
+@pytest.mark.slow
 def test_only_an_operator_is_offered_actions(staff, editor):
     assert "Add a learner" in editor.text(CLUSTER)
     assert "Add a learner" not in staff("view_node").text(CLUSTER)
@@ -114,6 +115,7 @@ def test_only_node_is_neither_called_undriven_nor_offered_to_be_replaced(editor,
     assert [phrase for phrase in ("not driven", *actions) if phrase not in text] == []
 
 
+@pytest.mark.slow
 def test_only_an_operator_may_act(staff, plans):
     reader = staff("view_node", "change_storedvalue")
     operator = staff("view_node", "operate_cluster", name="op")
@@ -125,6 +127,7 @@ def test_only_an_operator_may_act(staff, plans):
     assert plans.done == ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("slug", SLUGS)
 def test_plan_is_shown_first_and_confirming_does_it_in_the_name_of_who_asked(editor, plans, slug):
     page = editor.get(f"{CLUSTER}{slug}/?node_id=b&address=http://b/raft/")
@@ -182,6 +185,7 @@ def test_learner_is_asked_for_by_id_and_address(editor, plans):
     assert 'value="Add it"' not in markup_of(response)
 
 
+@pytest.mark.slow
 def test_real_snapshot_is_taken_from_the_page(editor, node):
     editor.send(f"{CLUSTER}snapshot/?node_id=node")
     assert get_node().state.snapshot_index > 0

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from raft_config import config, history
 from raft_config.schema import Setting
 
@@ -12,6 +14,7 @@ ORDERS = f"{EDIT}?group=Orders"
 LOOK = f"{EDIT}?group=Look"
 
 
+@pytest.mark.slow
 def test_conflict_shows_base_theirs_and_yours(editor, elsewhere):
     elsewhere(LIMIT=20)
     data = editor.form(ORDERS)
@@ -35,6 +38,7 @@ def test_choosing_theirs_keeps_it_and_saves_the_rest(editor, elsewhere):
     assert (last.name, last.note.comment) == ("NOTE", "why")
 
 
+@pytest.mark.slow
 def test_choosing_theirs_alone_changes_nothing(editor, elsewhere):
     data = editor.form(ORDERS)
     elsewhere(LIMIT=77)
@@ -43,6 +47,7 @@ def test_choosing_theirs_alone_changes_nothing(editor, elsewhere):
     assert config.LIMIT == 77
 
 
+@pytest.mark.slow
 def test_no_choice_is_asked_for_again(editor, elsewhere):
     data = editor.form(LOOK)
     elsewhere(SITE_NAME="Bakery")
@@ -54,6 +59,7 @@ def test_no_choice_is_asked_for_again(editor, elsewhere):
     assert (config.SITE_NAME, config.NOTE) == ("Dairy", "x")
 
 
+@pytest.mark.slow
 def test_someone_changing_it_once_more_is_another_conflict(editor, elsewhere):
     data = editor.form(LOOK)
     elsewhere(SITE_NAME="Bakery", NOTE="theirs")
@@ -84,6 +90,7 @@ def test_preview_finds_the_conflict_already(editor, elsewhere):
     assert "Theirs 77" in text_of(page)
 
 
+@pytest.mark.slow
 def test_choice_can_be_made_in_the_editor_too(editor, elsewhere):
     data = editor.form(ORDERS)
     elsewhere(LIMIT=77)
@@ -97,6 +104,7 @@ def test_choice_can_be_made_in_the_editor_too(editor, elsewhere):
     assert config.LIMIT == 31
 
 
+@pytest.mark.slow
 def test_conflict_about_a_secret_tells_neither(editor, settings, elsewhere):
     settings.RAFT_CONFIG = {
         **settings.RAFT_CONFIG,
@@ -112,6 +120,7 @@ def test_conflict_about_a_secret_tells_neither(editor, settings, elsewhere):
     assert config.KEY == "my secret"
 
 
+@pytest.mark.slow
 def test_conflict_with_the_release_before_a_rename_offers_the_choice(editor, elsewhere, settings):
     elsewhere(LIMIT=11)
     before = settings.RAFT_CONFIG

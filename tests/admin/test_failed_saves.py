@@ -40,6 +40,7 @@ def test_refusal_is_in_the_language_of_the_page(editor, settings):
     assert "Jahr 9999" in page
 
 
+@pytest.mark.slow
 def test_wrong_value_is_marked_and_nothing_is_proposed(editor, failing):
     page = editor.send(LOOK, status=200, COLOUR="red", SITE_NAME="B")
     assert failing.calls == []
@@ -49,6 +50,7 @@ def test_wrong_value_is_marked_and_nothing_is_proposed(editor, failing):
     assert 'aria-invalid="true"' in markup_of(page)
 
 
+@pytest.mark.slow
 def test_unknown_outcome_asks_a_person_for_nothing_but_the_button(editor, failing):
     sent = changed(editor.form(LIMIT), LIMIT="30")
     failing(OutcomeUnknownError("r"))
@@ -57,6 +59,7 @@ def test_unknown_outcome_asks_a_person_for_nothing_but_the_button(editor, failin
     assert "request id" not in page
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("error", "status", "expected"),
     [
@@ -81,6 +84,7 @@ def test_failed_save_tells_what_happened_and_keeps_what_was_typed(
         assert without_token(read_form(page.content.decode())) == without_token(sent)
 
 
+@pytest.mark.slow
 def test_retry_after_an_unknown_outcome_is_the_same_request(editor, failing):
     failing(OutcomeUnknownError("r"))
     page = editor.send(LIMIT, status=503, LIMIT="30")
@@ -91,6 +95,7 @@ def test_retry_after_an_unknown_outcome_is_the_same_request(editor, failing):
     assert config.LIMIT == 30
 
 
+@pytest.mark.slow
 def test_later_pages_tell_what_became_of_a_change_without_an_answer(editor, failing):
     sent = changed(editor.form(LIMIT), LIMIT="30")
     failing(NotLeaderError(None, 3))
@@ -108,6 +113,7 @@ def test_later_pages_tell_what_became_of_a_change_without_an_answer(editor, fail
     assert "last change" not in editor.text(LIST)
 
 
+@pytest.mark.slow
 def test_preview_after_an_unknown_outcome_is_no_conflict_with_oneself(editor, failing):
     failing(OutcomeUnknownError("r"))
     page = editor.send(LIMIT, LIMIT="30", status=503)
@@ -119,6 +125,7 @@ def test_preview_after_an_unknown_outcome_is_no_conflict_with_oneself(editor, fa
     assert f"/{index}/revert/" in markup_of(again)
 
 
+@pytest.mark.slow
 def test_later_refusal_does_not_say_that_an_earlier_attempt_stored_nothing(editor, failing):
     sent = changed(editor.form(LIMIT), LIMIT="30")
     failing(NotLeaderError(None, 3))
@@ -131,6 +138,7 @@ def test_later_refusal_does_not_say_that_an_earlier_attempt_stored_nothing(edito
     assert "Nothing was stored." in text_of(editor.post(LIMIT, other, status=503))
 
 
+@pytest.mark.slow
 def test_without_its_peers_the_page_says_so_at_once_and_keeps_everything(editor, settings, failing):
     settings.RAFT_CONFIG = {
         **settings.RAFT_CONFIG,
@@ -148,6 +156,7 @@ def test_without_its_peers_the_page_says_so_at_once_and_keeps_everything(editor,
     assert failing.calls == []
 
 
+@pytest.mark.slow
 def test_error_of_one_setting_stands_at_its_field(editor, failing):
     failing(ValidationError({"LIMIT": ["Too many while closed."]}))
     page = markup_of(editor.send(ORDERS, status=200, LIMIT="30"))
@@ -155,6 +164,7 @@ def test_error_of_one_setting_stands_at_its_field(editor, failing):
     assert field.index("Too many while closed.") < field.index("</ul>")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("button", ["_save", "_preview"])
 def test_settings_that_do_not_fit_together_are_reported_before_a_save(editor, settings, button):
     def clean(values):
@@ -174,6 +184,7 @@ def test_error_of_a_setting_on_another_page_names_it(editor, failing):
     assert "SITE_NAME: Too long for that limit." in text_of(page)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "forged",
     [
@@ -197,6 +208,7 @@ def test_forged_page_is_refused_with_a_way_out(editor, forged):
     assert config.LIMIT == 30
 
 
+@pytest.mark.slow
 def test_post_without_csrf_token_changes_nothing(admin_user):
     ada = Browser(admin_user)
     ada.client.handler.enforce_csrf_checks = True
@@ -215,6 +227,7 @@ def test_form_of_another_site_is_refused(admin_user, is_logged_in):
     assert "value-LIMIT" not in markup_of(page)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("button", ["_save", "_preview"])
 def test_typed_text_survives_the_end_of_the_session(admin_user, button):
     ada = Browser(admin_user)

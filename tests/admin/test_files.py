@@ -56,6 +56,7 @@ def test_preview_shows_both_pictures_and_carries_the_new_one(editor):
     assert config.LOGO.read() == PNG
 
 
+@pytest.mark.slow
 def test_page_that_is_saved_untouched_keeps_the_picture(editor):
     config.LOGO = upload(GIF, "old.gif")
     before = config.LOGO
@@ -75,6 +76,7 @@ def test_wrong_file_is_refused_and_the_rest_stays_typed(editor, content, text):
     assert config.LOGO is None
 
 
+@pytest.mark.slow
 def test_page_does_not_show_a_refused_file_as_the_value(editor):
     config.LOGO = upload(GIF, "old.gif")
     data = {**editor.form(LOGO), KEY: chosen(b"notes", "notes.txt"), "_save": ""}
@@ -85,6 +87,7 @@ def test_page_does_not_show_a_refused_file_as_the_value(editor):
     assert "notes.txt" not in page
 
 
+@pytest.mark.slow
 def test_visitors_can_have_other_pictures_and_keep_them(editor):
     config.LOGO = upload(PNG)
     page = f"{LIST}visitors/?name=LOGO"
@@ -127,6 +130,7 @@ def test_files_that_no_form_could_carry_pass_the_review_and_the_way_back(editor,
     assert (config.TERMS.read(), config.PRICES.read()) == (b"t" * 40_000, b"p" * 40_000)
 
 
+@pytest.mark.slow
 def test_large_files_are_asked_for_again_if_the_cluster_cannot_keep_them(
     editor, large_files, monkeypatch
 ):

@@ -47,6 +47,7 @@ def entries(browser, query=""):
 # -- the list
 
 
+@pytest.mark.slow
 def test_links_work_with_a_thousands_separator(editor, elsewhere, settings, monkeypatch):
     elsewhere(LIMIT=20)
     (change,) = records.changes()
@@ -62,6 +63,7 @@ def test_empty_history_says_so(editor):
     assert "Nothing was changed yet." in editor.text(HISTORY)
 
 
+@pytest.mark.slow
 def test_entry_tells_who_when_from_where_why_and_what(editor):
     proposals.propose(
         {"LIMIT": 20, "OPEN": False}, user="bob", origin="api", comment="A <b>sale</b>"
@@ -76,6 +78,7 @@ def test_entry_tells_who_when_from_where_why_and_what(editor):
     assert "<time datetime=" in markup_of(page)
 
 
+@pytest.mark.slow
 def test_newest_comes_first_and_older_ones_page_by_index(editor, elsewhere, monkeypatch):
     monkeypatch.setattr(pages, "PAGE_SIZE", 2)
     indexes = [elsewhere(LIMIT=number) for number in range(20, 25)]
@@ -112,6 +115,7 @@ def test_filters_find(editor, elsewhere):
     assert "No change matches." in editor.text(f"{HISTORY}?user=nobody")
 
 
+@pytest.mark.slow
 def test_filters_stay_on_the_next_page(editor, elsewhere, monkeypatch):
     monkeypatch.setattr(pages, "PAGE_SIZE", 1)
     elsewhere(LIMIT=20)
@@ -120,6 +124,7 @@ def test_filters_stay_on_the_next_page(editor, elsewhere, monkeypatch):
     assert f"?name=LIMIT&amp;user=bob&amp;before={index}" in page
 
 
+@pytest.mark.slow
 def test_filter_that_makes_no_sense_is_a_clear_400(editor, elsewhere):
     elsewhere(LIMIT=20)
     for query in [
@@ -140,6 +145,7 @@ def test_filter_that_makes_no_sense_is_a_clear_400(editor, elsewhere):
         assert '<tr id="index-' not in markup_of(page), query
 
 
+@pytest.mark.slow
 def test_setting_that_is_not_declared_any_more_is_shown_to_full_viewers(
     editor, settings, elsewhere
 ):
@@ -160,6 +166,7 @@ def test_planned_change_is_cancelled_from_its_line(editor):
     assert "Cancelled:" in text_of(page)
 
 
+@pytest.mark.slow
 def test_long_entry_is_shortened_and_leads_to_all_of_it(editor, elsewhere, monkeypatch):
     monkeypatch.setattr("raft_config.admin.changes.MAX_STEPS", 2)
     index = elsewhere(LIMIT=20, NOTE="x", SITE_NAME="Bakery", OPEN=False)
@@ -173,6 +180,7 @@ def test_long_entry_is_shortened_and_leads_to_all_of_it(editor, elsewhere, monke
 # -- the difference
 
 
+@pytest.mark.slow
 def test_any_two_points_are_compared_in_either_direction(editor, elsewhere):
     first = elsewhere(LIMIT=20)
     elsewhere(SITE_NAME="Bakery")
@@ -197,6 +205,7 @@ def test_settings_are_compared_with_how_they_were_at_a_time(editor, elsewhere, s
     assert "LIMIT default 20" in between
 
 
+@pytest.mark.slow
 def test_difference_between_no_points_is_a_clear_400(editor):
     for query in ["?from=-1&to=2", "?from=x&to=", f"?from={2**63}&to=1", "?to=1", "?then=Friday"]:
         assert "Choose two points to compare." in editor.text(f"{DIFF}{query}", status=400), query
@@ -205,6 +214,7 @@ def test_difference_between_no_points_is_a_clear_400(editor):
 # -- what was planned
 
 
+@pytest.mark.slow
 def test_planning_and_cancelling_are_in_the_history(editor, staff):
     later = timezone.now() + timedelta(hours=1)
     planned = proposals.propose({"LIMIT": 30}, user="bob", comment="Sale", apply_at=later).index
@@ -218,6 +228,7 @@ def test_planning_and_cancelling_are_in_the_history(editor, staff):
     assert "LIMIT" not in staff("view_group_look").text(HISTORY)
 
 
+@pytest.mark.slow
 def test_temporary_change_and_its_cancelled_end_are_shown_as_such(editor):
     index = proposals.propose({"LIMIT": 30}, expires_at=timezone.now() + timedelta(hours=1)).index
     assert "LIMIT 10 (default) → to 30 until to" in editor.text(HISTORY)
@@ -254,6 +265,7 @@ def test_future_is_not_compared_as_if_nothing_were_scheduled(editor, query):
     assert "This is in the future." in editor.text(f"{DIFF}?{query}", status=400)
 
 
+@pytest.mark.slow
 def test_plan_that_was_refused_is_not_in_the_history(editor, elsewhere):
     elsewhere(LIMIT=20)
     later = timezone.now() + timedelta(hours=1)
@@ -265,6 +277,7 @@ def test_plan_that_was_refused_is_not_in_the_history(editor, elsewhere):
 # -- revert
 
 
+@pytest.mark.slow
 def test_revert_shows_what_it_would_change_and_undoes_one_entry(editor, elsewhere):
     elsewhere(LIMIT=20)
     index = elsewhere(LIMIT=30, OPEN=False)
@@ -281,6 +294,7 @@ def test_revert_shows_what_it_would_change_and_undoes_one_entry(editor, elsewher
     assert len({change.index for change in records.changes(limit=2)}) == 1
 
 
+@pytest.mark.slow
 def test_revert_tells_of_what_was_changed_again_since(editor, elsewhere):
     first = elsewhere(LIMIT=20, OPEN=False)
     last = elsewhere(LIMIT=30)
@@ -301,6 +315,7 @@ def test_revert_is_only_made_by_post(editor, elsewhere):
     assert config.LIMIT == 20
 
 
+@pytest.mark.slow
 def test_revert_of_what_somebody_changed_since_it_was_looked_at_is_looked_at_again(
     editor, elsewhere
 ):
@@ -314,6 +329,7 @@ def test_revert_of_what_somebody_changed_since_it_was_looked_at_is_looked_at_aga
     assert config.LIMIT == 10
 
 
+@pytest.mark.slow
 def test_revert_twice_tells_that_it_is_like_that_already(editor, elsewhere):
     index = elsewhere(LIMIT=20)
     data, in_another_tab = editor.form(revert(index)), editor.form(revert(index))
@@ -322,6 +338,7 @@ def test_revert_twice_tells_that_it_is_like_that_already(editor, elsewhere):
     assert "The settings already have these values." in text_of(response)
 
 
+@pytest.mark.slow
 def test_revert_without_a_quorum_says_so_and_keeps_the_comment(editor, elsewhere, failing):
     index = elsewhere(LIMIT=20)
     failing(NotLeaderError(None, 3))
@@ -350,6 +367,7 @@ def test_value_that_is_not_valid_any_more_is_refused_with_its_reason(editor, set
     assert config.LIMIT == 30
 
 
+@pytest.mark.slow
 def test_value_that_cannot_be_read_any_more_is_left_as_it_is(editor, settings, elsewhere):
     elsewhere(SITE_NAME="Bakery", LIMIT=20)
     index = elsewhere(SITE_NAME="Dairy", LIMIT=30)
@@ -363,6 +381,7 @@ def test_value_that_cannot_be_read_any_more_is_left_as_it_is(editor, settings, e
     assert config.LIMIT == 20
 
 
+@pytest.mark.slow
 def test_what_can_only_be_left_as_it_is_is_not_called_done(editor, settings, elsewhere):
     elsewhere(SITE_NAME="Bakery")
     index = elsewhere(SITE_NAME="Dairy")
@@ -372,6 +391,7 @@ def test_what_can_only_be_left_as_it_is_is_not_called_done(editor, settings, els
     assert "the settings already have these values" not in page
 
 
+@pytest.mark.slow
 def test_revert_of_no_change_is_a_clear_404(editor, elsewhere):
     elsewhere(LIMIT=20)
     for index in [0, 1, 999, 2**63, 10**40]:
@@ -382,6 +402,7 @@ def test_revert_of_no_change_is_a_clear_404(editor, elsewhere):
 # -- restore
 
 
+@pytest.mark.slow
 def test_restore_brings_everything_back_in_one_entry(editor, elsewhere):
     elsewhere(LIMIT=20)
     index = elsewhere(SITE_NAME="Bakery")
@@ -405,6 +426,7 @@ def test_restore_of_the_present_changes_nothing(editor, elsewhere):
     assert "Nothing is left to change" in editor.text(restore(elsewhere(LIMIT=20)))
 
 
+@pytest.mark.slow
 def test_restore_of_a_point_to_come_is_a_clear_404(editor, elsewhere):
     elsewhere(LIMIT=20)
     page = editor.text(restore(999), status=404)
@@ -422,6 +444,7 @@ def test_point_before_the_history_is_a_clear_410(editor, elsewhere, monkeypatch,
     assert "This is older than the history." in page
 
 
+@pytest.mark.slow
 def test_secret_stays_masked_on_every_page_and_can_be_put_back(editor, settings, elsewhere):
     declared = {"KEY": Setting("", secret=True)}
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}

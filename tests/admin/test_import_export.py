@@ -22,6 +22,7 @@ def upload(browser, content, name="settings.json", status=200, **fields):
     return browser.post(IMPORT, {"file": SimpleUploadedFile(name, data), **fields}, status=status)
 
 
+@pytest.mark.slow
 def test_export_is_imported_after_a_look_at_the_changes(editor, elsewhere):
     elsewhere(LIMIT=20, NOTE="Grüße\n東京")
     file = editor.get(EXPORT).content
@@ -37,12 +38,14 @@ def test_export_is_imported_after_a_look_at_the_changes(editor, elsewhere):
     assert "Saved: LIMIT 30 → 20; NOTE “” → Grüße↵東京. Undo" in text_of(saved)
 
 
+@pytest.mark.slow
 def test_what_is_not_in_the_file_is_reset_on_request(editor, elsewhere):
     elsewhere(LIMIT=20, SITE_NAME="Bakery")
     editor.send_again(upload(editor, {"LIMIT": 20}, prune="on"))
     assert (config.LIMIT, config.SITE_NAME) == (20, "Shop")
 
 
+@pytest.mark.slow
 def test_file_that_was_overtaken_is_looked_at_again(editor, elsewhere):
     page = upload(editor, {"LIMIT": 20})
     elsewhere(LIMIT=25)
@@ -52,6 +55,7 @@ def test_file_that_was_overtaken_is_looked_at_again(editor, elsewhere):
     assert config.LIMIT == 20
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("content", "expected"),
     [
@@ -74,6 +78,7 @@ def test_no_file_and_a_large_one_are_refused_with_advice(editor, monkeypatch):
     assert "manage.py raft_config import" in text_of(page)
 
 
+@pytest.mark.slow
 def test_import_touches_only_what_one_may_change(staff, elsewhere, settings, monkeypatch):
     monkeypatch.setenv("TEST_PINNED", "77")
     declared = {
@@ -101,6 +106,7 @@ def test_import_touches_only_what_one_may_change(staff, elsewhere, settings, mon
     assert (config.SITE_NAME, config.LIMIT) == ("B", 20)
 
 
+@pytest.mark.slow
 def test_export_has_what_one_may_see_and_no_secrets(editor, staff, elsewhere, settings):
     declared = {**SETTINGS, "KEY": Setting("", secret=True)}
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}

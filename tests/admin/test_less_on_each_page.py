@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 
+import pytest
+
 from raft_config import Conditional, config
 
 from .conftest import EDIT, HISTORY, LIMIT, LIST, markup_of, text_of
@@ -12,6 +14,7 @@ OPEN = f"{EDIT}?name=OPEN"
 WARNING = "OPEN: the rule for staff makes no difference, because it is on for everybody else too."
 
 
+@pytest.mark.slow
 def test_base_value_comes_after_the_rules_for_editors_and_viewers(editor, staff):
     config.set("LIMIT", Conditional(10, {"staff": 50}))
     page = markup_of(editor.get(LIMIT))
@@ -22,12 +25,14 @@ def test_base_value_comes_after_the_rules_for_editors_and_viewers(editor, staff)
     assert "Staff 50 Everybody else 10" in staff("view_storedvalue").text(LIMIT)
 
 
+@pytest.mark.slow
 def test_rule_without_effect_is_named_before_at_and_after_the_save(editor):
     assert WARNING in text_of(editor.send(OPEN, 200, if__0="staff", then__0="on", _effect="1"))
     assert WARNING in text_of(editor.send(OPEN, if__0="staff", then__0="on"))
     assert WARNING in editor.text(OPEN)
 
 
+@pytest.mark.slow
 def test_plain_value_has_no_box_no_tabs_and_nothing_unfolded(editor):
     page = markup_of(editor.get(LIMIT))
     assert not re.search(r"raft-overview|raft-tabs|<details[^>]* open", page)
@@ -37,6 +42,7 @@ def test_plain_value_has_no_box_no_tabs_and_nothing_unfolded(editor):
     assert 'raft-rule-list" open' in page
 
 
+@pytest.mark.slow
 def test_trying_says_that_nothing_is_saved(editor):
     tried = editor.send(LIMIT, 200, if__0="staff", then__0="50", _edit="try")
     assert "Nothing is saved yet." in text_of(tried)

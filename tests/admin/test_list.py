@@ -57,6 +57,7 @@ def test_navigation_leads_to_what_one_may_see(editor, staff):
     assert tabs(staff("view_group_look"), LIST) == ["Settings", "History", "Scheduled"]
 
 
+@pytest.mark.slow
 def test_trouble_in_the_cluster_is_reported_on_every_page(editor, monkeypatch):
     assert "See the status" not in editor.text(LIST)
     monkeypatch.setattr(health, "check_state", lambda: health.Readiness(("no leader",)))
@@ -68,6 +69,7 @@ def test_trouble_in_the_cluster_is_reported_on_every_page(editor, monkeypatch):
         assert expected in editor.text(url)
 
 
+@pytest.mark.slow
 def test_page_that_knows_what_is_wrong_does_not_guess(editor, monkeypatch, failing):
     failing(NotLeaderError(None, 3))
     assert "No leader is known" in text_of(editor.send(LIST, status=503, LIMIT="30"))
@@ -80,12 +82,14 @@ def test_page_that_knows_what_is_wrong_does_not_guess(editor, monkeypatch, faili
     assert "No leader is known" not in page
 
 
+@pytest.mark.slow
 def test_settings_stand_in_their_groups_in_order_of_declaration(editor):
     assert names(editor) == list(SETTINGS)
     page = editor.text(LIST)
     assert page.index("Look") < page.index("Orders") < page.index("Settings without a group")
 
 
+@pytest.mark.slow
 def test_group_that_is_declared_in_parts_comes_together(editor, settings):
     parts = {
         "A": Setting(1, group="One"),
@@ -96,6 +100,7 @@ def test_group_that_is_declared_in_parts_comes_together(editor, settings):
     assert names(editor) == ["A", "C", "B"]
 
 
+@pytest.mark.slow
 def test_row_tells_value_default_and_who_changed_it_last(editor, elsewhere):
     elsewhere(LIMIT=20)
     row = rows(editor.get(LIST))["LIMIT"]
@@ -107,6 +112,7 @@ def test_row_tells_value_default_and_who_changed_it_last(editor, elsewhere):
     assert "Back to the default:" not in rows(editor.get(LIST))["OPEN"]
 
 
+@pytest.mark.slow
 def test_reset_setting_still_tells_who_reset_it(editor, elsewhere):
     elsewhere(LIMIT=20)
     elsewhere(reset=["LIMIT"], user="carol")
@@ -139,6 +145,7 @@ def test_row_tells_the_limits_of_a_number(editor, settings):
 # -- edited in the list
 
 
+@pytest.mark.slow
 def test_changes_of_several_groups_are_saved_as_one(editor):
     shown = f"{LIST}?q=s"
     page = editor.send(shown, OPEN=None, LIMIT="30", LOOSE="2", comment="Quiet day")
@@ -148,6 +155,7 @@ def test_changes_of_several_groups_are_saved_as_one(editor):
     assert page.redirect_chain == [(f"{shown}#row-OPEN", 302)]
 
 
+@pytest.mark.slow
 def test_review_and_errors_are_about_the_changed_settings_alone(editor):
     sent = {"LIMIT": "30", "OPEN": None}
     review = editor.send(LIST, status=200, **sent, _preview="x")
@@ -161,6 +169,7 @@ def test_review_and_errors_are_about_the_changed_settings_alone(editor):
     assert (config.OPEN, config.LIMIT) == (False, 40)
 
 
+@pytest.mark.slow
 def test_conflict_in_the_list_asks_about_that_setting(editor, elsewhere):
     data = editor.form(LIST)
     elsewhere(LIMIT=20)
@@ -178,6 +187,7 @@ def test_undo_beside_a_setting_leaves_the_others_of_its_entry(editor, elsewhere)
     assert (config.LIMIT, config.OPEN) == (10, False)
 
 
+@pytest.mark.slow
 def test_long_value_is_edited_on_its_own_page(editor, elsewhere):
     elsewhere(NOTE="x" * 5000)
     assert "value-NOTE" not in editor.form(LIST)
@@ -204,6 +214,7 @@ def test_filters_find(editor, elsewhere):
         assert names(editor, query) == found, query
 
 
+@pytest.mark.slow
 def test_unknown_group_is_refused_and_not_taken_for_an_empty_one(editor):
     page = text_of(editor.get(f"{LIST}?group=No+such+group", status=400))
     assert "Please correct the filter." in page
@@ -246,6 +257,7 @@ def test_long_list_comes_in_pages_that_keep_the_filters(editor, settings):
     assert 'href="?q=number&amp;page=49"' in markup_of(page)
 
 
+@pytest.mark.slow
 def test_outside_text_is_escaped(editor, elsewhere):
     elsewhere(SITE_NAME="<script>x</script>", user="<b>bob</b>")
     page = markup_of(editor.get(LIST))
@@ -261,6 +273,7 @@ def with_a_nonce(request):
     return {"csp_nonce": "n0nce"}
 
 
+@pytest.mark.slow
 def test_styles_and_scripts_carry_the_nonce_of_the_policy(editor, settings):
     [engine] = settings.TEMPLATES
     processors = [*engine["OPTIONS"]["context_processors"], f"{__name__}.with_a_nonce"]
@@ -271,6 +284,7 @@ def test_styles_and_scripts_carry_the_nonce_of_the_policy(editor, settings):
         assert [tag for tag in tags if 'nonce="n0nce"' not in tag] == [], url
 
 
+@pytest.mark.slow
 def test_breadcrumbs_have_the_markup_of_the_admin(editor):
     found = r'<(\w+) class="breadcrumbs"'
     [theirs] = re.findall(found, markup_of(editor.get("/admin/auth/group/")))
@@ -278,6 +292,7 @@ def test_breadcrumbs_have_the_markup_of_the_admin(editor):
         assert re.findall(found, markup_of(editor.get(url))) == [theirs], url
 
 
+@pytest.mark.slow
 def test_no_page_has_inline_script_or_style(editor):
     page = markup_of(editor.get(LIST))
     main = page[page.index('id="content-main"') :]
@@ -296,6 +311,7 @@ def test_default_keeps_its_lines(editor, elsewhere):
     assert '<span class="raft-value">10</span>' in markup_of(editor.get(LIST))
 
 
+@pytest.mark.slow
 def test_each_page_leads_to_the_next(editor, settings, monkeypatch):
     monkeypatch.setattr("raft_config.admin.settings.page.PAGE_SIZE", 1)
     declared = {f"S{number}": Setting(number) for number in range(20)}
@@ -304,11 +320,13 @@ def test_each_page_leads_to_the_next(editor, settings, monkeypatch):
         assert 'page=10"' in editor.get(url).content.decode()
 
 
+@pytest.mark.slow
 def test_line_ends_that_a_browser_rewrites_are_no_change(editor, elsewhere):
     elsewhere(NOTE="one\rtwo")
     assert "Saved: LIMIT 10 → 11." in text_of(editor.send(LIST, LIMIT="11", NOTE="one\r\ntwo"))
 
 
+@pytest.mark.slow
 def test_fieldsets_decide_the_order_in_the_list_and_in_a_group(editor, settings):
     declared = {name: Setting(1) for name in "ABCD"}
     fieldsets = {"Late": ("D", "C"), "Early": ("A",)}

@@ -36,6 +36,7 @@ def warnings():
     return [found.msg for found in run_checks(tags=["raft_config"]) if found.id.endswith("W050")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("others", [(), (admin.site,)], ids=["alone", "beside Django's"])
 def test_pages_save_and_link_within_the_site(serve, office, admin_user, others):
     serve(office, *others)

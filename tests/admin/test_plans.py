@@ -59,6 +59,7 @@ def review(editor, value, start, end):
     return editor.send(LIMIT, 200, LIMIT=value, apply_at=typed(start), expires_at=typed(end))
 
 
+@pytest.mark.slow
 def test_the_page_draws_a_bar_only_where_there_is_a_plan(editor):
     assert "raft-plan-bar" not in editor.get(LIMIT).content.decode()
     plan(20, 1, 9)
@@ -251,6 +252,7 @@ def test_edit_is_prefilled_and_replaces_the_plan(editor):
     )
 
 
+@pytest.mark.slow
 def test_during_a_sale_the_form_keeps_its_end_unless_now_is_chosen(editor):
     end = at(2) + timedelta(microseconds=123456)
     config.set("LIMIT", 20, expires_at=end)
@@ -283,6 +285,7 @@ def test_a_verb_in_the_admin_needs_each_setting_of_the_plan(staff, verb, permiss
     eve.post(f"{SCHEDULES}{index}/{verb}/", {"comment": "Mine"}, status)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("verb", "body", "expected"),
     [
@@ -309,6 +312,7 @@ def test_an_edit_in_the_api_adds_no_setting_that_the_user_may_not_change(staff):
     assert edited.json()["schedule_id"] == history.scheduled()[0].schedule_id
 
 
+@pytest.mark.slow
 def test_a_revert_in_the_api_cancels_only_for_those_who_may_change_all_of_it(editor, staff):
     request = "POST", "revert/", {"index": plan(20, 1, SITE_NAME="Sale")}
     eve = staff("change_group_orders")
@@ -344,6 +348,7 @@ def test_a_timeline_is_shown_only_to_those_who_see_the_setting(staff):
     eve.get(f"{HISTORY}{config.meta.index}/revert/", 404)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("make_plan", [lambda index: plan_restore(index - 1), plan_revert])
 @pytest.mark.parametrize("permissions", [(), ("view_group_orders",)])
 @pytest.mark.parametrize(
@@ -369,6 +374,7 @@ def test_going_back_leaves_out_what_the_user_may_not_change(
     assert bool(limited.forbidden) == bool(permissions)
 
 
+@pytest.mark.slow
 def test_a_sale_under_a_former_name_keeps_its_end_on_the_page(editor, settings):
     plan(20, None, 2)
     renamed = {"CAP": Setting(10, renamed_from="LIMIT")}
@@ -393,6 +399,7 @@ def test_second_click_says_that_the_plan_was_changed(editor, verb, typed):
     editor.post(url, changed(form, LIMIT="8"), 404)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("when", [{}, {"when": "now", "apply_at": "", "expires_at": ""}])
 def test_form_of_0_1_0_sets_a_permanent_value_during_a_sale(editor, when):
     config.set("LIMIT", 20, expires_at=START)

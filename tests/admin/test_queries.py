@@ -92,6 +92,7 @@ def statements_of(browser, url):
     return [sql for sql in found if not POLL.match(sql)]
 
 
+@pytest.mark.slow
 def test_every_page_takes_few_queries_and_writes_nothing(viewer):
     captured = {"index": config.meta.index - 1, "number": approvals.open_requests()[0].number}
     captured["schedule_id"] = ScheduledChange.objects.latest("schedule_id").schedule_id

@@ -52,11 +52,13 @@ def test_review_has_the_dates_and_nothing_starts_before_it(editor):
     assert [step.seconds for step in rollouts.status("LIMIT").rollout.steps][:2] == [5400, 2592000]
 
 
+@pytest.mark.slow
 def test_flag_is_offered_with_its_other_value(editor):
     start(editor, f"{LIST}rollout/?name=OPEN")
     assert (rollouts.status("OPEN").as_data()["value"], config.OPEN) == (False, True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("typed", "problem"),
     [
@@ -117,6 +119,7 @@ def test_timeline_draws_both_rates_and_says_why_it_was_taken_back(editor):
     assert re.search(r"Taken back: \d+ of .* Failed requests since the step began", text_of(page))
 
 
+@pytest.mark.slow
 def test_other_change_says_that_it_ends_the_rollout(editor):
     rollouts.start("LIMIT", 20, [("50 %", "1h")])
     assert "This change ends the roll-out of LIMIT" in text_of(editor.send(LIMIT, LIMIT="5"))
@@ -135,6 +138,7 @@ def test_step_for_a_group_that_does_not_exist_gets_a_warning(editor):
     assert "“tsetrs” is not a known group on this node." in text_of(response)
 
 
+@pytest.mark.slow
 def test_viewer_sees_the_timeline_but_cannot_change_it(editor, staff):
     start(editor, value="20")
     viewer = staff("view_storedvalue")
@@ -144,6 +148,7 @@ def test_viewer_sees_the_timeline_but_cannot_change_it(editor, staff):
     viewer.get(f"{LIST}rollout/?name=NONE", 404)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "value", "steps"),
     [
@@ -160,6 +165,7 @@ def test_suggested_steps_fit_the_rules_that_the_setting_has(editor, name, value,
     assert [step.condition for step in rollouts.status(name).rollout.steps] == steps
 
 
+@pytest.mark.slow
 def test_review_says_what_the_last_step_needs_and_the_timeline_which_had_too_little(editor):
     review = editor.send(PAGE, 200, value="20")
     assert "To pass, step 3 needs about 180 requests with the new value" in text_of(review)
@@ -178,6 +184,7 @@ def taken_back_by_the_guard():
     return f"{LIST}dismiss/?name=LIMIT&index={history.changes()[0].index}"
 
 
+@pytest.mark.slow
 def test_take_back_is_dismissed_for_every_editor_and_stays_on_the_page(editor, staff):
     url, changes = taken_back_by_the_guard(), history.changes()
     assert url.replace("&", "&amp;") in markup_of(editor.get(LIST))

@@ -69,6 +69,7 @@ def test_each_state_is_one_line_with_one_action_and_has_its_filter(editor, setti
     assert re.search(rf" from [^(]*\({settings.TIME_ZONE}\)", request)
 
 
+@pytest.mark.slow
 def test_filter_for_scheduled_changes_finds_a_running_temporary_value_too(editor):
     tomorrow = timezone.now() + timedelta(days=1)
     config.set("LIMIT", 20, expires_at=tomorrow)

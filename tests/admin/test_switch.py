@@ -51,6 +51,7 @@ def test_row_with_conditions_shows_its_state(editor, name, value, expected):
     assert state(editor) == expected
 
 
+@pytest.mark.slow
 def test_state_is_in_the_language_of_the_reader(editor, settings):
     config.set("OPEN", Conditional(False, {"staff": True, "language is de and 5 %": True}))
     settings.LANGUAGE_CODE = "de"
@@ -84,12 +85,14 @@ def test_page_that_is_old_still_switches_off(editor, elsewhere):
     assert config.context(staff=True).OPEN is False
 
 
+@pytest.mark.slow
 def test_undo_resumes(editor):
     index = config.switch_off("OPEN")
     assert "OPEN is resumed: on" in text_of(editor.send(f"{HISTORY}{index}/revert/"))
     assert config.OPEN is True
 
 
+@pytest.mark.slow
 def test_editor_hears_before_and_after_saving_that_conditions_remain(editor):
     config.set("OPEN", Conditional(True, {"staff": True}))
     page = f"{EDIT}?name=OPEN"
@@ -100,6 +103,7 @@ def test_editor_hears_before_and_after_saving_that_conditions_remain(editor):
     assert f'<li class="warning">{notice}' in editor.post(page, form, follow=True).content.decode()
 
 
+@pytest.mark.slow
 def test_button_of_what_is_no_flag_says_what_everybody_gets_and_asks_first(editor):
     config.set("LIMIT", Conditional(30, {"staff": 0}))
     assert f'href="{OFF}LIMIT">Give everybody 30<' in markup_of(editor.get(LIST))
@@ -124,6 +128,7 @@ def test_own_page_changes_and_schedules_what_is_kept(editor):
     assert config.context(staff=True).LIMIT == 50
 
 
+@pytest.mark.slow
 def test_viewer_sees_the_state_and_cannot_switch(editor, staff):
     config.set("OPEN", HALF)
     viewer = staff("view_group_orders")
@@ -135,6 +140,7 @@ def test_viewer_sees_the_state_and_cannot_switch(editor, staff):
     assert "LIMIT cannot be switched off" in editor.text(OFF + "LIMIT", status=400)
 
 
+@pytest.mark.slow
 def test_tables_do_not_repeat_what_a_switch_off_keeps(editor):
     first = config.set("OPEN", Conditional(False, {"staff": True}))
     config.switch_off("OPEN")

@@ -60,6 +60,7 @@ def test_default_and_value_keep_their_order(declare, secret):
     assert list(config.TIERS) == ["100", "20", "5"]
 
 
+@pytest.mark.slow
 def test_order_is_kept_by_the_command_line_an_export_a_revert_and_a_snapshot(declare, node):
     declare(TIERS=Setting({}))
     command("set", f"TIERS={WRITTEN}")
@@ -84,6 +85,7 @@ def test_order_is_kept_for_some_visitors_and_in_a_schedule(declare):
     assert list(declared()["TIERS"].decode(planned.values["TIERS"])) == ["100", "20", "5"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("given", [None, forms.JSONField])
 def test_new_order_is_a_change_in_the_admin_and_for_listeners(declare, editor, given):
     declare(TIERS=Setting(TIERS, type=given))
@@ -198,6 +200,7 @@ def test_lists_and_flags_give_members_too(declare, editor):
     assert f"import {__name__}\n" in stubs()
 
 
+@pytest.mark.slow
 def test_value_stored_without_the_enum_is_a_member_or_is_reported(declare, editor):
     declare(A=Setting("safe"), B=Setting("safe"))
     config.update({"A": "fast", "B": "other"})

@@ -32,6 +32,7 @@ def typed(editor, name, *cases, **others):
     return data | others
 
 
+@pytest.mark.slow
 def test_conditions_are_set_and_shown_in_plain_words(editor, admin_user):
     data = typed(editor, "LIMIT", ("staff", "50"), ("10 %", "20"), ("", "10"), comment="a trial")
     expected = "Added staff: 50; added 10 %: 20"
@@ -67,6 +68,7 @@ def test_value_that_is_a_sentence_ends_with_one_full_stop():
     assert greetings.in_words(str) == expected
 
 
+@pytest.mark.slow
 def test_empty_row_removes_a_condition(editor):
     config.set("OPEN", Conditional(value=True, when={"language is de": False, "staff": False}))
     editor.post(PAGE + "OPEN", typed(editor, "OPEN", ("", None), ("staff", None)))
@@ -92,6 +94,7 @@ def test_what_is_wrong_is_reported_and_nothing_is_stored(editor):
     assert config.source("LIMIT") == "default"
 
 
+@pytest.mark.slow
 def test_value_for_nobody_is_refused(editor):
     """It is on for everybody else, so the switch of a new row is off at first."""
     response = editor.post(PAGE + "OPEN", typed(editor, "OPEN", ("", "on")), status=200)
@@ -99,6 +102,7 @@ def test_value_for_nobody_is_refused(editor):
     assert config.source("OPEN") == "default"
 
 
+@pytest.mark.slow
 def test_who_changes_the_value_for_everybody_else_sees_that_the_others_stay(editor):
     config.set("OPEN", Conditional(value=True, when={"staff": True}))
     after = "For staff: on. Else: off."
@@ -112,6 +116,7 @@ def test_who_changes_the_value_for_everybody_else_sees_that_the_others_stay(edit
     )
 
 
+@pytest.mark.slow
 def test_change_by_somebody_else_is_not_overwritten(editor, elsewhere):
     data = typed(editor, "LIMIT", ("staff", "50"))
     elsewhere(LIMIT=7)
@@ -123,6 +128,7 @@ def test_change_by_somebody_else_is_not_overwritten(editor, elsewhere):
     assert config.context(staff=True).LIMIT == 50
 
 
+@pytest.mark.slow
 def test_their_conditions_can_be_kept_also_after_a_look_at_the_form(editor, elsewhere):
     data = typed(editor, "LIMIT", ("staff", "50"))
     index = elsewhere(LIMIT=Conditional(10, {"10 %": 7}))
@@ -133,11 +139,13 @@ def test_their_conditions_can_be_kept_also_after_a_look_at_the_form(editor, else
     assert history.changes()[0].index == index
 
 
+@pytest.mark.slow
 def test_untouched_page_saves_nothing(editor):
     assert "Nothing was changed." in text_of(editor.send(PAGE + "LIMIT"))
     assert config.source("LIMIT") == "default"
 
 
+@pytest.mark.slow
 def test_page_says_which_value_somebody_gets(editor, staff):
     staff(name="eve")
     config.set("LIMIT", Conditional(10, {"staff": 50, "language is de": 20}))
@@ -162,6 +170,7 @@ def test_viewer_may_ask_why_but_learns_of_users_only_what_the_admin_shows(staff)
     assert "50 : condition “staff”" in reader.text(f"{PAGE}LIMIT&user=bob")
 
 
+@pytest.mark.slow
 def test_editor_who_may_not_view_users_is_told_what_the_answer_depends_on(staff):
     staff(name="bob")
     config.OPEN = Conditional(False, {"group is Testers": True, "language is de": True})
@@ -170,6 +179,7 @@ def test_editor_who_may_not_view_users_is_told_what_the_answer_depends_on(staff)
     assert "Assumed: language is en-us." in text
 
 
+@pytest.mark.slow
 def test_enter_saves_unless_a_visitor_is_typed_in(editor):
     data = typed(editor, "LIMIT", ("staff", "50"), _enter="")
     assert "50 : condition" in text_of(editor.post(PAGE + "LIMIT", data | {"user": "admin"}, 200))
@@ -178,6 +188,7 @@ def test_enter_saves_unless_a_visitor_is_typed_in(editor):
     assert config.context(staff=True).LIMIT == 50
 
 
+@pytest.mark.slow
 def test_form_without_rules_keeps_them_and_one_of_an_earlier_release_is_understood(editor):
     config.LIMIT = Conditional(10, {"staff": 50})
     data = typed(editor, "LIMIT")
@@ -190,6 +201,7 @@ def test_form_without_rules_keeps_them_and_one_of_an_earlier_release_is_understo
     assert (config.LIMIT, config.context(staff=True).LIMIT) == (12, 12)
 
 
+@pytest.mark.slow
 def test_unsaved_rules_are_tried_with_a_verdict_for_each(editor, staff):
     staff(name="eve")
     cases = ("superuser", "90"), ("0.001 %", "70"), ("staff", "50"), ("group is nobody", "30")
@@ -207,12 +219,14 @@ def test_unsaved_rules_are_tried_with_a_verdict_for_each(editor, staff):
     assert config.context(staff=True).LIMIT in {50, 70}
 
 
+@pytest.mark.slow
 def test_trying_says_what_is_wrong_with_the_rules_or_the_user(editor):
     for condition, user, problem in (("=", "", "cannot be read"), ("staff", "zed", "no user zed")):
         data = typed(editor, "LIMIT", (condition, "5"), user=user, _edit="try")
         assert problem in text_of(editor.post(PAGE + "LIMIT", data, status=200))
 
 
+@pytest.mark.slow
 def test_rows_are_saved_in_the_order_in_which_they_arrive_also_as_clauses(editor):
     clauses = [["group", "is one of", ["R, and D", "b"]], ["%", "", ["10"]]]
     rows = {"if-7": json.dumps(clauses), "then-7": "30", "if-0": "staff", "then-0": "50"}

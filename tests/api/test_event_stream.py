@@ -59,6 +59,7 @@ def parsed(text):
     return fields
 
 
+@pytest.mark.slow
 def test_each_entry_is_sent_as_one_event(stream):
     change({"MAX_ITEMS": 20})
     indexes = []
@@ -78,6 +79,7 @@ def test_each_entry_is_sent_as_one_event(stream):
     assert WAITERS.count == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", ["header", "query"])
 def test_stream_continues_after_the_last_event(stream, how):
     seen = change({"MAX_ITEMS": 20})
@@ -193,6 +195,7 @@ def test_events_pass_through_the_compression_of_django(ask, site):
     assert async_to_sync(run)() == b": connected\n\n"
 
 
+@pytest.mark.slow
 def test_secret_is_masked_in_events(stream):
     change({"MAX_ITEMS": 20})
     found = stream(1, "name=API_KEY", meanwhile=lambda: change({"API_KEY": SECRET}))
@@ -200,6 +203,7 @@ def test_secret_is_masked_in_events(stream):
     assert found[0]["data"]["changes"][0]["new"] == {"value": "********"}
 
 
+@pytest.mark.slow
 def test_stream_has_only_what_the_user_may_see(logged_in, stream, api):
     api.client = logged_in("view Mail").client
     begin = change({"MAX_ITEMS": 20})
@@ -247,6 +251,7 @@ def listen(server, api):
     return ask
 
 
+@pytest.mark.slow
 def test_server_continues_a_stream_after_a_broken_connection(listen):
     change({"MAX_ITEMS": 0})
     with listen() as response:
@@ -284,6 +289,7 @@ def test_server_stops_while_a_stream_is_open(listen, uvicorn_server):
     eventually(lambda: not uvicorn_server.server_state.connections)
 
 
+@pytest.mark.slow
 def test_more_clients_than_are_allowed_are_refused_by_the_server(listen, site):
     site.RAFT_CONFIG = {**site.RAFT_CONFIG, "WATCH_MAX_WAITERS": 3}
     change({"MAX_ITEMS": 0})
@@ -296,6 +302,7 @@ def test_more_clients_than_are_allowed_are_refused_by_the_server(listen, site):
     eventually(lambda: WAITERS.count == 0)
 
 
+@pytest.mark.slow
 def test_long_poll_of_the_server_misses_nothing_while_somebody_writes(listen):
     begin = index = change({"MAX_ITEMS": 0})
     expected = []

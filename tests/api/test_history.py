@@ -47,6 +47,7 @@ def test_value_of_null_is_not_the_same_as_no_value(api, site):
     assert (row["index"], row["old"], row["new"]) == (index, None, {"value": None})
 
 
+@pytest.mark.slow
 def test_history_is_filtered(api):
     first = change({"MAX_ITEMS": 30}, user="bob", comment="For the sale")
     second = change({"BANNER": "x", "SENDER": "x@example.com"}, user="eve", origin="cli")
@@ -66,6 +67,7 @@ def test_history_is_filtered(api):
         assert names(api.get(f"history/?{query}")) == found, query
 
 
+@pytest.mark.slow
 def test_history_has_pages_and_never_splits_an_entry(api):
     for number in range(5):
         change({"MAX_ITEMS": number, "BANNER": str(number)})
@@ -84,6 +86,7 @@ def test_wrong_parameter_of_the_history_is_400(api):
         problem(api.get(f"history/?{query}"), 400, "invalid")
 
 
+@pytest.mark.slow
 def test_undeclared_name_is_shown_to_users_who_may_see_everything(api, logged_in, site):
     change({"BANNER": "old words"})
     settings = {n: setting for n, setting in site.RAFT_CONFIG["SETTINGS"].items() if n != "BANNER"}
@@ -114,6 +117,7 @@ def test_difference_needs_a_first_index(api):
     assert list(problem(api.get("diff/"), 400, "invalid")["errors"]) == ["from"]
 
 
+@pytest.mark.slow
 def test_point_that_the_history_does_not_reach_is_410(api, monkeypatch):
     change({"MAX_ITEMS": 30})
     shorten_history(monkeypatch, 1)
@@ -130,6 +134,7 @@ def test_point_that_the_history_does_not_reach_is_410(api, monkeypatch):
 # -- revert
 
 
+@pytest.mark.slow
 def test_entry_is_reverted_as_a_change_of_its_own(api):
     change({"MAX_ITEMS": 30})
     index = change({"MAX_ITEMS": 40, "BANNER": "x"})
@@ -189,6 +194,7 @@ def test_revert_to_a_value_that_is_not_valid_any_more_is_refused(api):
     assert list(errors) == ["MAX_ITEMS"]
 
 
+@pytest.mark.slow
 def test_revert_needs_the_permission_for_all_that_it_changes(api, logged_in):
     both = change({"MAX_ITEMS": 30, "SENDER": "x@example.com"})
     shopkeeper = logged_in("change Shop")
@@ -221,6 +227,7 @@ def test_restore_of_some_names_leaves_the_others(api):
     assert (config.MAX_ITEMS, config.BANNER) == (40, "")
 
 
+@pytest.mark.slow
 def test_restore_needs_the_permission_for_all_that_it_changes(api, logged_in):
     change({"MAX_ITEMS": 30, "SENDER": "x@example.com"})
     shopkeeper = logged_in("change Shop")
@@ -231,6 +238,7 @@ def test_restore_needs_the_permission_for_all_that_it_changes(api, logged_in):
     problem(shopkeeper.post("restore/", {"index": 0, "names": ["SENDER"]}), 400, "invalid")
 
 
+@pytest.mark.slow
 def test_restore_leaves_out_settings_of_the_environment(api, site, monkeypatch):
     site.RAFT_CONFIG = {
         **site.RAFT_CONFIG,
@@ -247,6 +255,7 @@ def test_restore_leaves_out_settings_of_the_environment(api, site, monkeypatch):
     ]
 
 
+@pytest.mark.slow
 def test_revert_restores_a_value_under_the_former_name(api, site):
     renamed = {name: setting for name, setting in SETTINGS.items() if name != "MAX_ITEMS"}
     renamed["PAGE_SIZE"] = Setting(10, renamed_from="MAX_ITEMS")
@@ -282,6 +291,7 @@ def test_change_under_a_former_name_conflicts_with_an_older_version(api, site):
     assert problem(response, 412, "precondition_failed")["names"] == ["PAGE_SIZE"]
 
 
+@pytest.mark.slow
 def test_history_of_a_setting_goes_back_to_before_it_was_renamed(api, logged_in, site):
     """A reader of its group sees it as well, and those who watch it are told."""
     first = change({"MAX_ITEMS": 30})

@@ -40,6 +40,7 @@ def test_an_import_may_be_larger_than_other_bodies(api, monkeypatch):
     assert api.post("import/", file_of(BANNER=("text", "x" * 200))).status_code == 200
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("query", "names"),
     [("name=BANNER", {"BANNER"}), ("group=Mail", {"SENDER"}), ("group=Mail&name=BANNER", set())],
@@ -69,6 +70,7 @@ def test_dry_run_shows_what_an_import_would_change(api):
     assert config.MAX_ITEMS == 30
 
 
+@pytest.mark.slow
 def test_import_is_one_entry_and_prunes_what_is_not_in_the_file(api):
     change({"MAX_ITEMS": 30, "BANNER": "x"})
     response = api.post("import/?prune=true", file_of(MAX_ITEMS=("int", 40)))
@@ -86,6 +88,7 @@ def test_import_of_the_present_values_changes_nothing(api):
     assert api.get("history/").data["index"] == index
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "named"),
     [
@@ -104,6 +107,7 @@ def test_wrong_file_is_refused_as_a_whole(api, file, named):
     assert config.BANNER == ""
 
 
+@pytest.mark.slow
 def test_import_needs_the_permission_for_all_that_it_changes(logged_in):
     change({"SENDER": "x@example.com"})
     viewer = logged_in("view", "change Shop")
@@ -131,6 +135,7 @@ def test_former_name_in_a_file_needs_the_permission_for_the_present_one(logged_i
     assert config.PAGE_SIZE == 30
 
 
+@pytest.mark.slow
 def test_hidden_setting_is_unknown_to_an_import(logged_in):
     change({"SENDER": "x@example.com", "BANNER": "x"})
     shopkeeper = logged_in("change Shop")

@@ -184,6 +184,7 @@ def test_token_of_the_project_counts_and_the_password_of_a_proxy_is_ignored(serv
     assert value("CHECKOUT", headers=SERVICE) is False
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("user", [7, {"id": 7}])
 def test_user_that_is_no_text_is_ignored_from_a_browser_and_refused_from_a_service(service, user):
     config.CHECKOUT = on("user is 7")
@@ -230,6 +231,7 @@ def test_node_that_cannot_read_its_settings_serves_no_defaults(monkeypatch):
         assert (ask(key).status_code, ask(key).json()["errorCode"]) == (500, "GENERAL")
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("service")
 def test_python_client_reads_each_type(server, request):
     provider = pytest.importorskip("openfeature.contrib.provider.ofrep").OFREPProvider(

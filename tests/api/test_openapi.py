@@ -61,6 +61,7 @@ def test_every_resource_is_documented_and_every_component_is_ours_by_name(docume
                 assert parameter["in"] == "path" or parameter["description"]
 
 
+@pytest.mark.slow
 def test_examples_are_of_the_shape_that_they_illustrate(document):
     count = 0
     for methods in document["paths"].values():
@@ -78,6 +79,7 @@ def check(document, schema, instance):
     jsonschema.Draft202012Validator(resolving).validate(instance)
 
 
+@pytest.mark.slow
 def test_every_answer_is_of_the_shape_that_is_documented(api, document, nobody):
     def answered(method, path, body=None, *, by=api, as_="", **options):
         response = by(method, path, body, **options)

@@ -53,6 +53,7 @@ def failing(monkeypatch):
 # -- what the cluster says
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("error", "answer"),
     [
@@ -175,6 +176,7 @@ def test_body_that_is_no_object_is_400(api):
         problem(api("PATCH", "", body), 400, "invalid")
 
 
+@pytest.mark.slow
 def test_wrong_field_is_400_and_named(api):
     for field in [
         {"values": []},
@@ -210,6 +212,7 @@ def test_body_beyond_the_limit_is_413(api, monkeypatch):
     problem(api("PATCH", "", body), 413, "too_large")
 
 
+@pytest.mark.slow
 def test_body_without_its_length_is_read(server, django_user_model):
     django_user_model.objects.create_superuser("robot", password="x")
     pieces = iter([b'{"values": {"MAX_ITEMS": ', b"30}}"])

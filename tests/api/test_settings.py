@@ -69,6 +69,7 @@ def test_setting_that_is_not_set_has_its_default_and_index_0(api):
     assert row["last_change"] is None
 
 
+@pytest.mark.slow
 def test_list_is_filtered(api):
     change({"MAX_ITEMS": 30})
     for query, names in [
@@ -120,6 +121,7 @@ def test_value_of_each_type_can_be_written_as_it_was_read(api, site):
 # -- secrets
 
 
+@pytest.mark.slow
 def test_secret_is_masked_everywhere(api):
     first = change({"API_KEY": SECRET})
     change({"API_KEY": f"{SECRET} 2"})
@@ -168,6 +170,7 @@ def test_linearizable_read_asks_the_leader(api):
     assert int(response.headers["X-Raft-Config-Index"]) >= index
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "query", ["consistency=strong", "at_least=-1", "at_least=x", "at_least=9223372036854775808"]
 )

@@ -101,6 +101,7 @@ def test_change_of_what_was_not_asked_for_moves_the_index_alone(api):
     assert response.data == {"index": index, "changes": []}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("query", "names"),
     [
@@ -116,6 +117,7 @@ def test_watch_is_limited_to_groups_and_names(api, query, names):
     assert [name for _, name, _ in found] == names
 
 
+@pytest.mark.slow
 def test_watch_does_not_return_changes_of_hidden_settings(logged_in):
     viewer = logged_in("view Mail")
     begin = viewer.get("watch/").data["index"]
@@ -125,6 +127,7 @@ def test_watch_does_not_return_changes_of_hidden_settings(logged_in):
     problem(logged_in(name="nobody").get("watch/?index=0"), 403, "permission_denied")
 
 
+@pytest.mark.slow
 def test_no_change_is_missed_between_two_calls(watch, threads):
     index = begin = change({"MAX_ITEMS": 0})
     writer = threads(lambda: [change({"MAX_ITEMS": n}) for n in range(1, 41)])
@@ -156,6 +159,7 @@ def test_change_during_the_query_is_not_missed(api, monkeypatch):
     assert found == [(later[0], "MAX_ITEMS", {"value": 31})]
 
 
+@pytest.mark.slow
 def test_long_history_is_returned_in_parts_without_a_gap(api, monkeypatch):
     monkeypatch.setattr(long_polling, "WINDOW_ENTRIES", 2)
     index = api.get("watch/").data["index"]
@@ -176,6 +180,7 @@ def test_long_history_is_returned_in_parts_without_a_gap(api, monkeypatch):
 # -- what is forgotten
 
 
+@pytest.mark.slow
 def test_index_that_is_forgotten_is_410_with_the_index_to_begin_from(api, monkeypatch):
     begin = change({"MAX_ITEMS": 30})
     shorten_history(monkeypatch, 2)
@@ -196,6 +201,7 @@ def test_index_of_another_cluster_is_410(api):
 # -- how many
 
 
+@pytest.mark.slow
 def test_further_clients_get_503_when_all_places_are_taken(watch, api, threads, site):
     site.RAFT_CONFIG = {**site.RAFT_CONFIG, "WATCH_MAX_WAITERS": 2}
     begin = change({"MAX_ITEMS": 30})

@@ -211,6 +211,7 @@ def site(ada, tmp_path):
     )
 
 
+@pytest.mark.slow
 def test_every_way_of_writing_files_a_request_and_changes_nothing(site):
     listed = [*FILING, *(name for names in OTHERS.values() for name in names)]
     assert sorted(listed) == sorted(ways_in_the_code())
@@ -238,6 +239,7 @@ def test_no_other_kind_of_command_reaches_a_guarded_setting(site):
     assert others == {"Command", "CancelSchedule", "MachineCommand", "SkipCommand", "Bookmark"}
 
 
+@pytest.mark.slow
 def test_only_known_modules_write_behind_the_gate():
     way = r"delivery\.send\b|delivery import (\([^)]*|.*)\bsend\b"
     way += r"|store_at_leader|node\)?(\(\))?\.(store|propose)\("

@@ -22,6 +22,7 @@ from .conftest import SETTINGS, ask, person
 REQUESTS = f"{LIST}requests/"
 
 
+@pytest.mark.slow
 def test_each_interface_tells_author_and_approver_what_a_request_ends(ada, bob):
     with approvals.without_approval("Trial"):
         rollouts.start("PRICE", 8, [("10 %", "1d")])

@@ -179,6 +179,7 @@ def test_admin_tells_and_does_nothing_of_another_group(facts, person):
     assert tables() == before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "query",
     [

@@ -100,6 +100,7 @@ def test_a_server_that_never_answers_is_not_left_behind(tmp_path, monkeypatch):
 # -- who is not believed
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("unharmed")
 @pytest.mark.parametrize("name", NAMES)
 def test_nobody_is_heard_without_a_signature(server, name):
@@ -224,6 +225,7 @@ ADDRESSES = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("unharmed")
 @pytest.mark.parametrize("address", ADDRESSES)
 def test_a_member_at_an_address_that_is_no_base_url_is_refused(peer, address):
@@ -339,6 +341,7 @@ def test_a_malformed_body_is_400(peer, what):
         assert answer.status == 400, (name, answer.body)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("unharmed")
 def test_a_compressed_body_is_not_expanded(server, peer):
     bomb = gzip.compress(bytes(50_000_000))
@@ -393,6 +396,7 @@ SLOW = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("unharmed")
 @pytest.mark.parametrize("what", SLOW)
 def test_connections_that_hang_hold_up_nobody_while_a_thread_is_left(server, peer, what):
@@ -405,6 +409,7 @@ def test_connections_that_hang_hold_up_nobody_while_a_thread_is_left(server, pee
             assert peer.send("ping", b"{}").status == 200
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("unharmed")
 def test_a_node_answers_again_once_a_crowd_of_hanging_connections_is_gone(server, peer):
     with ExitStack() as stack:
@@ -454,6 +459,7 @@ def test_refusals_are_remembered_once_a_minute_not_each(server, peer):
     assert len(server.tables()["raft_config_event"]) - before <= 2
 
 
+@pytest.mark.slow
 def test_the_vote_that_is_refused_everywhere_above_would_have_been_given(server, peer):
     term = term_of(server) + 1
     assert term < wire.decode_envelope(VOTE).message.term

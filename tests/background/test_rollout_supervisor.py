@@ -64,6 +64,7 @@ def findings():
     }
 
 
+@pytest.mark.slow
 def test_step_needs_the_counts_of_every_node_but_not_traffic_on_each(sends, monkeypatch):
     supervisor = Supervisor()
     sends("b", **HEALTHY)
@@ -93,6 +94,7 @@ def test_node_of_an_older_release_is_named_as_such_and_gets_no_counts_to_pass_a_
     assert "tallies" not in json.loads(dump_json(describe(leader)))
 
 
+@pytest.mark.slow
 def test_step_with_few_requests_defers_only_with_the_counts_of_every_node(sends):
     supervisor = Supervisor()
     sends("b", old=group(range(3), chance=0.1, is_new=False))
@@ -103,6 +105,7 @@ def test_step_with_few_requests_defers_only_with_the_counts_of_every_node(sends)
     assert rollouts.status("FLAG").rollout.deferred_steps == (0,)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_removed", [False, True])
 def test_removed_node_and_learner_that_is_down_hold_up_no_step(sends, monkeypatch, is_removed):
     supervisor = Supervisor()
@@ -119,6 +122,7 @@ def test_removed_node_and_learner_that_is_down_hold_up_no_step(sends, monkeypatc
     assert rollouts.status("FLAG").rollout.step == 1
 
 
+@pytest.mark.slow
 def test_doctor_offers_no_next_step_for_a_value_that_seems_harmful(sends):
     sends(
         "b",
@@ -130,6 +134,7 @@ def test_doctor_offers_no_next_step_for_a_value_that_seems_harmful(sends):
     assert (finding.code, "--take-back" in finding.remedy) == ("rollout-seems-harmful", True)
 
 
+@pytest.mark.slow
 def test_counts_of_several_nodes_take_it_back_although_one_has_gone_silent(sends, peers):
     supervisor = Supervisor()
     sends("b", **broken(1))
@@ -144,6 +149,7 @@ def test_counts_of_several_nodes_take_it_back_although_one_has_gone_silent(sends
     assert (found.state, found.tally.new.failed) == ("taken back", 20)
 
 
+@pytest.mark.slow
 def test_chart_has_the_failures_for_which_another_node_has_taken_it_back(sends):
     supervisor = Supervisor()
     supervisor.poll()
@@ -154,6 +160,7 @@ def test_chart_has_the_failures_for_which_another_node_has_taken_it_back(sends):
     assert ([point.new for point in found.progress.points], len(found.changes)) == ([None, 1.0], 2)
 
 
+@pytest.mark.slow
 def test_node_tells_the_others_what_it_has_counted(sends, leader):
     values = visit("FLAG", range(50))
     Supervisor().poll(0)

@@ -29,6 +29,7 @@ def redeclare(settings, **declared):
 # -- history
 
 
+@pytest.mark.slow
 def test_history_shows_who_when_from_where_what_and_why_newest_first():
     first = put("MAX_ITEMS=30", "--user", "eve", "--comment", "Sale")
     second = run("reset", "MAX_ITEMS", "--user", "bob", "--json").json["index"]
@@ -51,6 +52,7 @@ def test_history_shows_who_when_from_where_what_and_why_newest_first():
     assert found[0]["changed_at"].endswith("+00:00")
 
 
+@pytest.mark.slow
 def test_history_of_a_misspelt_name_is_refused_and_that_of_a_former_setting_shown(settings):
     put("MAX_ITEMS=30")
     assert run("history", "NOTE").lines == []
@@ -75,6 +77,7 @@ def test_history_may_be_limited():
         assert [change["name"] for change in run("history", *words, "--json").json] == names, words
 
 
+@pytest.mark.slow
 def test_changes_until_a_day_include_those_of_that_day():
     put("MAX_ITEMS=30")
     today = timezone.localdate()
@@ -96,6 +99,7 @@ def test_nobody_can_forge_a_line_of_the_history_or_reach_the_terminal():
     assert run("history", "--json").json[1]["comment"] == forged
 
 
+@pytest.mark.slow
 def test_history_is_read_page_by_page():
     indexes = [put(f"MAX_ITEMS={number}") for number in range(4)]
     page = run("history", "--limit", "2", "--json").json
@@ -134,6 +138,7 @@ def test_revert_of_what_was_changed_again_is_a_conflict_unless_forced():
     assert (config.MAX_ITEMS, config.NOTE) == (20, "")
 
 
+@pytest.mark.slow
 def test_reset_can_be_reverted():
     put("MAX_ITEMS=30")
     index = run("reset", "MAX_ITEMS", "--json").json["index"]
@@ -156,6 +161,7 @@ def test_restore_brings_everything_back_to_how_it_was():
     assert run("restore", then).lines == ["Nothing to do"]
 
 
+@pytest.mark.slow
 def test_value_that_would_be_refused_today_is_not_restored(settings):
     then = put("MAX_ITEMS=90", "NOTE=x")
     put("MAX_ITEMS=30", "NOTE=y")
@@ -165,6 +171,7 @@ def test_value_that_would_be_refused_today_is_not_restored(settings):
     assert ended.error.startswith("MAX_ITEMS: ")
 
 
+@pytest.mark.slow
 def test_name_that_nobody_declares_any_more_is_left_alone(settings):
     then = put("MAX_ITEMS=90", "NOTE=x")
     put("MAX_ITEMS=30", "NOTE=y")
@@ -178,6 +185,7 @@ def test_name_that_nobody_declares_any_more_is_left_alone(settings):
     assert config.NOTE == "y"
 
 
+@pytest.mark.slow
 def test_name_that_the_environment_decides_is_left_alone(settings, monkeypatch):
     redeclare(settings, MAX_ITEMS=(20,), PORT=Setting(1, env="SHOP_PORT"))
     then = put("MAX_ITEMS=90", "PORT=2")
@@ -238,6 +246,7 @@ def test_change_that_does_not_wait_cannot_be_cancelled():
 # -- stale
 
 
+@pytest.mark.slow
 def test_stale_shows_what_nobody_declares_and_former_names(settings):
     put("NOTE=x", "MAX_ITEMS=30", "TAX=0.07")
     assert run("stale").lines == ["Nothing is stale"]
@@ -252,6 +261,7 @@ def test_stale_shows_what_nobody_declares_and_former_names(settings):
     }
 
 
+@pytest.mark.slow
 def test_prune_removes_it_as_one_entry_and_keeps_values_under_their_present_name(settings):
     put("NOTE=x", "MAX_ITEMS=30", "TAX=0.07")
     redeclare(settings, PAGE_SIZE=Setting(20, renamed_from=("MAX_ITEMS",)), TAX=SETTINGS["TAX"])
@@ -271,6 +281,7 @@ def test_prune_removes_it_as_one_entry_and_keeps_values_under_their_present_name
     assert run("stale").code == 0
 
 
+@pytest.mark.slow
 def test_prune_does_not_bring_back_the_value_of_a_former_name(settings):
     put("MAX_ITEMS=30", "TAX=0.07")
     redeclare(settings, TAX=SETTINGS["TAX"], PAGE_SIZE=Setting(20))
@@ -318,6 +329,7 @@ def overtaken(monkeypatch):
     return lambda: monkeypatch.setattr(ChangePlan, "make", late)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("action", ["revert", "restore", "import"])
 def test_change_that_was_overtaken_meanwhile_is_refused_whole(action, overtaken, tmp_path):
     first = put("MAX_ITEMS=30", "NOTE=x")

@@ -60,6 +60,7 @@ class Shell:
         return ended.out + (f"CommandError: {ended.error}\n" if ended.error else "")
 
 
+@pytest.mark.slow
 def test_every_session_of_the_page_prints_what_the_page_says(
     settings, stdin, tmp_path, monkeypatch
 ):
@@ -92,6 +93,7 @@ def test_every_session_of_the_migration_page_prints_what_the_page_says(project):
         require_same(command, expected, ended.out)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("page", ["conditions.md", "openfeature.md", "rollouts.md"])
 def test_page_on_conditions_runs_from_top_to_bottom(settings, stdin, page):
     User.objects.create_user("ada", is_staff=True)

@@ -47,6 +47,7 @@ def test_secret_comes_through_a_pipe(stdin):
     assert config.API_KEY == WORD
 
 
+@pytest.mark.slow
 def test_secret_stays_when_nothing_arrives_through_the_pipe(stdin):
     put(stdin)
     for nothing in ("", "\ufeff"):
@@ -114,6 +115,7 @@ def test_wrong_secret_is_refused_without_repeating_it(stdin, keys):
     assert WORD not in ended.error
 
 
+@pytest.mark.slow
 def test_secret_can_be_reverted_to_one_that_nobody_sees(stdin):
     put(stdin)
     index = put(stdin, "other", "--json").json["index"]
@@ -124,6 +126,7 @@ def test_secret_can_be_reverted_to_one_that_nobody_sees(stdin):
 # -- files
 
 
+@pytest.mark.slow
 def test_export_leaves_secrets_out_by_default(stdin, tmp_path):
     put(stdin)
     run("set", "MAX_ITEMS=30")
@@ -133,12 +136,14 @@ def test_export_leaves_secrets_out_by_default(stdin, tmp_path):
     assert stored["type"] == "secret"
 
 
+@pytest.mark.slow
 def test_setting_that_is_no_secret_any_more_is_still_left_out_of_the_file(stdin, keys):
     put(stdin)
     keys(OLD_KEY, API_KEY=Setting(""))
     assert json.loads(run("export").out)["settings"] == {}
 
 
+@pytest.mark.slow
 def test_secrets_come_back_from_a_file_where_the_keys_are_the_same(stdin, tmp_path, keys):
     put(stdin)
     path = tmp_path / "file.json"
@@ -156,6 +161,7 @@ def test_secrets_come_back_from_a_file_where_the_keys_are_the_same(stdin, tmp_pa
     )
 
 
+@pytest.mark.slow
 def test_prune_resets_no_secret_for_a_file_without_secrets(stdin, tmp_path):
     path = tmp_path / "file.json"
     run("export", "--output", path)

@@ -27,6 +27,7 @@ def test_every_action_shows_that_a_setting_is_off():
     assert second[1].startswith("It was not switched off")
 
 
+@pytest.mark.slow
 def test_set_says_who_does_not_get_the_value():
     config.set("OPEN", Conditional(True, {"staff": True}))
     assert "OPEN keeps its conditions" in run("set", "OPEN", "off").lines[-1]

@@ -43,6 +43,7 @@ def write(folder, name, text):
     (folder / name).write_text(text)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "text", "is_used"),
     [
@@ -105,6 +106,7 @@ def test_project_is_found_and_the_answer_says_what_was_not_seen(declare, tmp_pat
     assert "not a folder" in run("unused", tmp_path / "nowhere").error
 
 
+@pytest.mark.slow
 def test_flag_is_settled_after_90_days_with_one_value_for_everybody(declare, tmp_path):
     flags = ("ON", "RESET", "ALIKE", "OFF", "SHARE", "PLANNED", "LATER", "NEVER")
     declare(LIMIT=Setting(1), **{name: Setting(default=False) for name in flags})

@@ -50,6 +50,7 @@ def findings(command):
     return run("--json", command=command).json["findings"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("b", "c", "named", "remedy"),
     [
@@ -68,12 +69,14 @@ def test_doctor_and_verify_name_the_nodes_that_differ(leader, b, c, named, remed
     assert run(command="raft_verify").code == 1
 
 
+@pytest.mark.slow
 def test_verify_says_which_nodes_it_has_compared_and_not_equal_if_none(leader):
     assert findings("raft_verify")[-1]["level"] == "unknown"
     let_peers_have(leader, b=None)
     assert findings("raft_verify")[-1]["text"].startswith("equal on a, b at index")
 
 
+@pytest.mark.slow
 def test_leader_raises_the_alarm_once_and_ends_it_after_the_repair(leader, caplog):
     def compare(**digests):
         let_peers_have(leader, **digests)

@@ -390,6 +390,7 @@ def test_leader_that_was_down_is_out_of_contact_since_it_last_heard_a_majority(n
     assert heard_by - 60 < status.read().contact_at < heard_by + 60
 
 
+@pytest.mark.slow
 def test_page_without_a_quorum_offers_nothing_that_needs_a_leader(node, admin_client, monkeypatch):
     elect(node)
     heard_at = min(progress.contact_at for progress in node.state.role.progress.values())

@@ -48,6 +48,7 @@ def test_every_interface_says_why_the_database_cannot_be_written(
     assert page.context["cluster"].summary == wanted
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("watching", [nullcontext, lambda: CaptureQueriesContext(connection)])
 def test_node_says_to_migrate_if_the_row_lacks_a_column(leader, watching):
     """SQLite would read the column's name as its value."""

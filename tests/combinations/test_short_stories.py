@@ -59,6 +59,7 @@ def test_each_pair_of_states_with_each_action(tell, first):
     tell("limit", first, [*STATES][[*STATES].index(first) + 1 :], ACTIONS)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first", PLANS)
 @pytest.mark.parametrize(
     ("more", "interfaces"),
@@ -126,6 +127,7 @@ def test_keeping_or_cancelling_any_plan_is_undone_without_a_warning(tmp_path, ar
     assert (stories.count, others) == (2, set())
 
 
+@pytest.mark.slow
 def test_an_undo_that_silently_loses_an_end_is_caught(tmp_path, monkeypatch):
     monkeypatch.setattr("raft_config.writing.earlier_state.Earlier.ends_of", lambda *_: [])
     monkeypatch.setattr("raft_config.writing.earlier_state.Earlier.timelines", lambda *_: {})
@@ -198,6 +200,7 @@ PLANTED = {
 """Each with what is replaced, and the two states and the action that show it."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bug", PLANTED)
 def test_planted_bug_is_caught(tmp_path, monkeypatch, bug):
     replacement, (first, second, action) = PLANTED[bug]

@@ -139,6 +139,7 @@ def test_a_plan_ends_a_rollout_even_with_the_same_conditions():
     assert [span.end for span in history.timeline("FEE").spans] == [at(1).timestamp(), None]
 
 
+@pytest.mark.slow
 def test_the_timeline_has_rollouts_and_switch_offs_and_no_secret():
     rollouts.start("FEE", 3, [("50 %", "1d")])
     make(9, 2)
@@ -280,6 +281,7 @@ def test_ending_early_must_satisfy_clean(settings):
     assert config.FEE == 6
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("verb", "expected"),
     [

@@ -192,6 +192,7 @@ def test_nothing_is_sent_when_the_commit_fails(node, peers):
     assert node.state.role.name == "follower"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "leads_on"), [("database or disk is full", False), ("database is locked", True)]
 )
@@ -299,6 +300,7 @@ def test_proposal_returns_once_it_is_applied_here(leader):
     assert version_file_of(get_config()).words[1] == accepted.index + 1
 
 
+@pytest.mark.slow
 def test_proposal_that_another_process_commits_returns_as_well(leader, make):
     waiting = make(silence(), clock=leader.clock)
     wait = in_thread(lambda: waiting.propose([put("X", "1")], timeout_seconds=20))
@@ -314,6 +316,7 @@ def test_proposal_on_a_follower_names_the_leader(node):
         node.propose([put("X", "1")], timeout_seconds=1)
 
 
+@pytest.mark.slow
 def test_command_that_no_node_could_apply_never_reaches_the_log(leader):
     before = leader.state.last_log_index
     for command in (b"{", b"\xff", json.dumps({"kind": "rename"}).encode()):
@@ -486,6 +489,7 @@ def test_follower_asks_its_database_who_leads_unless_it_did_a_moment_ago(node, m
     assert not found
 
 
+@pytest.mark.slow
 def test_waiting_for_an_index_ends_when_another_process_applies_it(node, make):
     assert node.wait_until_applied(0, timeout_seconds=0)
     assert not node.wait_until_applied(1, timeout_seconds=0.02)
@@ -507,6 +511,7 @@ REFUSALS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("refusal", "error"), REFUSALS)
 def test_refusal_becomes_the_error_that_says_what_to_do(node, refusal, error):
     found = error_for(Refused(refusal, "b"), node.state.current_term)
@@ -827,6 +832,7 @@ DURABLE = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("message", "expected"), DURABLE)
 def test_what_promises_is_flushed_and_stepped_once(node, message, expected):
     node.receive(from_peer(node, append(1)))

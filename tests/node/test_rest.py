@@ -77,6 +77,7 @@ def woken_peers(node):
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("let_rest", [let_leader_rest, let_follower_rest])
 def test_resting_node_is_healthy_and_monitoring_does_not_wake_it(node, let_rest):
     let_rest(node)
@@ -87,6 +88,7 @@ def test_resting_node_is_healthy_and_monitoring_does_not_wake_it(node, let_rest)
     assert node.state.is_resting
 
 
+@pytest.mark.slow
 def test_leader_takes_a_change_after_a_rest_at_the_first_attempt(node):
     let_leader_rest(node)
     accepted = node.propose([put("BANNER", "back")], timeout_seconds=20)
@@ -115,6 +117,7 @@ def test_leader_without_a_majority_stores_nothing_after_a_rest(node):
     assert node.state.last_log_index == before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "ask",
     [
@@ -148,6 +151,7 @@ def test_follower_wakes_up_shortly_before_a_scheduled_change(node):
     assert not node.state.is_resting
 
 
+@pytest.mark.slow
 def test_task_for_the_leader_is_not_left_out_if_the_leader_died_at_rest(node, monkeypatch):
     let_follower_rest(node)
     node.transport.down = {"b"}

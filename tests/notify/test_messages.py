@@ -128,6 +128,7 @@ def test_switching_off_and_resuming_have_types_of_their_own(hook):
     ]
 
 
+@pytest.mark.slow
 def test_each_step_and_the_end_of_a_rollout_are_one_message(hook):
     supervisor = Supervisor()
     rollouts.start("LIMIT", 30, [("staff", "1h"), ("50 %", "1h")], guard=False, user="ada")
@@ -151,6 +152,7 @@ def test_each_step_and_the_end_of_a_rollout_are_one_message(hook):
     assert hook.values[0] == {"value": 20, "when": [{"if": "staff", "value": 30}]}
 
 
+@pytest.mark.slow
 def test_step_that_waits_and_step_that_is_held_are_one_message_each(hook):
     supervisor = Supervisor()
     index = rollouts.start("NEW_CART", True, [("50 %", "1h")])
@@ -189,6 +191,7 @@ def ask(hook, configure, django_user_model):
     return ask
 
 
+@pytest.mark.slow
 def test_request_and_each_answer_are_one_message_with_both_people(hook, ask):
     with time_machine.travel(NOON) as clock:
         number = ask(config.set, "FEE", 2)
@@ -244,6 +247,7 @@ def test_request_for_a_rollout_has_its_steps_and_its_value(hook, ask):
     assert steps["text"] in opened["text"].splitlines()
 
 
+@pytest.mark.slow
 def test_secret_is_masked_whether_it_is_set_scheduled_reset_or_no_longer_declared(hook, configure):
     config.set("KEY", "sk_live")
     config.set("KEY", "sk_next", apply_at=NOON)
@@ -302,6 +306,7 @@ def test_text_in_slack_mentions_nobody_and_adds_no_line(hook, configure):
     ]
 
 
+@pytest.mark.slow
 def test_mail_arrives_with_the_same_id_after_a_refusal_and_no_forged_header(configure, mailbox):
     configure({"MAIL": ["team@example.com", "boss@example.com"], "NAME": "team"})
     config.set("NOTE", "Grüße", user="ada\r\nBcc: eve@example.com")
@@ -319,6 +324,7 @@ def test_mail_arrives_with_the_same_id_after_a_refusal_and_no_forged_header(conf
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("call", [record, f"{__name__}.record", record_later])
 def test_callable_gets_what_a_webhook_gets(hook, configure, call):
     heard.clear()
@@ -346,6 +352,7 @@ def test_redirect_is_a_failure(hook):
     assert len(hook.attempts) == 1
 
 
+@pytest.mark.slow
 def test_url_is_neither_stored_nor_shown(hook, configure, caplog):
     caplog.set_level(logging.DEBUG)
     nobody = f"http://127.0.0.1:{free_ports(1)}/{TOKEN}"

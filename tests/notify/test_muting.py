@@ -50,6 +50,7 @@ def gauge():
     return metrics.registry().get_sample_value("raft_config_notify_muted")
 
 
+@pytest.mark.slow
 def test_moved_database_keeps_sending_also_when_its_settings_change_afterwards(
     hook, move, settings
 ):
@@ -72,6 +73,7 @@ def test_key_that_is_replaced_with_the_move_is_known_by_its_fallback(hook, move,
     assert hook.values == [1]
 
 
+@pytest.mark.slow
 def test_site_is_noted_when_it_starts_because_it_may_move_before_any_change(hook, move):
     config.set("LIMIT", 1)
     poll()
@@ -83,6 +85,7 @@ def test_site_is_noted_when_it_starts_because_it_may_move_before_any_change(hook
     assert hook.values == [1, 2]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("differs", ["SECRET_KEY", "ALLOWED_HOSTS", "DEBUG", "targets"])
 def test_copy_with_another_setting_is_muted(hook, move, settings, configure, differs):
     config.set("LIMIT", 1)
@@ -118,6 +121,7 @@ def test_clone_of_a_disk_is_muted_if_it_has_both_another_key_and_other_domains(h
     assert codes() == []
 
 
+@pytest.mark.slow
 def test_muted_node_says_so_everywhere_until_it_is_unmuted(hook, move, settings, caplog):
     config.set("LIMIT", 1)
     move()
@@ -156,6 +160,7 @@ def test_answer_to_each_change_says_that_the_node_is_muted(hook, configure, sett
     assert declined.content.count(b"This node is muted") == 1
 
 
+@pytest.mark.slow
 def test_detached_copy_is_muted_even_with_the_settings_of_production(hook, move):
     config.set("LIMIT", 1)
     move()
@@ -182,6 +187,7 @@ def test_database_of_an_earlier_release_learns_its_place_with_the_first_target(h
     assert Node.objects.get().home != ""
 
 
+@pytest.mark.slow
 def test_container_with_another_name_and_folder_goes_on_sending(hook, settings, tmp_path):
     config.set("LIMIT", 1)
     (tmp_path / "new").mkdir()
@@ -217,6 +223,7 @@ def test_restore_in_place_is_reported_and_later_changes_have_new_ids(hook, backu
     assert later["id"] not in [message["id"] for message in before]
 
 
+@pytest.mark.slow
 def test_backup_that_production_restores_on_a_new_machine_keeps_sending(
     hook, backup, move, settings
 ):
@@ -230,6 +237,7 @@ def test_backup_that_production_restores_on_a_new_machine_keeps_sending(
     assert hook.values == [1, 2, 3]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["restore", "detach"])
 def test_copy_is_muted_before_its_new_log_is_applied(
     *, hook, backup, move, settings, monkeypatch, way
@@ -256,6 +264,7 @@ def test_copy_is_muted_before_its_new_log_is_applied(
     assert run(command="raft_verify").code == 0
 
 
+@pytest.mark.slow
 def test_backup_that_staging_restores_waits_for_an_operator(hook, backup, move, settings):
     call_command("flush", interactive=False)
     move()

@@ -7,6 +7,7 @@ import sys
 from datetime import datetime, timezone
 from types import SimpleNamespace
 
+import pytest
 import time_machine
 from django.test import RequestFactory
 
@@ -21,6 +22,7 @@ from .receivers import SECRET, web_server
 PAGE = "docs/notifications.md"
 
 
+@pytest.mark.slow
 def test_page_runs_from_top_to_bottom(hook, configure, mailbox, monkeypatch):
     targets, _test, example, verify, _list = (text for _, _, text in blocks(PAGE))
     heard, names = [], {"RAFT_CONFIG": {}}

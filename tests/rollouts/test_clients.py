@@ -36,6 +36,7 @@ def visitors_counted():
     return visitors(tally.new), visitors(tally.old)
 
 
+@pytest.mark.slow
 def test_health_check_is_one_visitor_and_passes_no_step(supervisor):
     for _ in range(200):
         get(HTTP_USER_AGENT="kube-probe/1.31")
@@ -73,6 +74,7 @@ def test_browser_is_one_visitor_before_and_after_it_gets_its_cookie(supervisor):
     assert sum(visitors_counted()) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cookie", ["", f"{VISITOR_COOKIE}=kept"])
 def test_token_client_counts_once_although_middleware_has_read_before_its_login(supervisor, cookie):
     def view(request):
@@ -88,6 +90,7 @@ def test_token_client_counts_once_although_middleware_has_read_before_its_login(
     assert ((tally.new.requests, tally.old.requests), sum(visitors_counted())) == (expected, 1)
 
 
+@pytest.mark.slow
 def test_harm_of_the_value_that_the_middleware_has_read_is_still_found(supervisor):
     def view(request):
         is_broken = config.CART

@@ -76,6 +76,7 @@ def conditions(name="CHECKOUT"):
     return list(found.cases) if found else []
 
 
+@pytest.mark.slow
 def test_healthy_rollout_reaches_everybody_and_nobody_loses_the_value_on_the_way(supervisor):
     rollouts.start("CHECKOUT", True, STEPS, min_requests=20)
     reached = []
@@ -99,6 +100,7 @@ def test_healthy_rollout_reaches_everybody_and_nobody_loses_the_value_on_the_way
     ]
 
 
+@pytest.mark.slow
 def test_value_that_fails_more_often_is_taken_back_with_its_reason(supervisor):
     config.LIMIT = Conditional(20, {"language is de": 30})
     before = latest().stored_value("LIMIT").text
@@ -122,6 +124,7 @@ def test_failure_that_the_code_reports_counts_like_a_500_and_the_guard_works_in_
     assert (config.source("CHECKOUT"), comments()[-1][0]) == ("default", "guard")
 
 
+@pytest.mark.slow
 def test_step_with_too_few_requests_waits_says_why_and_a_person_moves_it_on(supervisor):
     rollouts.start("CHECKOUT", True, HALF)
     visit("CHECKOUT", range(50))
@@ -136,6 +139,7 @@ def test_step_with_too_few_requests_waits_says_why_and_a_person_moves_it_on(supe
     )
 
 
+@pytest.mark.slow
 def test_without_a_guard_nothing_is_counted_and_time_alone_decides(supervisor):
     rollouts.start("CHECKOUT", True, HALF, guard=False)
     visit("CHECKOUT", range(100), fails=lambda new: new)
@@ -145,6 +149,7 @@ def test_without_a_guard_nothing_is_counted_and_time_alone_decides(supervisor):
     assert config.CHECKOUT is True
 
 
+@pytest.mark.slow
 def test_only_requests_that_chance_has_put_into_a_group_are_counted(supervisor):
     rollouts.start("CHECKOUT", True, [("50 %", "1h"), ("staff", "1h")])
     rollouts.next_step("CHECKOUT")
@@ -159,6 +164,7 @@ def test_only_requests_that_chance_has_put_into_a_group_are_counted(supervisor):
     assert found["old"] == {"requests": values.count(False), "failed": 0}
 
 
+@pytest.mark.slow
 def test_counting_makes_no_query_no_entry_and_no_history(supervisor, monkeypatch):
     monkeypatch.setattr("raft_config.background.rollout_supervisor.MAX_POINTS", 10)
     rollouts.start("CHECKOUT", True, HALF)
@@ -187,6 +193,7 @@ def test_supervisor_is_only_called_while_a_rollout_is_under_way(supervisor):
     assert conditions() == [("10 %", True)]
 
 
+@pytest.mark.slow
 def test_pause_holds_the_step_and_its_time_begins_again_afterwards(supervisor):
     rollouts.start("CHECKOUT", True, STEPS)
     rollouts.pause("CHECKOUT")
@@ -213,6 +220,7 @@ def test_change_by_a_person_ends_it_also_if_a_step_is_on_its_way(supervisor, cap
         rollouts.take_back("LIMIT")
 
 
+@pytest.mark.slow
 def test_two_who_ask_for_the_next_step_and_a_retry_take_one():
     index = rollouts.start("CHECKOUT", True, STEPS, request_id="start")
     assert rollouts.start("CHECKOUT", True, STEPS, request_id="start") == index
@@ -292,6 +300,7 @@ def test_value_scheduled_meanwhile_does_not_bring_back_what_was_taken_back(befor
         assert ({*visit("LIMIT", range(50))}, conditions("LIMIT")) == ({30}, before)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["LIMIT", "SIZE"])
 def test_value_scheduled_while_a_temporary_change_hides_it_keeps_none_of_its_steps(site, name):
     rollouts.start("LIMIT", 50, HALF)
@@ -316,6 +325,7 @@ def test_it_comes_back_after_a_temporary_change(supervisor):
     assert str(rollouts.status("LIMIT")) == "Running. Step 1 of 1: 50 %."
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_pruned", [False, True])
 def test_it_follows_a_rename_with_the_same_visitors(site, supervisor, is_pruned):
     with time_machine.travel(timezone.now() - timedelta(days=1)):
@@ -357,6 +367,7 @@ def test_step_of_another_type_is_refused_and_taking_back_works_while_it_is_off(s
     assert (conditions("LIMIT"), rollouts.status("LIMIT").state) == ([], "taken back")
 
 
+@pytest.mark.slow
 def test_step_that_waits_is_logged_once(supervisor, caplog):
     rollouts.start("LIMIT", 50, HALF)
     with time_machine.travel(time.time() + 3 * HOUR):
@@ -377,6 +388,7 @@ def test_export_has_the_conditions_but_not_the_rollout_and_importing_it_changes_
     assert ROLLOUTS in get_node().storage.values()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("before", "steps", "expected"),
     [

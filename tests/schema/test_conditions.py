@@ -199,6 +199,7 @@ def test_shares_follow_each_other_so_that_each_has_its_size():
     assert all(900 < found[colour] < 1100 for colour in ("red", "blue", None))
 
 
+@pytest.mark.slow
 def test_share_that_grows_in_one_country_moves_nobody_in_another():
     before, after = (
         values({f"country is CH and {share} %": True, "country is DE and 10 %": True}, country="DE")
@@ -225,6 +226,7 @@ def test_long_conditions_are_refused_at_once(texts, problem):
         Setting(0).clean(Conditional(0, [(text, 1) for text in texts]))
 
 
+@pytest.mark.slow
 def test_conditions_on_different_users_are_not_compared(monkeypatch):
     monkeypatch.setattr("raft_config.schema.conditions.checks._implies", None)
     many = Conditional(0, {f"user is one of a{n}, b{n}": n for n in range(1000)})
@@ -238,6 +240,7 @@ def test_share_of_an_attribute_moves_its_visitors_together():
     assert set(values({"100 % of tenant": True})) == {None}
 
 
+@pytest.mark.slow
 def test_share_of_an_attribute_takes_no_places_from_a_share_of_the_visitors():
     assert values({"50 % of tenant": False, "10 %": True}) == values({"10 %": True})
 

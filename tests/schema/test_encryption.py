@@ -116,6 +116,7 @@ def test_a_plain_value_that_a_secret_cannot_read_is_not_repeated(text):
 TOKENS = st.none() | st.integers() | st.text() | st.binary().map(lambda data: data.hex())
 
 
+@pytest.mark.slow
 @given(TOKENS, st.booleans())
 def test_decode_raises_only_schema_error_for_any_token(token, secret):
     with pytest.raises(SchemaError):

@@ -157,6 +157,7 @@ def test_what_is_wrong_or_has_two_meanings_gets_a_message(item_type, typed, prob
     assert problem_of(list_of(item_type).parse, typed).startswith(problem)
 
 
+@pytest.mark.slow
 @settings(max_examples=150, derandomize=True, deadline=None)
 @given(st.lists(st.text(",;\t \"'“”[]1a\\", max_size=4), max_size=3))
 def test_any_texts_are_read_as_they_are_written_and_shown(items):

@@ -608,6 +608,7 @@ def test_a_name_must_be_an_attribute_of_config(name):
         declared()
 
 
+@pytest.mark.slow
 def test_a_settings_module_may_import_setting():
     """Django is not set up then, so the package may not read its settings."""
     code = "import raft_config.schema as s; s.Setting(5, validators=()); s.Setting('x', type='URL')"

@@ -406,6 +406,7 @@ def test_every_history_of_a_real_register_is_linearizable(seed: int) -> None:
         assert check(workload.history(rng)) is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 def test_the_checker_agrees_with_trying_every_order(seed: int) -> None:
     rng = random.Random(seed)

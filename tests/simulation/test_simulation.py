@@ -79,6 +79,7 @@ def test_same_seed_gives_the_same_trace() -> None:
     assert run_seed(8, steps=800).trace_hash != one.trace_hash
 
 
+@pytest.mark.slow
 def test_trace_does_not_depend_on_the_order_of_sets() -> None:
     code = "from tests.simulation.run import run_seed; print(run_seed(7, steps=800).trace_hash)"
     hashes = {

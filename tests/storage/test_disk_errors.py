@@ -195,6 +195,7 @@ def test_what_failed_before_a_process_could_know_is_written_again(
         assert flushed == [wal, wal]
 
 
+@pytest.mark.slow
 def test_descriptor_is_closed_with_the_storage():
     def count():
         return sum(

@@ -101,6 +101,7 @@ def states(draw):
     )
 
 
+@pytest.mark.slow
 @given(states())
 def test_state_comes_back_from_its_columns(state):
     found = decode_state(encode_state(state))
@@ -109,6 +110,7 @@ def test_state_comes_back_from_its_columns(state):
         assert list(found.role.progress) == list(state.role.progress)
 
 
+@pytest.mark.slow
 @given(states(), states())
 def test_changes_lead_from_one_state_to_the_other(before, after):
     changes = encode_changes(before, after)
@@ -116,6 +118,7 @@ def test_changes_lead_from_one_state_to_the_other(before, after):
     assert encode_changes(after, decode_state(encode_state(after))) == {}
 
 
+@pytest.mark.slow
 @given(states())
 def test_same_state_changes_nothing(state):
     assert encode_changes(state, state) == {}

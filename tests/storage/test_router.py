@@ -57,6 +57,7 @@ def test_django_asks_the_router():
     assert Node.objects.all().db == "default"
 
 
+@pytest.mark.slow
 def test_entry_for_a_file_is_durable_and_takes_the_lock_first(tmp_path):
     entry = sqlite_database(tmp_path / "raft.sqlite3")
     assert entry["NAME"] == str(tmp_path / "raft.sqlite3")

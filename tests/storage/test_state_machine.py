@@ -45,6 +45,7 @@ def apply(machine, *entries):
     assert machine.apply(entries)[::2] == (len(entries), None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", one_now(range(3)))
 def test_same_history_gives_the_same_snapshot_as_in_memory(seed):
     dice = random.Random(seed)
@@ -311,6 +312,7 @@ def test_snapshot_of_a_newer_release_is_refused_whole():
     assert machine.values() == {"X": Value("1", 1)}
 
 
+@pytest.mark.slow
 def test_hash_of_the_values_is_that_of_the_table_after_any_history_and_after_a_restore():
     """Nodes compare it: a wrong one is a false alarm."""
     dice, machine, kept = random.Random(3), DatabaseMachine("default"), 0

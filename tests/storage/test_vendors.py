@@ -77,6 +77,7 @@ def sizes_of_statements():
         yield found
 
 
+@pytest.mark.slow
 def test_snapshot_that_is_larger_than_a_packet_of_mariadb_is_stored_in_small_statements():
     data, log = b"'\\\0\xff" * 5_000_000, DatabaseLog("default", (0, 0))
     with sizes_of_statements() as sizes:

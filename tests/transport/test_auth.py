@@ -119,6 +119,7 @@ def test_messages_signed_by_an_independent_implementation_are_accepted():
 # -------------------------------------------------------- every signed part, one change
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(signed_request()))
 def test_no_bit_of_a_request_header_can_change(name):
     request, receiver = signed_request(), node("b")
@@ -127,6 +128,7 @@ def test_no_bit_of_a_request_header_can_change(name):
             receive({**request, name: value}, receiver)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(signed_request()))
 def test_no_bit_of_a_reply_header_can_change(name):
     (request, reply), sender = exchange(), node("a")
@@ -539,6 +541,7 @@ def test_a_path_cannot_smuggle_signed_lines():
         receive(signed_request(), path=f'{PATH}\n"content-digest": sha-256=:x:')
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_no_random_damage_is_accepted_or_raises_anything_else(seed):
     rng = random.Random(seed)

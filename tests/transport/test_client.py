@@ -135,6 +135,7 @@ def test_a_connection_that_the_peer_has_closed_is_opened_again(transport):
         assert (len(server.requests), server.connections) == (5, 5)
 
 
+@pytest.mark.slow
 def test_a_transport_serves_many_threads(transport):
     def ask():
         mine = 0
@@ -284,6 +285,7 @@ def hang_in_the_body(handler):
     hang(handler)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("answer", [hang, hang_in_the_headers, hang_in_the_body])
 def test_peer_that_hangs_times_out_and_may_have_received_the_request(hasty, answer):
     with serving(answer) as server:

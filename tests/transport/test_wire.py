@@ -185,6 +185,7 @@ def any_of(made):
     return generated(made)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "made", [type(message) for message in GOLDEN], ids=lambda made: made.__name__
 )

@@ -112,6 +112,7 @@ def test_sound_conditions_get_no_warning():
     assert warnings_about(flag(*sound, *others)) == []
 
 
+@pytest.mark.slow
 def test_command_line_and_python_warn_too(caplog):
     assert (
         "Did you mean “de”?" in run("set", "FLAG", "off", "--when", "language is German", "on").out

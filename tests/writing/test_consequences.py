@@ -238,6 +238,7 @@ def test_a_rollout_does_not_start_over_a_temporary_value():
     assert config.FEE == 5
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("before", [WITH_STAFF, None])
 def test_a_temporary_value_ends_on_time_while_the_setting_is_switched_off(before):
     if before:
@@ -369,6 +370,7 @@ def test_a_translated_default_stays_translated_for_those_outside_a_rollout(deplo
         assert [str(config.context(staff=it).BUTTON) for it in (False, True)] == ["Ja", "Certainly"]
 
 
+@pytest.mark.slow
 def test_a_value_that_a_later_step_cannot_hold_is_refused_at_the_start(deploy):
     deploy({"TERMS": Setting("")})
     config.TERMS = "a" * 110_000

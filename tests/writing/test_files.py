@@ -64,6 +64,7 @@ def test_uploaded_picture_is_served_to_visitors(client):
     assert config.LOGO.read() == PNG
 
 
+@pytest.mark.slow
 def test_file_of_several_parts_arrives_whole(settings, client):
     content = b"%PDF-" + bytes(range(256)) * 3000
     config.TERMS = ContentFile(content, name="terms.pdf")
@@ -79,6 +80,7 @@ def test_node_that_has_only_the_first_part_of_a_file_does_not_serve_it(client):
     assert client.get(config.LOGO.url).status_code == 404
 
 
+@pytest.mark.slow
 def test_one_change_may_bring_many_small_files():
     terms = {f"site is {n}.example": ContentFile(b"%d" % n, name="terms.txt") for n in range(40)}
     config.TERMS = Conditional(None, terms)
@@ -115,6 +117,7 @@ def test_file_that_is_no_picture_is_refused(name, content, text):
     assert not FileContent.objects.exists()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "content", "is_shown"),
     [("a.svg", SVG, True), ("a.html", b"<script>", False), ("a.txt", b"<script>", True)],
@@ -238,6 +241,7 @@ def test_text_of_a_file_is_taken_back():
         assert config.TERMS.read() == b"Be kind."
 
 
+@pytest.mark.slow
 def test_command_line_names_a_file_instead_of_printing_it(capsys):
     config.LOGO = Conditional(None, {"staff": ContentFile(PNG, name="logo.png")})
     call_command("raft_config", "list")
@@ -299,6 +303,7 @@ def test_old_file_that_is_set_again_cannot_be_dropped_meanwhile(monkeypatch):
     assert FileContent.objects.get().stored_at == later
 
 
+@pytest.mark.slow
 def test_visitors_can_have_other_pictures():
     config.LOGO = Conditional(
         ContentFile(PNG, name="a.png"), {"staff": ContentFile(GIF, name="b.gif")}

@@ -205,6 +205,7 @@ RETRIED = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("error", RETRIED, ids=lambda error: type(error).__name__)
 def test_attempt_that_failed_is_made_again_under_the_same_request_id(node, error):
     follow(node)
@@ -258,6 +259,7 @@ CERTAIN = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("error", CERTAIN, ids=lambda error: type(error).__name__)
 def test_failure_of_which_nothing_can_be_stored_is_reported_as_it_is(node, error):
     follow(node)

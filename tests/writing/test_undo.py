@@ -161,6 +161,7 @@ def test_an_undo_gives_a_sale_its_end_again_also_after_a_switch(change):
     assert (timeline(), history.scheduled()[0].schedule_id) == (before, sale)
 
 
+@pytest.mark.slow
 def test_a_permanent_value_gets_no_end_from_an_equal_temporary_one():
     save(20, None, 9)
     config.FEE = 20
