@@ -1,5 +1,7 @@
 """Timelines of a schedule that is given as data: their gaps, their sentences and their bars."""
 
+from itertools import permutations
+
 import pytest
 
 from raft_config.history.forecast import Span, Timeline, machine_state_of, timeline_in
@@ -154,3 +156,9 @@ def test_timeline_of_a_setting_has_the_ends_of_its_state():
 def test_salt_does_not_make_another_value():
     salted = text(Conditional(5, {"50 %": 3}, "other"))
     assert state_in("FEE", salted).has_value_of(state_in("FEE", text(Conditional(5, {"50 %": 3}))))
+
+
+@pytest.mark.parametrize(("stored", "count"), [(FEE.encode(5), 1), (Setting("").encode("free"), 2)])
+def test_default_is_the_same_as_its_value_but_not_as_one_that_cannot_be_read(stored, count):
+    for first, second in permutations([state_in("FEE", stored), state_in("FEE", None)]):
+        assert len(Timeline("FEE", (Span(None, 3, first), Span(3, None, second))).spans) == count

@@ -157,3 +157,8 @@ def test_empty_variable_counts_for_lazy_choices_if_the_setting_may_be_empty(
     monkeypatch.setenv("SHOP_PLAN", "")
     setting = Setting(default, type="choice", choices=lambda: 1 / 0, env="SHOP_PLAN")
     assert setting.is_set_in_environment is is_set
+
+
+def test_text_that_looks_like_a_duration_stays_as_it_is_declared(settings):
+    settings.RAFT_CONFIG = {"SETTINGS": {"OPENS": Setting("1:30")}}
+    assert declared()["OPENS"].default == "1:30"

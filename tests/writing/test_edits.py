@@ -215,3 +215,13 @@ def test_sale_ends_a_longer_one_while_a_node_runs_an_earlier_release(monkeypatch
     save(20, None, 9)
     monkeypatch.setattr(type(get_node()), "all_speak", lambda _node, version: version < 5)
     assert not in_admin(50, None, 3).nests
+
+
+def test_switch_off_is_an_emergency_stop_only_if_it_changes_nothing_else():
+    assert ChangePlan({}, switch={"FEE": True}).stops
+    assert not ChangePlan({}, ("BANNER",), switch={"FEE": True}).stops
+
+
+def test_plan_for_a_name_that_is_not_declared_is_refused():
+    with pytest.raises(InvalidCommandError, match="no setting GONE"):
+        config.set("GONE", 7, apply_at=at(1))
