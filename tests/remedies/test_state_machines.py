@@ -30,6 +30,7 @@ def test_command_that_stops_every_node_is_skipped(nodes: Cluster) -> None:
     for node_id in "abc":
         deploy(nodes, node_id, GIFTS)
     sell(nodes, "a")
+    await_stock(nodes, AT_FIRST - 1)  # a node that never gets the next command does not stop
     wait_for(lambda: nodes.agents["a"].ask(**sale("Gift")).get("error"))
     (index,) = wait_for(lambda: re.findall(r"raft_skip (\d+)", summary(nodes, "b")["remedy"]))
     wait_for(lambda: all("This node does not lead" in nodes.events(node_id) for node_id in "abc"))
