@@ -44,6 +44,8 @@ from .server import (
     serving,
 )
 
+pytestmark = pytest.mark.slow
+
 OTHER_SECRET = "another secret, as long as the first one"
 NAMES = sorted(str(route.pattern).split("/")[1] for route in rpc_patterns)
 VOTE = envelope(RequestVote(term=1000, last_log_index=99, last_log_term=999))
@@ -100,7 +102,6 @@ def test_a_server_that_never_answers_is_not_left_behind(tmp_path, monkeypatch):
 # -- who is not believed
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("unharmed")
 @pytest.mark.parametrize("name", NAMES)
 def test_nobody_is_heard_without_a_signature(server, name):
@@ -225,7 +226,6 @@ ADDRESSES = (
 )
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("unharmed")
 @pytest.mark.parametrize("address", ADDRESSES)
 def test_a_member_at_an_address_that_is_no_base_url_is_refused(peer, address):
@@ -240,7 +240,6 @@ def test_a_member_at_an_address_that_is_no_base_url_is_refused(peer, address):
 # -- what came before
 
 
-@pytest.mark.slow
 def test_a_captured_request_is_taken_once_by_each_process_and_has_one_effect(server, peer):
     """Nonces are in the memory of a process: another one, or a later one, knows nothing of them.
 
@@ -341,7 +340,6 @@ def test_a_malformed_body_is_400(peer, what):
         assert answer.status == 400, (name, answer.body)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("unharmed")
 def test_a_compressed_body_is_not_expanded(server, peer):
     bomb = gzip.compress(bytes(50_000_000))
@@ -357,7 +355,6 @@ CHUNK = bytes(1_000_000)
 REQUEST = f"POST {path_of('raft')} HTTP/1.1\r\nHost: 127.0.0.1\r\n"
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("unharmed")
 def test_bodies_of_100_megabytes_take_no_memory(server, peer):
     server.restart()
@@ -396,7 +393,6 @@ SLOW = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("unharmed")
 @pytest.mark.parametrize("what", SLOW)
 def test_connections_that_hang_hold_up_nobody_while_a_thread_is_left(server, peer, what):
@@ -409,7 +405,6 @@ def test_connections_that_hang_hold_up_nobody_while_a_thread_is_left(server, pee
             assert peer.send("ping", b"{}").status == 200
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("unharmed")
 def test_a_node_answers_again_once_a_crowd_of_hanging_connections_is_gone(server, peer):
     with ExitStack() as stack:
@@ -459,7 +454,6 @@ def test_refusals_are_remembered_once_a_minute_not_each(server, peer):
     assert len(server.tables()["raft_config_event"]) - before <= 2
 
 
-@pytest.mark.slow
 def test_the_vote_that_is_refused_everywhere_above_would_have_been_given(server, peer):
     term = term_of(server) + 1
     assert term < wire.decode_envelope(VOTE).message.term

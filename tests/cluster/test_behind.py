@@ -97,7 +97,7 @@ WAYS = {
     "halted": Way(halt, 503, "halted", "halted"),
     "joining again": Way(begin_to_join_again, 503, "no member", "not-a-member"),
 }
-QUICK = {("removed", "follower"), ("failing disk", "leader"), ("moved", "leader")}
+QUICK = {("removed", "follower"), ("moved", "leader")}
 
 
 @pytest.fixture

@@ -66,6 +66,7 @@ def test_older_copy_of_a_database_loses_nothing_that_was_acknowledged(
     assert counts["older copies recognised"] > 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("seed", "nodes"), REGRESSIONS)
 def test_seed_that_failed_once_is_well_now(seed: int, nodes: int) -> None:
     run_seed(seed, nodes=nodes, steps=2000, schedules=False)

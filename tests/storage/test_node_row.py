@@ -159,6 +159,7 @@ def test_instant_that_is_no_number_is_never_stored(instant):
         encode_state(NodeState("a", Follower(instant)))
 
 
+@pytest.mark.slow
 class SaveAndLoad(TransactionTestCase):
     """The same through a real database: what is saved over one state is loaded as the other."""
 

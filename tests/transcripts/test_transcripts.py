@@ -14,7 +14,17 @@ import time_machine
 
 from .shop import SETTINGS, START, Shop, with_days
 
-CASES = sorted(Path(__file__).parent.glob("*.txt"))
+SLOW = {
+    *("flash_sale_within_a_sale", "interrupted_sale_is_ended", "sale_extended_in_vain"),
+    *("scheduled_sale_is_edited", "undo_of_a_correction", "undo_of_end_now"),
+    *("undo_of_keep_among_plans", "undo_of_keep_in_a_rollout"),
+}
+"""The other cases catch the same planted bugs."""
+
+CASES = [
+    pytest.param(path, id=path.stem, marks=pytest.mark.slow if path.stem in SLOW else ())
+    for path in sorted(Path(__file__).parent.glob("*.txt"))
+]
 
 
 @pytest.fixture
@@ -45,7 +55,7 @@ def played(shop, transcript):
                     yield f"  {'' if number else heading:9} {with_days(text)}"
 
 
-@pytest.mark.parametrize("path", CASES, ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", CASES)
 def test_everybody_is_told_what_the_transcript_says(path, shop, request):
     recorded = path.read_text("utf-8")
     now = "".join(f"{line}\n" for line in played(shop, recorded))

@@ -500,6 +500,7 @@ GARBAGE = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("value", GARBAGE, ids=lambda value: repr(value)[:20])
 @pytest.mark.parametrize("name", sorted(signed_request()))
 def test_garbage_in_a_header_is_an_authentication_error(name, value):

@@ -374,6 +374,7 @@ def test_a_newer_sender_may_add_fields_at_every_depth_but_leave_none_out(message
     refused(json.dumps(found), "term")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("message", GOLDEN, ids=name_of)
 @pytest.mark.parametrize("value", [None, True, 7, "x", [], {}, [[]], [{}], {"a": 1}], ids=repr)
 def test_no_field_accepts_a_value_of_another_kind(message, value):
