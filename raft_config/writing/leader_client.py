@@ -11,6 +11,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import TypeVar
 
+from ..core.configuration import FIRST_VERSION, Member
 from ..exceptions import (
     EntryLostError,
     NotLeaderError,
@@ -94,8 +95,15 @@ class Attempts:
 
     def _may_be_upgraded(self, node_ids: tuple[str, ...]) -> bool:
         """A member that has never answered may still do so; an upgrade shows with a heartbeat."""
+        members = self._node.state.configuration.members
+        silent = {member.node_id for member in members if _may_never_have_answered(member)}
+        if node_ids and silent.issuperset(node_ids):
+            return True
         now, timing = time.monotonic(), self._node.config.timing
         self._upgrade_known_at = min(self._upgrade_known_at, now + timing.election_timeout_seconds)
-        members = self._node.state.configuration.members
-        silent = {member.node_id for member in members if not member.incarnation}
-        return now < self._upgrade_known_at or (bool(node_ids) and silent.issuperset(node_ids))
+        return now < self._upgrade_known_at
+
+
+def _may_never_have_answered(member: Member) -> bool:
+    """A node that joins is added with its incarnation, perhaps before its web server listens."""
+    return not member.incarnation or (not member.voter and member.version == FIRST_VERSION)

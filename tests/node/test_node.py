@@ -25,7 +25,15 @@ from raft_config.core.effects import (
     RoleChanged,
     error_for,
 )
-from raft_config.core.events import AllowLeadership, Propose, Receive, Remove, TakeSnapshot, Tick
+from raft_config.core.events import (
+    AddLearner,
+    AllowLeadership,
+    Propose,
+    Receive,
+    Remove,
+    TakeSnapshot,
+    Tick,
+)
 from raft_config.core.log import Entry, SnapshotMeta
 from raft_config.core.state import PROTOCOL_VERSION
 from raft_config.exceptions import (
@@ -356,6 +364,31 @@ def test_change_waits_only_for_a_member_whose_release_is_unknown(node, monkeypat
     with pytest.raises(UnsupportedCommandError, match=r"not known to speak: .*c"):
         leader_client.store_at_leader(node, Command("r", switch={"X": True}), deadline=5)
     assert clock.monotonic() == pytest.approx(5 if waits else 1, abs=0.3)
+
+
+def test_change_waits_for_a_node_that_joins_before_its_web_server_answers(node, monkeypatch):
+    elect(node)
+    node.transport.down = {"d"}
+    node.change_members(AddLearner("d", "http://d.test/raft", "life of d"), timeout_seconds=20)
+    slept = []
+
+    def is_known():
+        node.tick()
+        return node.state.configuration.agreed_version == PROTOCOL_VERSION
+
+    def sleep(seconds):
+        slept.append(seconds)
+        if sum(slept) > 3:  # several election timeouts
+            node.transport.down = set()
+            eventually(is_known)
+
+    clock = SimpleNamespace(monotonic=lambda: sum(slept), sleep=sleep)
+    monkeypatch.setattr(leader_client, "time", clock)
+
+    index = leader_client.store_at_leader(node, Command("r", switch={"X": True}), deadline=20)
+
+    assert index <= node.state.commit_index
+    assert sum(slept) > 3
 
 
 def test_conditions_are_refused_until_every_member_knows_them(node, monkeypatch):
