@@ -1,7 +1,7 @@
 """What a node does for the test, through each of its interfaces. This runs in the node's process.
 
 Values are as in JSON; a picture is its bytes when it is set, and their digest when it is read.
-Times are seconds since the epoch.
+Times are seconds since the epoch. Earlier releases run this too, so it imports public names only.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ import re
 import sys
 from base64 import b64encode
 from contextlib import suppress
-from datetime import date, datetime, timezone
+from datetime import date, datetime, timedelta, timezone
 from hashlib import sha256
 from importlib import import_module
 from pathlib import Path
@@ -27,11 +27,12 @@ from django.test import Client
 from django.urls import reverse
 
 from raft_config import Conditional, config, exceptions, history, proposals, replicate
-from raft_config._time import datetime_at
 from raft_config.signals import config_changed
 
 from ..support.html_forms import read_form
 from .model import MASK
+
+EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 
 API = "/api/settings/"
 LIST = "/admin/raft_config/storedvalue/"
@@ -181,7 +182,7 @@ def _assignments(given):
 
 def _times(at, until):
     given = {"apply_at": at, "expires_at": until}
-    return {name: datetime_at(moment, timezone.utc) for name, moment in given.items() if moment}
+    return {name: EPOCH + timedelta(seconds=moment) for name, moment in given.items() if moment}
 
 
 def _times_as_text(at, until):
