@@ -14,7 +14,7 @@ from typing import Any
 from hatchling.metadata.plugin.interface import MetadataHookInterface
 
 RELATIVE = r"\]\((?!\w+:|#)"
-FROM_A_CHECKOUT = r"`pip install path/to/raft_config`:\s+nothing\s+is\s+on\s+PyPI\s+yet"
+FROM_A_CHECKOUT = r"pip install path/to/raft_config(.*); it is not on PyPI yet"
 
 
 class ReleaseMetadata(MetadataHookInterface):
@@ -30,7 +30,7 @@ class ReleaseMetadata(MetadataHookInterface):
             pictures = f"https://raw.githubusercontent.com/{repository}/{tag}"
             text = re.sub(rf"(!\[[^\]]*){RELATIVE}", rf"\1]({pictures}/", text)
             text = re.sub(RELATIVE, f"]({pages}/", text)
-            text = re.sub(FROM_A_CHECKOUT, "`pip install raft-config`", text)
+            text = re.sub(FROM_A_CHECKOUT, r"pip install raft-config        \1", text)
             metadata["urls"] = {
                 "Source": home,
                 "Documentation": f"{pages}/README.md#documentation",
