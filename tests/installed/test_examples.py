@@ -194,6 +194,10 @@ class Kubelet:
     def wait_for(self, *names: str) -> None:
         eventually(lambda: {*names} <= {*self.ready()}, f"not ready: one of {names}")
 
+    def wait_until_out_of_service(self, name: str) -> None:
+        eventually(lambda: self.passes(name, "livenessProbe"), f"{name} does not live")
+        eventually(lambda: name not in self.ready(), f"{name} stays in service")
+
     def create(self) -> None:
         for name in self.names:
             self.start(name)
@@ -221,9 +225,9 @@ def test_stateful_set_starts_is_updated_and_survives_a_lost_volume(site: Site) -
             assert len(kubelet.ready()) == 2
             change(kubelet.names[number - 1], 30 + number)
             kubelet.start(name)
-            kubelet.wait_for(name)
+            kubelet.wait_until_out_of_service(name)  # the change cannot reach its new address
             kubelet.cached.clear()  # without waiting for it
-            kubelet.ready()
+            kubelet.wait_for(name)
             time.sleep(kubelet.set["minReadySeconds"] - DNS_CACHE_SECONDS)
 
         kubelet.delete("shop-1")
@@ -235,7 +239,7 @@ def test_stateful_set_starts_is_updated_and_survives_a_lost_volume(site: Site) -
         shutil.rmtree(engine.volume("data-shop-2"))
         kubelet.start("shop-2")
         kubelet.start("shop-1")
-        eventually(lambda: kubelet.passes("shop-2", "livenessProbe"), "it does not live")
+        kubelet.wait_until_out_of_service("shop-2")
         change("shop-0", 40)
         assert kubelet.ready() == ["shop-0", "shop-1"]
         for line in REJOIN.splitlines():
