@@ -45,8 +45,26 @@ def nodes(request: pytest.FixtureRequest) -> Iterator[Nodes]:
 def all_is_well_afterwards(nodes: Nodes) -> Iterator[None]:
     wait_for(lambda: nodes.leader() is not None and nodes.are_level())
     yield
-    wait_for(lambda: nodes.leader() is not None and nodes.are_level())
-    check_invariants(nodes, nodes.agents)
+    wait_for(lambda: is_checked_at_rest(nodes))
+
+
+def is_checked_at_rest(nodes: Nodes) -> bool:
+    """The databases are read one by one, and an election may append its entry in between."""
+    before = last_indexes(nodes)
+    if nodes.leader() is None or not nodes.are_level():
+        return False
+    try:
+        check_invariants(nodes, nodes.agents)
+    except AssertionError:
+        if last_indexes(nodes) == before:
+            raise
+        return False
+    return True
+
+
+def last_indexes(nodes: Nodes) -> list[list[tuple]]:
+    query = "select last_log_index from raft_config_node"
+    return [rows(nodes, node_id, query) for node_id in nodes.agents]
 
 
 def others(nodes: Nodes, node_id: str) -> list[str]:
