@@ -379,16 +379,16 @@ class RaftNode(Node):
 
     def tick(self) -> float:
         self._step_down_if_disk_fails()  # the write that showed it may be another process's
-        state = self.latest.reload(self.storage.load)
-        if state and not state.may_lead and not self.reachability.is_checked(state):
+        state = self.latest.reload(lambda: self.state)
+        if not state.may_lead and not self.reachability.is_checked(state):
             # It was left alone, or PEERS or JOIN was removed, while the URL did not answer.
             state, _ = self.process(AllowLeadership(allowed=True))
-        if state and state.drained and state.is_only_voter:
+        if state.drained and state.is_only_voter:
             # The last peer was removed while this node was drained, and nobody else can lead.
             state, _ = self.process(Drain(drained=False))
-        if state is None or self.due_in(state) <= 0:
-            is_founder = state and state.configuration.members and not state.last_log_index
-            if state and is_founder and not self.before_founding(state):
+        if self.due_in(state) <= 0:
+            is_founder = state.configuration.members and not state.last_log_index
+            if is_founder and not self.before_founding(state):
                 return self.clock() + self.config.timing.heartbeat_interval_seconds
             state, _ = self._process_with_replies(Tick())
         # A process may have died after its commit, before it notified the others.
@@ -422,7 +422,7 @@ class RaftNode(Node):
         except RolledBackError:
             state = query_in_thread(self.config.database, self.storage.load_sound)
         self.copies.require_original(state)
-        return state or self.process(Tick())[0]
+        return state or self.state
 
     def _step_replies(self, envelopes: Sequence[Envelope]) -> None:
         """Step the replies of peers, in the dispatcher's thread and with its own connection."""

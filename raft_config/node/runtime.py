@@ -26,7 +26,7 @@ from ..conf import RaftConfig
 from ..conf.peers import generation_of
 from ..core.configuration import Configuration, Member, initial_configuration
 from ..core.effects import Compact, Effect, Notification, Restore, Send
-from ..core.events import AllowLeadership, Event, Tick
+from ..core.events import AllowLeadership, Event
 from ..core.messages import Envelope
 from ..core.state import Leader, NodeState, new_node
 from ..exceptions import CopiedDatabaseError, RolledBackError
@@ -132,7 +132,9 @@ class BaseNode(ABC):
 
     @property
     def state(self) -> NodeState:
-        return self.storage.load() or self.process(Tick())[0]
+        """The stored state. The node's row is created if there is none."""
+        # Without an event: a tick could found a cluster before the peers have been asked.
+        return self.storage.load() or self.process()[0]
 
     def _state_to_wait_in(self) -> NodeState:
         """The stored state, also within a transaction or a coroutine. It creates no row."""

@@ -12,6 +12,7 @@ from raft_config.checks.database_online import (
 from raft_config.cluster.operate.backup import encode_backup, take_backup
 from raft_config.cluster.operate.recovery import restore_backup
 from raft_config.cluster.report.doctor import examine_cluster
+from raft_config.core.events import Tick
 from raft_config.storage import former_database
 
 from ..cli.conftest import run
@@ -99,6 +100,8 @@ def test_new_node_waits_for_the_former_database_of_another_machine(sites, backup
 
 def test_machines_that_ran_alone_in_their_new_databases_do_not_join_each_other(sites, backup):
     start(sites, "abc", {})
+    for node in sites.running.values():
+        assert node.process(Tick())[0].is_leader  # as `raft_status` elects it
     pass_time(sites, 1)
     assert codes(sites, "a") == ["values-left-behind"]
     start(sites, "abc")

@@ -1,5 +1,7 @@
 """PEERS decides with whom a node founds a cluster, and never makes two clusters in silence."""
 
+from contextlib import suppress
+
 import pytest
 from django.test import override_settings
 
@@ -9,7 +11,7 @@ from raft_config.cluster.operate import join
 from raft_config.cluster.operate.join import join_cluster
 from raft_config.cluster.report import overview
 from raft_config.conf import get_config
-from raft_config.exceptions import MembershipError, PeerSilentError
+from raft_config.exceptions import MembershipError, NotLeaderError, PeerSilentError
 from raft_config.schema import Setting
 
 from ..support.peers import (
@@ -94,6 +96,29 @@ def test_new_nodes_never_found_a_cluster_without_a_silent_one_and_say_so_once(st
         assert not campaigns(node)
     assert caplog.text.count("waits for c before it founds a cluster") == 1
     assert "c is down" in caplog.text
+
+
+FIRST_USES = {
+    "status": lambda node: node.state,
+    "tick": lambda node: node.tick(),
+    "read": lambda node: node.read_index(timeout_seconds=1),
+}
+
+
+@pytest.mark.parametrize("use", FIRST_USES)
+def test_new_node_does_not_campaign_because_its_row_took_long_to_create(start, use):
+    """Its first deadline then lies so far ahead that the clock seems to have been set back."""
+    node = start(PEERS=URLS)
+    node.transport.down = {"b", "c"}
+
+    def after_a_wait_for_the_lock():
+        node.clock.skipped += node.config.timing.election_timeout_seconds
+        return node.first_state()
+
+    node.storage.node_defaults = after_a_wait_for_the_lock
+    with suppress(NotLeaderError):
+        FIRST_USES[use](node)
+    assert (node.state.role.name, node.transport.sent) == ("follower", [])
 
 
 def test_new_node_pauses_before_it_asks_again_after_a_timeout(start, monkeypatch):
