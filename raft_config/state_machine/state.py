@@ -78,6 +78,7 @@ class Answer:
     """The result of a request: the index of its entry, and the names that were in conflict."""
 
     index: int
+    """The index of the change in the log, as `config.set` returns it."""
     conflicts: tuple[str, ...] = ()
     result: str = ""
     """What a state machine of the project returned or raised, as JSON; "" for None."""
