@@ -152,6 +152,8 @@ class Flags(TestCase):
 
 
 class Tenants(TransactionTestCase):
+    serialized_rollback = True  # Django needs it on all such classes, or on none
+
     def test_tenants_are_added_and_removed_also_within_a_transaction(self):
         for pk in range(1, 5):
             with transaction.atomic():
@@ -179,7 +181,9 @@ class Wagtail(TestCase):
 
 @skipUnless(HAS_WAGTAIL, "Wagtail is not installed")
 class WagtailEditor(TransactionTestCase):
-    """A save needs a real commit. It runs last, and its flush deletes Wagtail's groups."""
+    """A save needs a real commit."""
+
+    serialized_rollback = True  # an earlier flush deletes the groups that Wagtail's migrations made
 
     def test_editor_gets_the_settings_and_nothing_of_djangos_admin(self):
         user = User.objects.create_user("ada")
