@@ -175,7 +175,10 @@ class _ProcessMetrics:
 
 
 def registry() -> Any:
-    """Return a registry with all metrics of raft_config, for a project with its own exposition."""
+    """Return a registry with all metrics of raft_config, for a project with its own exposition.
+
+    It needs the package `prometheus-client`.
+    """
     return _registry_of(Collector())
 
 

@@ -56,6 +56,7 @@ def test_each_documented_member_exists(site, admin_user):
         "RolloutStatus": [rollouts.status("LIMIT")],
         "ChangeRequest": [*approvals.open_requests(), approvals.find_request(waiting.value.number)],
         "ChangePlan": [exchange.plan_import({"LIMIT": 5})],
+        "Difference": [exchange.plan_import({"LIMIT": 5}).differences()[0]],
         "Answer": [exchange.plan_import({"LIMIT": 5}).propose()],
         "RaftConfigConfig": [apps.get_app_config("raft_config")],
         "Readiness": [health.check()],

@@ -113,7 +113,7 @@ def plan_import(
 ) -> ChangePlan:
     """What importing `data` would change here. Raises InvalidImportError, for all that is wrong.
 
-    `data` is what `read_settings` returned, or the content of a JSON file. `prune` resets what is
+    `data` is what `read_settings`, `export` or `json.load` returned. `prune` resets what is
     set here and not in the file; secrets only if the file has secrets. With a `user`, the plan has
     only what they may change, and a setting that they may not see is unknown. `on_progress` is
     called with the number of values checked so far, and the total. `heard` is its former name.

@@ -13,7 +13,8 @@ class Meta:
     index: int
     """Values are those after this entry."""
     leader_id: str | None
-    """None: no leader is known, so nobody can change anything at present."""
+    """None if no leader is known. A cluster then accepts no change; a single site elects itself
+    with its first one."""
     age_seconds: float | None
     """Time since this node last heard from the leader, which is up to REST_INTERVAL_SECONDS in an
     idle cluster; 0 on the leader, None without one."""

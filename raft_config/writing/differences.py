@@ -10,10 +10,11 @@ from ..schema.strict_json import typed_text
 
 
 class Difference(NamedTuple):
-    """One setting before and after, as stored texts; None where it is not set."""
+    """One setting before and after."""
 
     name: str
     old: str | None
+    """As it is stored, in JSON; None if the setting has its default. Likewise `new`."""
     new: str | None
 
     @classmethod

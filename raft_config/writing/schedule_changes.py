@@ -310,7 +310,10 @@ def cancel_schedule(
     request_id: str | None = None,
     timeout_seconds: float | None = None,
 ) -> Answer:
-    """Cancel a scheduled change. Raises NotPendingError, and the errors of `config.set`."""
+    """Cancel a scheduled change. Raises NotPendingError, and the errors of `config.set`.
+
+    If a temporary value has begun, this cancels its end, so the value stays. `end_now` stops it.
+    """
     author = Author(user, comment, origin, request_id, timeout_seconds)
     return answer_of(lambda: plan_cancel(schedule_id), author)
 

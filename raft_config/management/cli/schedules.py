@@ -147,7 +147,12 @@ ACTIONS = (
         _timeline,
     ),
     Subcommand("edit", noop("replace a scheduled or temporary change"), _edit_arguments, _edit),
-    Subcommand("cancel", noop("cancel a scheduled change"), _id_arguments, _cancel),
+    Subcommand(
+        "cancel",
+        noop("cancel a scheduled change; a temporary value that has begun then stays (see `end`)"),
+        _id_arguments,
+        _cancel,
+    ),
     Subcommand("end", noop("end a temporary value now"), _id_arguments, _end),
     Subcommand("keep", noop("keep a temporary value for good"), _id_arguments, _keep),
 )

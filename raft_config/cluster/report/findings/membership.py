@@ -33,7 +33,8 @@ WAITS_FOR_PEERS: Final = error(
 )
 """This is normal until the last node has started. To begin without a node that never had settings,
 leave it out of `PEERS` on all nodes, and add it later. Do not leave out your old server, and do not
-run `raft_recover`: the new cluster would serve the defaults.
+run `raft_recover`: the new cluster would serve the defaults. The log says that the node "waits
+for … before it founds a cluster".
 """
 NOTHING_TO_JOIN: Final = noop(
     "Set RAFT_CONFIG['JOIN'] to the URL of a member and start the driver, `raft_node`; or run "
