@@ -60,5 +60,6 @@ class RecordedStorage(DatabaseStorage):
     def perform(self, *events: Any, **options: Any) -> Any:
         performed = super().perform(*events, **options)
         picture = picture_of(look(self.alias))
-        self.diary.write(event=type(events[0]).__name__, hard=picture.hard, whole=picture.whole)
+        names = [type(event).__name__ for event in events]
+        self.diary.write(event=names, hard=picture.hard, whole=picture.whole)
         return performed
