@@ -5,6 +5,7 @@ permissions -> valid values -> expected indexes -> write -> 200, 202 or a proble
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import replace
@@ -13,6 +14,7 @@ from http import HTTPStatus
 from typing import Any
 
 from django.core.exceptions import ValidationError
+from django.db import Error as DatabaseFailure
 from django.http import HttpRequest
 from django.utils.functional import cached_property
 from django.utils.translation import gettext as _
@@ -22,7 +24,7 @@ from rest_framework.response import Response
 from .. import history, permissions
 from ..approvals import requests
 from ..conf.translation import localized_message
-from ..exceptions import ConflictError
+from ..exceptions import ConflictError, OutcomeUnknownError
 from ..live import wait_until_applied
 from ..live.cache import latest
 from ..schema import MASK, Conditional, declared
@@ -30,6 +32,7 @@ from ..schema.text import is_doubtful_duration
 from ..state_machine import Origin
 from ..writing import gate
 from ..writing.command_builder import Author
+from ..writing.delivery import recording_writes
 from ..writing.outcomes import Outcome, write
 from ..writing.plan import ChangePlan
 from ..writing.schedule_changes import Cancellation
@@ -39,14 +42,22 @@ from .fields import StrictSerializer
 from .parsing import content_of
 from .problems import Problem
 
+logger = logging.getLogger("raft_config")
+
 PlanMaker = Callable[[], ChangePlan | Cancellation | None]
 Warnings = Mapping[str, Sequence[str]]
 
 
 class WritingView(SettingsView):
     def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> Any:
-        with ExitStack() as self._until_answered:
+        with ExitStack() as self._until_answered, recording_writes() as self._writes:
             return super().dispatch(request, *args, **kwargs)
+
+    def handle_exception(self, exc: Exception) -> Response:
+        if isinstance(exc, DatabaseFailure) and self._writes:
+            logger.warning("The database failed after a change: %s", exc)
+            exc = OutcomeUnknownError(self._writes[0])
+        return super().handle_exception(exc)
 
     def read(self, shape: type[StrictSerializer], sent: Any) -> dict[str, Any]:
         """`without_approval` holds for every change that this request makes."""

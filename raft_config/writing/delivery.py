@@ -11,7 +11,9 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from functools import partial
 from typing import Any
 
@@ -42,6 +44,7 @@ from ..state_machine import (
     Command,
     FileRequest,
     MachineCommand,
+    Origin,
     Rewrite,
 )
 from ..storage.vendors import WriteFault
@@ -60,6 +63,22 @@ _begin_notifications: Callable[[Node, float | None], None] = hook("begin_notific
 
 LONGEST_SECONDS = 24 * 3600.0
 """The longest timeout, because locks and sockets accept no infinite one."""
+
+_writes: ContextVar[list[str]] = ContextVar("raft_config_writes")
+
+
+@contextmanager
+def recording_writes() -> Iterator[list[str]]:
+    """Collect the request ids of the changes and requests that the block has stored.
+
+    An interface reads its answer from the database. If that fails after a write, it has to report
+    an unknown outcome with the first id, and not that nothing was changed.
+    """
+    token = _writes.set([])
+    try:
+        yield _writes.get()
+    finally:
+        _writes.reset(token)
 
 
 def submit(
@@ -80,6 +99,7 @@ def submit(
         number = send(sent, timeout_seconds).index
     except OutcomeUnknownError as error:
         raise OutcomeUnknownError(command.request_id) from error
+    _writes.get([]).append(command.request_id)  # not the id of `sent`: a retry repeats this one
     raise AwaitingApprovalError(number)
 
 
@@ -134,6 +154,9 @@ def send(command: AnyCommand, timeout_seconds: float | None = None) -> Answer:
             )
         if answer.conflicts:
             raise ConflictError(answer.conflicts)
+        is_part = isinstance(command, Command) and command.note.origin == Origin.PART
+        if not (is_part or isinstance(command, Bookmark | FileRequest)):
+            _writes.get([]).append(command.request_id)
         written.set(answer.index)
         move_pin()
         watcher.announce()
@@ -154,9 +177,12 @@ def _answer_when_applied(node: Node, request_id: str, index: int, deadline: floa
 
 def _is_not_stored(node: Node, request_id: str) -> bool:
     """True only if this node is the sole voter, has applied its log, and lacks the request."""
-    state = node.state
-    has_applied_all = state.last_applied == state.last_log_index
-    return state.is_only_voter and has_applied_all and node.storage.answer(request_id) is None
+    try:
+        state = node.state
+        has_applied_all = state.last_applied == state.last_log_index
+        return state.is_only_voter and has_applied_all and node.storage.answer(request_id) is None
+    except DatabaseFailure:
+        return False
 
 
 def earlier_answer(request_id: object) -> Answer | None:

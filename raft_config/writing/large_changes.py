@@ -14,6 +14,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
+from django.db import Error as DatabaseFailure
 from django.db.models import Q
 
 from ..conf import get_config
@@ -135,7 +136,7 @@ def _drop_parts(stored: Sequence[int], submit: Callable[[AnyCommand], Answer]) -
     parts = ScheduledChange.objects.using(get_config().database).filter(origin=Origin.PART)
     left = parts.filter(Q(pk__in=stored) | Q(changed_at__lt=time.time() - PART_SECONDS))
     # A failure is harmless: parts never take effect alone, and the next large change tries again.
-    with suppress(RaftConfigError):
+    with suppress(RaftConfigError, DatabaseFailure):
         for schedule_id in list(left.values_list("pk", flat=True)):
             submit(CancelSchedule(uuid.uuid4().hex, schedule_id))
 

@@ -45,4 +45,4 @@ def case(fault):
 @pytest.mark.parametrize("fault", [case(fault) for fault in FAULTS.values()])
 def test_nothing_is_lost_and_all_agree_after(cluster_with, fault):
     run = make_run(cluster_with(fault.nodes, **fault.needs), fault)
-    assert not run.violations, run.as_json()
+    assert not run.violations, str(run)  # pytest shortens any message that is not a string

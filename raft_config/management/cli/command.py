@@ -44,6 +44,7 @@ from ...schema import Setting, declared
 from ...schema.masking import revealing_unknown
 from ...storage import stored_version
 from ...writing.consequences import Effects
+from ...writing.delivery import recording_writes
 from ...writing.gate import without_approval
 from .terminal import Exit, Terminal, json_option, one_line
 
@@ -92,19 +93,10 @@ class TerminalCommand(TranslatedCommand):
     def handle(self, *args: Any, **options: Any) -> None:  # noqa: ARG002 - `_` is gettext here
         """Raises CommandError for every refusal."""
         terminal = Terminal(self.stdout, self.stderr, as_json=bool(options.get("json")))
-        reason = options.get("without_approval")
         try:
-            with (
-                nullcontext() if reason is None else without_approval(reason),
-                revealing_unknown(is_allowed=True),  # a shell can read the database too
-            ):
-                code = self.run(terminal, Namespace(**options))
+            with recording_writes() as writes:
+                code = self._run_or_report_request(terminal, Namespace(**options))
             terminal.out.flush()
-        except AwaitingApprovalError as waiting:
-            effects = Effects([], consequences_of(waiting.number))
-            data = {"change_request": waiting.number, **effects.as_data()}
-            lines = [localized_message(waiting), *(one_line(c.text) for c in effects.consequences)]
-            code = terminal.answer(data, lines, Exit.REQUESTED)
         except ValidationError as error:
             raise CommandError(one_line(_validation_text(error))) from error
         except RaftConfigError as error:
@@ -112,6 +104,9 @@ class TerminalCommand(TranslatedCommand):
             text = one_line(localized_message(error))
             raise CommandError(text, returncode=next(codes, Exit.REFUSED)) from error
         except DatabaseFailure as error:
+            if writes:
+                text = localized_message(OutcomeUnknownError(writes[0]))
+                raise CommandError(one_line(text), returncode=Exit.OUTCOME_UNKNOWN) from error
             raise unusable_database(error) from error
         except UnicodeEncodeError as error:
             problem = _(
@@ -129,6 +124,20 @@ class TerminalCommand(TranslatedCommand):
             code = Exit.UNREAD
         if code:
             sys.exit(code)
+
+    def _run_or_report_request(self, terminal: Terminal, options: Namespace) -> Exit:
+        reason = getattr(options, "without_approval", None)
+        try:
+            with (
+                nullcontext() if reason is None else without_approval(reason),
+                revealing_unknown(is_allowed=True),  # a shell can read the database too
+            ):
+                return self.run(terminal, options)
+        except AwaitingApprovalError as waiting:
+            effects = Effects([], consequences_of(waiting.number))
+            data = {"change_request": waiting.number, **effects.as_data()}
+            lines = [localized_message(waiting), *(one_line(c.text) for c in effects.consequences)]
+            return terminal.answer(data, lines, Exit.REQUESTED)
 
 
 def _is_closed_pipe(error: OSError) -> bool:
