@@ -133,6 +133,21 @@ def test_founding_waits_for_a_former_database_that_does_not_answer(sites, backup
     assert first(sites, "a").remedy.startswith("Start that database")
 
 
+def test_founded_cluster_does_not_wait_for_a_former_database(sites, backup, monkeypatch):
+    found = former_database.LeftBehind.NOTHING
+    monkeypatch.setattr("raft_config.cluster.report.facts.left_behind", lambda _alias: found)
+    start(sites, "abc")
+    sites.run(3)
+    assert sites.served().keys() == {"a", "b", "c"}
+    found = former_database.LeftBehind.UNKNOWN
+    assert "values-left-behind" not in codes(sites, "a")
+
+
+def test_single_site_may_get_another_host_name(sites):
+    sites.start("a", {"NODE_ID": "new-host"})
+    assert codes(sites, "a") == ["single-node"]
+
+
 def test_former_database_is_neither_created_nor_left_open(sites, backup, tmp_path):
     connection = connections[former_database.FORMER_ALIAS]
     connection.close()
