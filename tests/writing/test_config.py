@@ -472,3 +472,8 @@ def test_tag_shows_its_default_for_an_undeclared_name():
         '{% setting "SITE_NAME" as name %} {{ name|lower }}'
     )
     assert Template(source).render(Context()) == "10 none shop"
+
+
+def test_node_that_has_never_heard_a_leader_has_no_age(one_of_three):
+    assert one_of_three.state.leader_id is None
+    assert (config.meta.leader_id, config.meta.age_seconds) == (None, None)
