@@ -97,6 +97,18 @@ def test_a_large_change_is_done_although_its_parts_cannot_be_cleaned_up(small_en
     assert (index, config.as_dict()) == (version(), LARGE)
 
 
+def test_the_id_for_the_retry_of_a_large_change_is_not_that_of_a_part(small_entries, ada):
+    with database_fails_after(CombineParts):
+        response = patch(ada, values=LARGE, request_id="whole")
+    assert (response.status_code, response.json()["request_id"]) == (504, "whole")
+
+
+def test_a_failure_before_the_write_has_changed_nothing(ada):
+    with mock.patch.object(get_node(), "leader_or_self", side_effect=OperationalError):
+        response = patch(ada, values={"PRICE": 13})
+    assert (response.status_code, response.json()["code"], config.PRICE) == (503, "database", 10)
+
+
 def test_the_first_part_of_a_large_change_has_changed_nothing(small_entries, ada):
     with database_fails_after(Command):
         response = patch(ada, values=LARGE)
