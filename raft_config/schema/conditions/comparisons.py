@@ -64,6 +64,7 @@ _STAGES: Final = {"dev": "", "a": "alpha", "b": "beta"}
 _YEAR_FIRST: Final = r"\d{4}-\d"
 _YEAR_LAST: Final = r"\d{1,2}\.\d{1,2}\.(19|20)\d\d"
 _NUMBER: Final = r"[+-]?\d+(\.\d+)?"
+_NUMERIC_NAME: Final = re.compile(r"-?\d+(\.\d+)?")
 _WITH_UNIT: Final = r"(?i)(\d+(\.\d+)? ?(days?|d|hours?|h|min(utes?)?|ms?|sec(onds?)?|s) ?)+"
 _CLOCK: Final = r"\d{1,2}(:\d\d){1,2}"
 
@@ -92,7 +93,10 @@ def text_of(value: Any, *, is_exact: bool = False) -> str:
 
 def key_of(instance: Model) -> Any:
     """Its primary key, unless `str` gives a number of its own: "room is 12" is not about a key."""
-    return str(instance) if instance.pk is None or is_limit(str(instance)) else instance.pk
+    name = str(instance)
+    if instance.pk is None or _NUMERIC_NAME.fullmatch(name):
+        return name
+    return instance.pk
 
 
 def instant_of(moment: dt.date) -> dt.datetime:
@@ -118,8 +122,15 @@ def duration_of(operand: str) -> dt.timedelta:
 
 def is_in_order(value: Any, operator: str, limit: str) -> bool | None:
     """Whether the value is at least, before ... the limit; None if they cannot be compared."""
-    if isinstance(value, Enum | Model):
-        value = value.value if isinstance(value, Enum) else key_of(value)
+    if isinstance(value, Enum):
+        value = value.value
+    elif isinstance(value, Model):
+        # A release that is named "2.10.1" is ordered by that name.
+        name = str(value)
+        by_name = is_in_order(name, operator, limit) if is_limit(name) else None
+        if by_name is not None:
+            return by_name
+        value = key_of(value)
     try:
         return ORDERS[operator](*_comparable(value, operator, limit))
     except UNREADABLE:

@@ -1,18 +1,22 @@
 """Looks a value up among the operands of a clause, in a time that does not depend on their number.
 
 A list may name thousands of tenants. It is parsed once for each type of value that meets it.
+
+`Operands._forms_of` alone decides which operands match a value: for "is", for "is not", and when a
+value is added to a list or removed from it.
 """
 
 from __future__ import annotations
 
 import datetime as dt
 import ipaddress
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from decimal import Decimal
 from enum import Enum
 from functools import cached_property
-from typing import Any
+from typing import Any, Final
 from uuid import UUID
 
 from django.db.models import Model
@@ -22,27 +26,50 @@ from .comparisons import UNREADABLE, day_of, duration_of, instant_of, key_of, te
 
 Parser = Callable[[str], Hashable]
 Network = ipaddress.IPv4Network | ipaddress.IPv6Network
+Form = tuple[Parser, Hashable, bool]
+"""A way to parse an operand, the result that matches a value, and whether it is that very value."""
+
+_SAME: Final = True
+_RANGE: Final = False
+"""The operand matches other values too, as a network or a year does."""
+
+_UUID_LENGTHS: Final = (32, 36)
+_IPV4_AS_IPV6: Final = "::ffff:"
 
 
 class Operands:
     """The operands of one clause. `is_exact`: letter case matters."""
 
     def __init__(self, operands: Sequence[str], *, is_exact: bool) -> None:
-        self._operands, self._is_exact = operands, is_exact
-        self.texts = frozenset(operands if is_exact else map(str.casefold, operands))
-        self._parsed: dict[Parser, frozenset[Hashable]] = {}
+        self._operands = operands
+        self._is_exact = is_exact
+        self._as_text: Callable[[str], str] = str if is_exact else str.casefold
+        self.texts = frozenset(map(self._as_text, operands))
+        self._parsed: dict[Parser, frozenset[Hashable]] = {self._as_text: self.texts}
 
     def include(self, value: Any) -> bool:
-        """Whether the value is one of them, as text or in any spelling of its type."""
-        if any(text in self.texts for text in self._texts_of(value)):
-            return True
-        if isinstance(value, Enum | Model):
-            return self.include(value.value if isinstance(value, Enum) else key_of(value))
-        with suppress(*UNREADABLE):
-            if any(form in self._read_by(parse) for parse, form in _typed_forms(value)):
-                return True
-            return bool(self.networks) and self._has_address(str(value))
+        """Whether the value is one of them, in any spelling of its type, or is within one."""
+        try:
+            for parse, form, _is_same in self._forms_of(value):
+                if form in self._read_by(parse):
+                    return True
+        except UNREADABLE:
+            return False
         return False
+
+    def without(self, values: Iterable[Any]) -> tuple[str, ...]:
+        """The operands that are not a spelling of one of the values. A range around one stays."""
+        unwanted: defaultdict[Parser, set[Hashable]] = defaultdict(set)
+        for value in values:
+            with suppress(*UNREADABLE):
+                for parse, form, is_same in self._forms_of(value):
+                    if is_same:
+                        unwanted[parse].add(form)
+        kept = list(self._operands)
+        for parse, forms in unwanted.items():
+            if not forms.isdisjoint(self._read_by(parse)):
+                kept = [operand for operand in kept if _parsed(parse, operand) not in forms]
+        return tuple(kept)
 
     def occur_in(self, value: Any, operator: str) -> bool:
         """Whether the value "starts with", "ends with" or "contains" one of them."""
@@ -55,8 +82,26 @@ class Operands:
     @cached_property
     def networks(self) -> frozenset[Network]:
         """Those that are networks, or IPv6 addresses, which have many spellings."""
-        found = (network_in(text) for text in self._operands if "/" in text or ":" in text)
+        found = map(_network, self._operands)
         return frozenset(network for network in found if network is not None)
+
+    def _forms_of(self, value: Any) -> Iterator[Form]:
+        """Each form that an operand may have to match the value. Raises one of `UNREADABLE`."""
+        text = text_of(value, is_exact=self._is_exact)
+        yield self._as_text, text, _SAME
+        if isinstance(value, str) and not isinstance(value, Enum):
+            # An id from a header or a script. A username is never spelled in another way.
+            if len(text) in _UUID_LENGTHS and not self._is_exact:
+                yield _uuid_digits, text.replace("-", ""), _SAME
+        elif isinstance(value, Enum):
+            yield from self._forms_of(str(value))  # "Plan.PRO", as earlier releases compared
+            yield from self._forms_of(value.value)
+        elif isinstance(value, Model):
+            yield from self._forms_of(key_of(value))
+        else:
+            yield from _typed_forms(value)
+        if self.networks or text.startswith(_IPV4_AS_IPV6):
+            yield from self._address_forms(text)
 
     def _texts_of(self, value: Any) -> list[str]:
         # Earlier releases compared only what `str` gives for a member, such as "Plan.PRO".
@@ -65,11 +110,8 @@ class Operands:
 
     def _read_by(self, parse: Parser) -> frozenset[Hashable]:
         if parse not in self._parsed:
-            found = set()
-            for operand in self._operands:
-                with suppress(*UNREADABLE):
-                    found.add(parse(operand))
-            self._parsed[parse] = frozenset(found)
+            found = {_parsed(parse, operand) for operand in self._operands}
+            self._parsed[parse] = frozenset(found - {None})
         return self._parsed[parse]
 
     def _parts_of(self, text: str, operator: str) -> Iterator[str]:
@@ -86,14 +128,18 @@ class Operands:
     def _lengths(self) -> frozenset[int]:
         return frozenset(map(len, self.texts))
 
-    def _has_address(self, text: str) -> bool:
-        address = ipaddress.ip_address(text.strip())
-        address = getattr(address, "ipv4_mapped", None) or address
-        return any(
-            ipaddress.ip_network((address.packed, length), strict=False) in self.networks
-            for length in self._prefix_lengths
-            if length <= address.max_prefixlen
-        )
+    def _address_forms(self, text: str) -> Iterator[Form]:
+        try:
+            address = ipaddress.ip_address(text.strip())
+        except ValueError:
+            return
+        if isinstance(address, ipaddress.IPv6Address) and address.ipv4_mapped:
+            address = address.ipv4_mapped
+            yield self._as_text, str(address), _SAME
+        for length in self._prefix_lengths:
+            if length <= address.max_prefixlen:
+                network = ipaddress.ip_network((address.packed, length), strict=False)
+                yield _network, network, length == address.max_prefixlen
 
     @cached_property
     def _prefix_lengths(self) -> frozenset[int]:
@@ -108,28 +154,50 @@ def network_in(operand: str) -> Network | None:
         return None
 
 
-def _typed_forms(value: Any) -> Iterator[tuple[Parser, Hashable]]:
-    """Each way to parse an operand, with what it must give to be equal to the value."""
+def _typed_forms(value: Any) -> Iterator[Form]:
     if isinstance(value, bool):
-        yield parse_boolean, value
-    elif isinstance(value, int | float | Decimal):
-        yield _number, Decimal(str(value))
+        yield parse_boolean, value, _SAME
+    elif isinstance(value, int):
+        yield _number, value, _SAME
+    elif isinstance(value, float | Decimal):
+        yield _number, Decimal(str(value)), _SAME
     elif isinstance(value, dt.date):
-        yield parse_date, day_of(value)
-        yield _number, day_of(value).year
-        yield _instant, instant_of(value)
+        day = day_of(value)
+        yield parse_date, day, _RANGE if isinstance(value, dt.datetime) else _SAME
+        yield _number, day.year, _RANGE
+        yield _instant, instant_of(value), _SAME
     elif isinstance(value, dt.time):
-        yield parse_time, value.replace(tzinfo=None)
+        yield parse_time, value.replace(tzinfo=None), _SAME
     elif isinstance(value, dt.timedelta):
-        yield _number, value.days
-        yield duration_of, value
+        yield _number, value.days, _RANGE
+        yield duration_of, value, _SAME
     elif isinstance(value, UUID):
-        yield UUID, value
+        yield _uuid_digits, value.hex, _SAME
+
+
+def _parsed(parse: Parser, operand: str) -> Hashable:
+    """None if the operand is of another type."""
+    try:
+        found = parse(operand)
+        hash(found)  # the Decimal "sNaN" cannot be put into a set
+    except UNREADABLE:
+        return None
+    return found
+
+
+def _network(operand: str) -> Network | None:
+    return network_in(operand) if "/" in operand or ":" in operand else None
+
+
+def _uuid_digits(operand: str) -> str:
+    return UUID(operand).hex
 
 
 def _number(operand: str) -> int | Decimal:
     return int(operand) if operand.isdecimal() else parse_decimal(operand)  # int is faster
 
 
-def _instant(operand: str) -> dt.datetime:
+def _instant(operand: str) -> dt.datetime | None:
+    if ":" not in operand:  # a whole day
+        return None
     return instant_of(parse_datetime(operand))
