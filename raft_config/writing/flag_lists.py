@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any, Final
@@ -38,18 +38,33 @@ def edit_list(
         raise TypeError(f'Give an attribute and its values, as in ("{name}", "customer", 7).')
     attribute = attribute.lower()
     check_attributes({name: Conditional(value=False, when={attribute: True})})
-    texts = {text_of(value, is_exact=attribute in EXACT): _operand(value) for value in values}
+    for value in values:
+        _check_value(value)
 
     def attempt() -> bool:
         read_latest(name)
         state = current_state(name)
-        present = _editable(state)
-        edited = _with(present, attribute, texts) if adds else _without(present, attribute, texts)
-        if edited != present:
-            propose({name: edited}, expected={name: state.index}, **author)
+        if state.problem:
+            raise state.problem
+        present = _conditional_of(state)
         if adds:
-            _log_earlier_exceptions(name, edited, attribute)
-        return edited != present
+            edited = _with(present, attribute, values)
+        else:
+            edited = _without(present, attribute, values)
+            _refuse_if_still_listed(name, edited, attribute, values)
+        is_undone = any(
+            _undoes(later, attribute, values, adds=adds) for later in _later_values(state)
+        )
+        is_changed = edited != present
+        if is_changed:
+            _refuse_if_not_lasting(state, is_undone=is_undone)
+            propose({name: edited}, expected={name: state.index}, **author)
+        elif is_undone:
+            problem = "The list of %s needs no edit now, but a scheduled change will alter that."
+            logger.warning(problem, name)
+        if adds:
+            _log_earlier_exceptions(name, edited, attribute, values)
+        return is_changed
 
     for _ in range(MAX_ATTEMPTS - 1):
         with suppress(ConflictError):
@@ -57,36 +72,72 @@ def edit_list(
     return attempt()
 
 
-def _log_earlier_exceptions(name: str, edited: Conditional, attribute: str) -> None:
-    for text, condition, value in edited.rules:
-        is_list = _list_in(condition, attribute) is not None
-        if is_list and value:
-            return
-        if not (is_list or value):
-            problem = "%s stays off for a listed %s if its earlier rule “%s” holds."
-            logger.warning(problem, name, attribute, text)
-
-
-def _operand(value: Any) -> str:
+def _check_value(value: Any) -> None:
     is_several = isinstance(value, Iterable) and not isinstance(value, str)
     if value is None or value == "" or isinstance(value, Model) or is_several:
         raise TypeError(
             "Give each value as the attribute has it, such as an id or, for a user or a group, the "
             f"name; not {type(value).__name__}. For several, write *ids."
         )
-    return text_of(value, is_exact=True)
 
 
-def _editable(state: SettingState) -> Conditional:
-    if state.problem:
-        raise state.problem
+def _conditional_of(state: SettingState) -> Conditional:
+    return state.conditional or Conditional(state.value)
+
+
+def _later_values(state: SettingState) -> list[Conditional]:
+    """The values that return after temporary ones, and those of the scheduled changes."""
+    returning = [end.returns for _temporary, end in state.running]
+    scheduled = [change.sets for change in state.planned]
+    return [_conditional_of(later) for later in (*returning, *scheduled)]
+
+
+def _undoes(later: Conditional, attribute: str, values: Sequence[Any], *, adds: bool) -> bool:
+    """Whether this later value lacks the edit."""
+    if not adds:
+        return bool(_listed(later, attribute, values))
+    is_on_for_everybody = later.value and all(value for _text, value in later.cases)
+    return not is_on_for_everybody and _with(later, attribute, values) != later
+
+
+def _refuse_if_not_lasting(state: SettingState, *, is_undone: bool) -> None:
     if state.rollout or state.end:  # a change would end the one, and make the other permanent
         problem = noop(
             "%(name)s is in a roll-out or has a temporary value. Change its list after that has "
             "ended."
         )
         raise InvalidCommandError(problem, name=state.name)
-    return state.conditional or Conditional(state.value)
+    if is_undone:
+        problem = noop(
+            "A scheduled change of %(name)s would undo this edit of its list. Make the same edit "
+            "in the scheduled change first, or cancel it."
+        )
+        raise InvalidCommandError(problem, name=state.name)
+
+
+def _refuse_if_still_listed(
+    name: str, edited: Conditional, attribute: str, values: Sequence[Any]
+) -> None:
+    """A range such as 10.0.0.0/8 cannot be removed for one value: others would lose the flag."""
+    if listed := _listed(edited, attribute, values):
+        problem = noop(
+            "%(value)s is part of a range in the list of %(name)s, so it cannot be removed by "
+            "itself. Edit the rule instead."
+        )
+        raise InvalidCommandError(problem, name=name, value=text_of(listed[0], is_exact=True))
+
+
+def _log_earlier_exceptions(
+    name: str, edited: Conditional, attribute: str, values: Sequence[Any]
+) -> None:
+    for text, condition, is_on in edited.rules:
+        clause = _list_in(condition, attribute)
+        if clause and is_on:
+            return
+        may_hold = clause is None or any(map(clause.lookup.include, values))
+        if may_hold and not is_on:
+            problem = "%s stays off for a listed %s if its earlier rule “%s” holds."
+            logger.warning(problem, name, attribute, text)
 
 
 def _list_in(condition: Condition, attribute: str) -> Clause | None:
@@ -96,41 +147,62 @@ def _list_in(condition: Condition, attribute: str) -> Clause | None:
     return clause if is_list and not others else None
 
 
+def _lists_that_turn_on(conditional: Conditional, attribute: str) -> dict[int, Clause]:
+    """Each such list, by the position of its rule."""
+    lists = {}
+    for position, (_text, condition, value) in enumerate(conditional.rules):
+        clause = _list_in(condition, attribute)
+        if clause and value is True:
+            lists[position] = clause
+    return lists
+
+
+def _listed(conditional: Conditional, attribute: str, values: Sequence[Any]) -> list[Any]:
+    """Those of the values for which a list turns the flag on."""
+    lists = _lists_that_turn_on(conditional, attribute).values()
+    return [value for value in values if _is_in_any(lists, value)]
+
+
+def _is_in_any(lists: Iterable[Clause], value: Any) -> bool:
+    return any(clause.lookup.include(value) for clause in lists)
+
+
 def _without(
-    present: Conditional, attribute: str, texts: Mapping[str, str], *, gives: bool = True
+    present: Conditional, attribute: str, values: Sequence[Any], *, gives: bool = True
 ) -> Conditional:
     """Remove them from the lists that give this value, and remove a rule that is left empty."""
     cases = []
     for text, condition, value in present.rules:
-        clause = _list_in(condition, attribute) if value is gives else None
-        if clause is None or clause.folded.isdisjoint(texts):
+        clause = _list_in(condition, attribute)
+        if clause is None or value is not gives:
             cases.append((text, value))
-        elif kept := tuple(
-            operand
-            for operand in clause.operands
-            if text_of(operand, is_exact=attribute in EXACT) not in texts
-        ):
+            continue
+        kept = clause.lookup.without(values)
+        if kept == clause.operands:
+            cases.append((text, value))
+        elif kept:
             cases.append((str(replace(clause, operands=kept)), value))
     return replace(present, when=cases)
 
 
-def _with(present: Conditional, attribute: str, texts: Mapping[str, str]) -> Conditional:
-    present = _without(present, attribute, texts, gives=False)
-    lists = {
-        place: clause
-        for place, (_text, condition, value) in enumerate(present.rules)
-        if value is True and (clause := _list_in(condition, attribute))
-    }
-    new = [texts[key] for key in texts if not any(key in found.folded for found in lists.values())]
+def _with(present: Conditional, attribute: str, values: Sequence[Any]) -> Conditional:
+    present = _without(present, attribute, values, gives=False)
+    lists = _lists_that_turn_on(present, attribute)
+    new: dict[str, str] = {}  # by the text that is compared, so that each is added once
+    for value in values:
+        if not _is_in_any(lists.values(), value):
+            new[text_of(value, is_exact=attribute in EXACT)] = text_of(value, is_exact=True)
     if not new:
         return present
     cases = list(present.cases)
     if lists:
-        place = min(lists)
-        cases[place] = str(Clause(attribute, "is one of", (*lists[place].operands, *new))), True
+        position = min(lists)
+        clause = Clause(attribute, "is one of", (*lists[position].operands, *new.values()))
+        cases[position] = (str(clause), True)
     else:
         # After the editors' own exceptions, but before the rules that leave it to chance.
         by_chance = [bool(rule[1].attributes & {SHARE, WAFFLE_COOKIE}) for rule in present.rules]
-        place = [*by_chance, True].index(True)
-        cases.insert(place, (str(Clause(attribute, "is one of", tuple(new))), True))
+        position = [*by_chance, True].index(True)
+        clause = Clause(attribute, "is one of", tuple(new.values()))
+        cases.insert(position, (str(clause), True))
     return replace(present, when=cases)
