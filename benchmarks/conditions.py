@@ -16,6 +16,7 @@ import tempfile
 import time
 import timeit
 from collections.abc import Callable, Mapping
+from contextlib import AbstractContextManager
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -27,6 +28,7 @@ from .both import set_up
 from .read import Repeated, nanoseconds
 
 PLAIN, FLAG = "PLAIN", "NEW_CHECKOUT"
+CONTEXT_FLAG = "FOR_ONE_CUSTOMER"
 LISTS = {"SHORT_LIST": 3, "LONG_LIST": 74_000}
 """With ids of five digits, the long one is 99 % of the largest value."""
 
@@ -37,10 +39,20 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=7)
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="raft-config-bench-") as folder:
-        declarations = dict.fromkeys((PLAIN, FLAG, *LISTS), (False, ""))
+        declarations = dict.fromkeys((PLAIN, FLAG, CONTEXT_FLAG, *LISTS), (False, ""))
         set_up(Path(folder), declarations, apps=["waffle"])
-        print_reads(options.rounds)
-        print_lists(options.rounds)
+        with context_with_customer():
+            print_reads(options.rounds)
+            print_lists(options.rounds)
+
+
+def context_with_customer() -> AbstractContextManager[None]:
+    """Give every visitor the attribute `customer`, which only some of the flags use."""
+    from django.conf import settings  # noqa: PLC0415, TID251 - Django is set up by now
+    from django.test import override_settings  # noqa: PLC0415
+
+    options = {**settings.RAFT_CONFIG, "CONTEXT": lambda _request: {"customer": 7}}
+    return override_settings(RAFT_CONFIG=options)
 
 
 def print_reads(rounds: int) -> None:
@@ -59,13 +71,11 @@ def print_reads(rounds: int) -> None:
 
 def print_lists(rounds: int) -> None:
     """The processor time of a request, and its ratio to that with the short list."""
-    from django.conf import settings  # noqa: PLC0415, TID251 - Django is set up by now
-    from django.test import Client, override_settings  # noqa: PLC0415
+    from django.test import Client, override_settings  # noqa: PLC0415 - Django is set up by now
 
     from raft_config import Conditional, config  # noqa: PLC0415
 
-    with_customer = {**settings.RAFT_CONFIG, "CONTEXT": lambda _request: {"customer": 7}}
-    with override_settings(RAFT_CONFIG=with_customer, ROOT_URLCONF=__name__):
+    with override_settings(ROOT_URLCONF=__name__):
         for name, count in LISTS.items():
             ids = ", ".join(map(str, range(10_000, 10_000 + count)))
             config.set(name, Conditional(value=False, when={f"customer is one of {ids}": True}))
@@ -98,12 +108,13 @@ def rows() -> Mapping[str, timeit.Timer | Repeated]:
     from raft_config.live.visitors import Visitor, visiting  # noqa: PLC0415
 
     config.set(FLAG, Conditional(value=False, when={"staff": True, "10 %": True}))
+    config.set(CONTEXT_FLAG, Conditional(value=False, when={"customer is 7": True}))
     flag_is_active, client = waffle_flag(), openfeature_client()
     request = make_request()
 
-    def ours(number: int) -> None:
+    def ours(name: str, number: int) -> None:
         with visiting(Visitor(request)):
-            timeit.timeit(f"config.{FLAG}", globals={"config": config}, number=number)
+            timeit.timeit(f"config.{name}", globals={"config": config}, number=number)
 
     def ours_once() -> None:
         with visiting(Visitor(request)):
@@ -113,7 +124,8 @@ def rows() -> Mapping[str, timeit.Timer | Repeated]:
         "config.NAME, without conditions": timeit.Timer(
             f"config.{PLAIN}", globals={"config": config}
         ),
-        "config.NAME, with conditions": Repeated(ours),
+        "config.NAME, with conditions": Repeated(partial(ours, FLAG)),
+        "config.NAME, with a condition on CONTEXT": Repeated(partial(ours, CONTEXT_FLAG)),
         "waffle, flag_is_active": timeit.Timer(lambda: flag_is_active(request, FLAG)),
         "OpenFeature, in memory": timeit.Timer(lambda: client(request)),
         "the first read of each request:": timeit.Timer(ours_once),

@@ -24,6 +24,10 @@ from .nodes import running, wait_for
 
 DECLARATIONS = {f"NAME_{number}": (f"value {number}", "") for number in range(50)}
 NAME = "NAME_7"
+LONG_VALUES = {
+    "LONG_LIST": list(range(10_000, 20_000)),
+    "LONG_DICT": {f"key {number}": number for number in range(10_000)},
+}
 SECONDS_PER_ROUND = 0.2
 HOST = "127.0.0.1"
 
@@ -37,11 +41,12 @@ def main() -> None:
     with tempfile.TemporaryDirectory(prefix="raft-config-bench-") as folder, redis() as port:
         set_up(
             Path(folder),
-            DECLARATIONS,
+            {**DECLARATIONS, **{name: (value, "") for name, value in LONG_VALUES.items()}},
             PLAIN="value",
             CONSTANCE_REDIS_CONNECTION=f"redis://{HOST}:{port}/0",
         )
         print_costs(options.rounds, with_redis=port is not None)
+        print_long_values(options.rounds)
         print_queries()
     print_delay(options.changes)
 
@@ -86,6 +91,21 @@ def print_costs(rounds: int, *, with_redis: bool) -> None:
     for name, found in times.items():
         ratio = statistics.median(seconds / own for seconds, own in zip(found, base, strict=True))
         print(f"{name:46} {statistics.median(found):9.0f} ns {ratio:9.2f}")
+
+
+def print_long_values(rounds: int) -> None:
+    """The processor time to read 10,000 items, and its ratio to that of their own `copy()`."""
+    from raft_config import config  # noqa: PLC0415 - Django is set up by now
+
+    config.update(LONG_VALUES)
+    print(f"{'one read of 10,000 items':46} {'median':>12} {'to copy()':>9}")
+    for name in LONG_VALUES:
+        read = timeit.Timer(f"config.{name}", timer=time.thread_time, globals={"config": config})
+        copy = timeit.Timer(config[name].copy, timer=time.thread_time)
+        times = [(nanoseconds(read), nanoseconds(copy)) for _ in range(rounds)]
+        median = statistics.median(reading for reading, _copying in times)
+        ratio = statistics.median(reading / copying for reading, copying in times)
+        print(f"{f'config.{name}':46} {median:9.0f} ns {ratio:9.2f}")
 
 
 class Repeated:

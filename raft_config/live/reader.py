@@ -110,13 +110,13 @@ class Reader:
             found = copy.deepcopy(overlaid[name])
             return value_for_visitor(name, found) if isinstance(found, Conditional) else found
         loaded = current()
-        if name in loaded.values:  # without another call: templates read this way
-            return own(loaded.for_visitor[name])
+        if name in loaded.values:  # without `_value_in`: templates read this way
+            return loaded.copy_of(name, loaded.for_visitor[name])
         return self._value_in(loaded, name)
 
     def _value_in(self, loaded: Loaded, name: str) -> Any:
         if name in loaded.values:
-            return own(loaded.for_visitor[name])
+            return loaded.copy_of(name, loaded.for_visitor[name])
         if name in declared():  # declared after this version was pinned
             return own(declared()[name].default)
         raise KeyError(_unknown(name))
@@ -268,10 +268,10 @@ def _getter(name: str, *, copies: bool) -> Callable[[Reader], Any]:
         except KeyError:
             return self[name]
 
-    def read_own(self: Reader) -> Any:
-        return own(read(self))
+    def read_copy(self: Reader) -> Any:
+        return self[name]
 
-    return read_own if copies else read
+    return read_copy if copies else read
 
 
 def unknown_attribute(name: str) -> AttributeError:

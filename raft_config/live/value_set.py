@@ -5,20 +5,23 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final
 
+from django.utils.functional import Promise
 from django.utils.translation import gettext as _
 
 from .._hooks import hook
 from ..conf.translation import localized_message
 from ..process.refresher import Refresher
 from ..schema import Conditional, DecryptionError, SchemaError, Setting, declared, stored_name_of
-from ..schema.resolution import declared_salt
+from ..schema.resolution import declared_salt, own
 from ..schema.strict_json import ROLLOUT
 from ..state_machine import Value
 from .visitors import current_visitor, value_for_visitor
 
 _count_reads: Callable[[str, Conditional, str], Conditional] = hook("count_reads")
+
+_CONTAINERS: Final = (list, dict)
 
 
 class ValuesForVisitor(dict[str, Any]):
@@ -58,6 +61,8 @@ class Loaded:
     """The settings that are switched off, each with what resuming brings back."""
     for_visitor: Mapping[str, Any] = field(init=False)
     """`values`, but with those of the current visitor where there are conditions."""
+    _is_flat: dict[str, bool] = field(init=False, default_factory=dict)
+    """For each list or dict that was read: whether a shallow copy is enough for all its values."""
 
     def __post_init__(self) -> None:
         read = {name: self.as_read(name, value) for name, value in self.conditional.items()}
@@ -73,6 +78,16 @@ class Loaded:
     def lacks_key(self) -> bool:
         """Whether a secret has its default because this process cannot decrypt it."""
         return any(isinstance(error, DecryptionError) for error in self.unreadable.values())
+
+    def copy_of(self, name: str, value: Any) -> Any:
+        """One of this setting's values, which the caller may change without affecting others."""
+        if not isinstance(value, _CONTAINERS):
+            return value
+        if name not in self._is_flat:
+            cases = self.conditional[name].cases if name in self.conditional else ()
+            values = [self.values[name], *(case for _condition, case in cases)]
+            self._is_flat[name] = all(map(_is_flat, values))
+        return value.copy() if self._is_flat[name] else own(value)
 
     def as_read(self, name: str, conditional: Conditional) -> Conditional:
         """The conditions as requests read them: wrapped for counting, if a roll-out is watched."""
@@ -117,3 +132,13 @@ class Loaded:
         """The index of the entry that set it last; 0 if it is not set."""
         stored = self.stored_value(name)
         return 0 if stored is None else stored.index
+
+
+def _is_flat(value: Any) -> bool:
+    """Whether `own` would keep all items of the value as they are."""
+    if type(value) not in _CONTAINERS:
+        return value is None
+    item_types = set(map(type, value))
+    if isinstance(value, dict):
+        item_types.update(map(type, value.values()))
+    return not any(issubclass(found, (list, dict, tuple, Promise)) for found in item_types)

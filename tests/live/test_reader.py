@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import sys
+import time
+import timeit
 import traceback
 from datetime import timedelta
 
@@ -9,13 +12,15 @@ import pytest
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
-from raft_config import config
+from raft_config import Conditional, config
 from raft_config.conf import get_config
 from raft_config.models import Node, StoredValue
 from raft_config.schema import RESERVED_NAMES, Setting
 from raft_config.storage.local.version_file import version_file_of
 
 from ..support.single_node import stop_periodic_check, store
+
+CLOCK_RESOLUTION = 0.016 if sys.platform == "win32" else 0
 
 SETTINGS = {
     "SITE_NAME": Setting("Shop"),
@@ -99,6 +104,35 @@ def test_list_is_the_readers_own(node):
     config["TAGS"].append("mine")
     config.get_many("TAGS")["TAGS"].append("mine")
     assert config.TAGS == config["TAGS"] == ["a"]
+
+
+def test_nested_value_is_the_readers_own_after_a_flat_one(node, settings):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"SIZES": Setting({}, type=dict)}}
+    store(SIZES={"shoes": 42})
+    config.SIZES["shoes"] = 43
+    assert config.SIZES == {"shoes": 42}
+    store(SIZES={"shoes": [42]})
+    config.SIZES["shoes"].append(43)
+    assert config.SIZES == {"shoes": [42]}
+
+
+def test_nested_value_of_a_rule_is_the_readers_own_beside_a_flat_one(transactional_db, settings):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"ROWS": Setting([], type=list)}}
+    config.ROWS = Conditional([1], {"user is ada": [[2]]})
+    assert config.ROWS == [1]
+    config.context(user="ada").ROWS[0].append(3)
+    assert config.context(user="ada").ROWS == [[2]]
+
+
+@pytest.mark.parametrize("value", [list(range(5000)), dict.fromkeys(map(str, range(5000)), 1)])
+def test_flat_value_is_read_about_as_fast_as_it_is_copied(node, settings, value):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"IDS": Setting(value)}}
+
+    def seconds(read):
+        return min(timeit.repeat(read, timer=time.thread_time, number=10, repeat=7))
+
+    assert value == config.IDS
+    assert seconds(lambda: config.IDS) <= 5 * seconds(value.copy) + CLOCK_RESOLUTION
 
 
 # -- the names
