@@ -10,6 +10,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from .. import history, permissions
+from ..history.paging import newest_page
 from ..live.cache import latest
 from ..writing.differences import Difference
 from ..writing.plan import ChangePlan
@@ -30,9 +31,8 @@ class HistoryView(SettingsView):
     def get(self, _request: Request) -> Response:
         """List changes, newest first. `next` is the `before` of the following page."""
         query = self.query
-        limit = query.get("limit", DEFAULT_PAGE)
         index = latest().version
-        found = history.changes(
+        page = newest_page(
             names=self.requested_names(),
             user=query.get("user", ""),
             origin=query.get("origin", ""),
@@ -41,13 +41,13 @@ class HistoryView(SettingsView):
             text=query.get("search", ""),
             before_index=query.get("before"),
             after_index=query.get("after"),
-            limit=limit,
+            limit=query.get("limit", DEFAULT_PAGE),
         )
         data = {
             "index": index,
             "oldest_index": history.oldest_index(),
-            "changes": found,
-            "next": found[-1].index if len(found) >= limit else None,
+            "changes": page.changes,
+            "next": page.last_index,
         }
         return self.conditional_response(answers.HistorySerializer(data).data, index)
 

@@ -30,6 +30,7 @@ from .. import history
 from ..compat import is_uvicorn_stopping
 from ..conf import get_config
 from ..exceptions import PeerError, ProposalError
+from ..history.paging import oldest_page
 from ..live.cache import latest
 from ..process.refresher import refresher_of
 from ..state_machine import Record
@@ -46,8 +47,6 @@ WINDOW_ENTRIES: Final = 1000
 
 READ_INDEX_SECONDS: Final = 2.0
 """How long to wait for the leader to confirm that an index belongs to this cluster."""
-
-NO_LIMIT: Final = 10**9
 
 
 class Waiters:
@@ -102,12 +101,10 @@ def changes_after(index: int, names: Collection[str] | None) -> NewChanges:
     changes: list[Record] = []
     while not changes and index < applied:
         window = min(applied, index + WINDOW_ENTRIES)
-        changes = history.changes(
-            names=names, after_index=index, before_index=window + 1, limit=NO_LIMIT
-        )
+        changes, last_index = oldest_page(names=names, after_index=index, before_index=window + 1)
         _require_kept(index)  # it may have been forgotten while it was read
-        index = window
-    return NewChanges(index, sorted(changes, key=lambda change: (change.index, change.name)))
+        index = last_index or window
+    return NewChanges(index, changes)
 
 
 def _require_kept(index: int) -> None:

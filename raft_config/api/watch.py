@@ -5,9 +5,10 @@
                                       {"index": 60, "changes": [...]}   continue from 60
     GET watch/?index=60&timeout=20    {"index": 61, "changes": []}      no change of these settings
 
-The answer has every change, oldest first, not only the last value of a setting. `index` may rise
-without changes, by entries that changed other settings. After 410 the history no longer reaches
-back so far: read the settings again, and continue from the `index` in that answer.
+The answer has every change up to its `index`, oldest first, not only the last value of a setting.
+A large answer ends early, and the next call returns the rest at once. `index` may rise without
+changes, by entries that changed other settings. After 410 the history no longer reaches back so
+far: read the settings again, and continue from the `index` in that answer.
 """
 
 from __future__ import annotations

@@ -87,10 +87,40 @@ def changes(
     There may be more than `limit` changes, because those of one entry are kept together. The next
     page is that before the index of the last one.
     """
-    if not all(isinstance(at, datetime) for at in (since, until) if at):
-        raise TypeError("Give `since` and `until` as datetimes, such as timezone.now().")
     if not limit or limit < 1:
         raise ValueError("`limit` must be at least 1. For more changes, page with `before_index`.")
+    rows = matching_rows(
+        names=names,
+        user=user,
+        origin=origin,
+        since=since,
+        until=until,
+        text=text,
+        user_prefix=user_prefix,
+        searched_values=searched_values,
+        before_index=before_index,
+        after_index=after_index,
+    )
+    last_index = rows.order_by("-index").values("index")[limit - 1 : limit]
+    return _found(rows.filter(index__gte=Coalesce(last_index, 0)))
+
+
+def matching_rows(
+    *,
+    names: Collection[str] | None = None,
+    user: str = "",
+    origin: str = "",
+    since: datetime | None = None,
+    until: datetime | None = None,
+    text: str = "",
+    user_prefix: str = "",
+    searched_values: Collection[str] = (),
+    before_index: int | None = None,
+    after_index: int | None = None,
+) -> QuerySet[ChangeRow]:
+    """The rows that pass the filters of `changes`."""
+    if not all(isinstance(at, datetime) for at in (since, until) if at):
+        raise TypeError("Give `since` and `until` as datetimes, such as timezone.now().")
     if names is not None:
         names = [names] if isinstance(names, str) else names
         names = {*names, *(old for old, name in present_names().items() if name in names)}
@@ -114,8 +144,7 @@ def changes(
             | _contains("comment", text)
             | Q(old | new, name__in=searched_values)
         )
-    last_index = rows.order_by("-index").values("index")[limit - 1 : limit]
-    return _found(rows.filter(index__gte=Coalesce(last_index, 0)))
+    return rows
 
 
 def _contains(column: str | Concat, text: str) -> Q:

@@ -9,6 +9,7 @@ from django.core.exceptions import ValidationError
 from django.utils import timezone
 
 from raft_config import config, history
+from raft_config.history import paging
 from raft_config.models import StoredValue
 from raft_config.schema import Setting
 
@@ -323,3 +324,17 @@ def test_undo_of_a_plan_has_a_dry_run_and_can_be_forced(api):
     assert api.post("revert/", {"index": planned, "dry_run": True}).data["overtaken"] == []
     assert api.post("revert/", {"index": planned, "force": True}).status_code == 200
     assert history.scheduled() == []
+
+
+def test_page_of_large_changes_ends_early_and_next_leads_to_the_rest(api, monkeypatch):
+    monkeypatch.setattr(paging, "PAGE_CHARACTERS", 2500)
+    made = [change({"BANNER": str(number) * 1000, "MAX_ITEMS": number}) for number in range(5)]
+    responses = [api.get("history/")]
+    while before := responses[-1].data["next"]:
+        responses.append(api.get(f"history/?before={before}"))
+    assert [names(response) for response in responses] == [
+        [(entry, name) for entry in entries for name in ("BANNER", "MAX_ITEMS")]
+        for entries in ([made[4], made[3]], [made[2], made[1]], [made[0]])
+    ]
+    small = api.get("history/?name=MAX_ITEMS")
+    assert (len(names(small)), small.data["next"]) == (5, None)

@@ -13,6 +13,7 @@ from django.test import Client
 from raft_config.api import long_polling
 from raft_config.api import watch as watching
 from raft_config.api.long_polling import WAITERS
+from raft_config.history import paging
 from tests.support.peers import eventually
 
 from ..support.single_node import shorten_history
@@ -249,3 +250,20 @@ def _open_connections():
 def test_wrong_parameter_of_watch_is_400(api):
     for query in ["index=-1", "index=x", "index=1&timeout=61", "timeout=1.5", "at_least=1"]:
         problem(api.get(f"watch/?{query}"), 400, "invalid")
+
+
+@pytest.mark.parametrize("measured", [1, 64])
+def test_large_changes_come_in_several_answers_and_none_is_missed(api, monkeypatch, measured):
+    monkeypatch.setattr(paging, "PAGE_CHARACTERS", 2500)
+    monkeypatch.setattr(paging, "FIRST_MEASURED_ROWS", measured)
+    index = api.get("watch/").data["index"]
+    made = [change({"BANNER": str(number) * 1000, "MAX_ITEMS": number}) for number in range(5)]
+    pages = []
+    for _ in range(4):
+        answer = api.get(f"watch/?index={index}&timeout=0").data
+        pages.append([(row["index"], row["name"]) for row in answer["changes"]])
+        index = answer["index"]
+    assert pages == [
+        [(entry, name) for entry in entries for name in ("BANNER", "MAX_ITEMS")]
+        for entries in (made[:2], made[2:4], made[4:], [])
+    ]
