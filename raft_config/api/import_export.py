@@ -2,25 +2,54 @@
 
 from __future__ import annotations
 
+import json
+from typing import Final
+
+from django.utils import translation
 from rest_framework.request import Request
 from rest_framework.response import Response
 
 from ..exchange import import_export
+from ..exchange.omissions import Omission
 from ..live.cache import latest
 from . import answers, inputs, parsing
 from .base import SettingsView, uncached
 from .openapi import conditional_read, operation
 from .writes import WritingView
 
+MAX_NAMES_LENGTH: Final = 1500
+"""Of all names in the header `Warning`. By default, nginx refuses more than 4 KiB of headers."""
+
 
 class ExportView(SettingsView):
     @conditional_read("export", answers.FileSerializer, query=inputs.ExportQuery)
     def get(self, request: Request) -> Response:
         """Export what is set of the settings that the user may see."""
-        data = import_export.export(self.requested_names(), user=request.user)
+        is_selection = "name" in self.query or "group" in self.query
+        data, omissions = import_export.make_export(
+            self.requested_names(), is_selection=is_selection, user=request.user
+        )
         response = self.conditional_response(data, data["index"])
         response["Content-Disposition"] = 'attachment; filename="settings.json"'
+        if omissions:  # in a header, because the body is the file
+            response["Warning"] = _warning_header(omissions)
         return response
+
+
+def _warning_header(omissions: list[Omission]) -> str:
+    """A persistent warning (RFC 7234 §5.5) for each omission, in English and ASCII."""
+
+    def write_names(names: list[str]) -> str:
+        room = MAX_NAMES_LENGTH // len(omissions)
+        for count, name in enumerate(names):
+            room -= len(json.dumps(name))  # the quotes take as much room as ", "
+            if room < 0:
+                return ", ".join([*names[:count], f"and {len(names) - count} more"])
+        return ", ".join(names)
+
+    with translation.override(None):
+        texts = [omission.in_words(write_names) for omission in omissions]
+    return ", ".join(f"299 - {json.dumps(text)}" for text in texts)
 
 
 class ImportView(WritingView):

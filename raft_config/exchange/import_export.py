@@ -5,7 +5,7 @@
 
 Each value has the type that it is stored with. Settings with their default are not in the file.
 Secrets are left out by default. On request they are written as they are stored, encrypted: only a
-cluster with the same ENCRYPTION_KEYS can read them.
+cluster with the same ENCRYPTION_KEYS can read them. `omissions` says what a file leaves out.
 
 A setting that is switched off has `"switched_off": true` beside what it keeps. A file without that
 key resumes nothing, so the import of a deployment does not end an emergency stop.
@@ -17,22 +17,25 @@ valid, the whole file is refused. `file_formats` also reads files that other pro
 from __future__ import annotations
 
 import json
+import logging
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from typing import Any
+from typing import Any, NamedTuple
 
 from django.core.exceptions import ValidationError
+from django.utils import translation
 from django.utils.translation import gettext as _
 
 from .. import permissions
 from ..conf import get_config
 from ..conf.translation import localized_message
 from ..exceptions import InvalidCommandError, InvalidImportError, noop
+from ..history.states import current_states
 from ..live.cache import latest
 from ..live.setting_state import setting_state_of
 from ..live.tracebacks import hides_secrets
 from ..live.visitors import check_attributes
-from ..schema import SchemaError, Setting, declared, resolve, shorten
+from ..schema import SchemaError, Setting, declared, shorten
 from ..schema.encryption import STORED as ENCRYPTED
 from ..schema.resolution import declared_salt
 from ..schema.strict_json import salt_in, sorted_keys, without_rollout
@@ -42,17 +45,28 @@ from ..writing.command_builder import check_together
 from ..writing.files import with_contents
 from ..writing.plan import ChangePlan
 from .file_formats import decode_text, from_text, read_settings
+from .omissions import Omission, find_omissions
 from .settings_file import EXPORT_FORMAT, SWITCHED_OFF, SettingsFile, settings_in
 
 __all__ = [
     "decode_text",
     "export",
     "from_text",
+    "make_export",
     "plan_import",
     "read_settings",
     "settings_in",
     "to_text",
 ]
+
+logger = logging.getLogger("raft_config")
+
+
+class Export(NamedTuple):
+    """The content of the file, and what it leaves out."""
+
+    data: dict[str, Any]
+    omissions: list[Omission]
 
 
 @hides_secrets
@@ -61,35 +75,49 @@ def export(
 ) -> dict[str, Any]:
     """What is set on this node, of all settings or of `names`. Raises InvalidCommandError.
 
-    With a `user`, a value behind a PasswordInput is left out unless they may change it.
+    What it leaves out is logged. With a `user`, that includes a value behind a PasswordInput,
+    unless they may change it.
     """
+    made = make_export(names, with_secrets=with_secrets, user=user, is_selection=names is not None)
+    with translation.override(None):
+        for omission in made.omissions:
+            logger.warning("%s", omission.in_words())
+    return made.data
+
+
+@hides_secrets
+def make_export(
+    names: Iterable[str] | None, *, is_selection: bool, with_secrets: bool = False, user: Any = None
+) -> Export:
+    """`export` for the interfaces. `is_selection` is False if `names` is all that a user sees."""
     settings = declared()
-    chosen = set(settings if names is None else names)
-    for name in sorted(chosen - settings.keys()):
-        raise InvalidCommandError(
-            noop("There is no setting %(name)s, so it cannot be exported."), name=name
-        )
-    if user is not None:
-        masked = {name for name in chosen if settings[name].is_secret}
-        chosen -= masked - permissions.changeable(user).keys()
-    identity, found = stored_settings(get_config().database)
-    states = (setting_state_of(name, found) for name in sorted(chosen & resolve(found).keys()))
-    texts = {
-        state.name: without_rollout(with_contents(state.value_text or "{}"))
-        | ({SWITCHED_OFF: True} if state.is_off else {})
-        for state in states
-    }
-    return {
+    chosen = sorted(set(settings if names is None else names))
+    for name in chosen:
+        if name not in settings:
+            problem = noop("There is no setting %(name)s, so it cannot be exported.")
+            raise InvalidCommandError(problem, name=name)
+    changeable = settings if user is None else permissions.changeable(user)
+    identity, stored = stored_settings(get_config().database)
+    states = current_states(chosen, stored)
+    entries = {}
+    for name, state in states.items():
+        setting = settings[name]
+        if state.text is None or (setting.is_secret and name not in changeable):
+            continue
+        entry = without_rollout(with_contents(state.value_text or "{}"))
+        if state.is_off:
+            entry = entry | {SWITCHED_OFF: True}
+        is_encrypted = setting.secret or entry.get("type") == ENCRYPTED
+        if with_secrets or not is_encrypted:
+            entries[name] = entry
+    data = {
         "format": EXPORT_FORMAT,
         "cluster_id": get_config().cluster_id,
         "index": identity.version,
         "secrets": with_secrets,
-        "settings": {
-            name: text
-            for name, text in texts.items()
-            if with_secrets or not (settings[name].secret or text.get("type") == ENCRYPTED)
-        },
+        "settings": entries,
     }
+    return Export(data, find_omissions(states.values(), entries, is_selection=is_selection))
 
 
 @hides_secrets

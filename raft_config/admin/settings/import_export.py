@@ -18,6 +18,7 @@ from ...conf.translation import localized_message
 from ...exceptions import CommandError, InvalidCommandError, InvalidImportError
 from ...exchange import import_export
 from ...exchange.file_formats import settings_in_text
+from ...schema import label_of
 from ...state_machine import Origin
 from ..base import PageAdmin
 from ..carried_input import IMPORTED, fits, sealed
@@ -40,13 +41,24 @@ class ImportForm(forms.Form):
     )
 
 
-def export(request: HttpRequest) -> HttpResponseBase:
-    """Download the stored settings that this user may see, without secrets."""
+def export(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
+    """Download the stored settings that this user may see, without secrets.
+
+    The link on the list asks for a review: if the file leaves something out, a page says so first.
+    """
     names = permissions.viewable(request.user)
-    text = import_export.to_text(import_export.export(names, user=request.user))
+    data, omissions = import_export.make_export(names, is_selection=False, user=request.user)
+    if omissions and "review" in request.GET:
+        sentences = [omission.in_words(_labels) for omission in omissions]
+        return page.render(request, "export", _("Export settings"), omissions=sentences)
+    text = import_export.to_text(data)
     name = f"{get_config().cluster_id}-settings.json"
     headers = {"Content-Disposition": f'attachment; filename="{name}"'}
     return HttpResponse(text, content_type="application/json", headers=headers)
+
+
+def _labels(names: list[str]) -> str:
+    return ", ".join(map(label_of, names))
 
 
 def import_file(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:

@@ -138,7 +138,7 @@ class SettingsPages(PageAdmin):
         return progress(self, request)
 
     def export(self, request: HttpRequest) -> HttpResponseBase:
-        return export(request)
+        return export(self, request)
 
     @accepts_continuation
     def import_file(self, request: HttpRequest) -> HttpResponseBase:

@@ -77,7 +77,11 @@ def _export_arguments(parser: ArgumentParser) -> None:
 def _export(terminal: Terminal, options: Namespace) -> Exit:
     for name in options.names:
         require_setting(name)
-    data = import_export.export(options.names or None, with_secrets=options.with_secrets)
+    data, omissions = import_export.make_export(
+        options.names or None, is_selection=bool(options.names), with_secrets=options.with_secrets
+    )
+    for omission in omissions:
+        terminal.notify(omission.in_words())  # the file may go to standard output
     if options.output is None:
         # Escape non-ASCII characters if PowerShell or an old code page might corrupt them.
         text = import_export.to_text(data, ascii_only=not terminal.writes_unicode)

@@ -1,0 +1,82 @@
+"""What an export leaves out.
+
+The file has each setting's stored value, and nothing about its future. Wherever visitors of the
+other site will therefore get other values than here, every interface says so with these sentences.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable
+from typing import Final, NamedTuple
+
+from django.utils.translation import gettext as _
+
+from ..exceptions import noop
+from ..live.setting_state import SettingState
+
+_SECRET: Final = noop(
+    "The file does not have these secrets: %(names)s. Set them on the other site, or use "
+    "`raft_config export --with-secrets`."
+)
+_ENVIRONMENT: Final = noop(
+    "The file does not have the values that these settings get from environment variables: "
+    "%(names)s. Set the variables on the other site too."
+)
+_DEFAULT: Final = noop(
+    "The file has no value for these settings, because they have their default: %(names)s. The "
+    "other site keeps its own values, unless you reset them there."
+)
+_TEMPORARY: Final = noop(
+    "The file has these temporary values without their end: %(names)s. An import makes them "
+    "permanent, so set the end on the other site."
+)
+_ROLLOUT: Final = noop(
+    "The file has only the current step of these roll-outs: %(names)s. An import stays at that "
+    "step and has no guard, so start the roll-out on the other site instead."
+)
+_SCHEDULED: Final = noop(
+    "The file does not have the scheduled changes of these settings: %(names)s. Schedule them on "
+    "the other site too."
+)
+
+
+class Omission(NamedTuple):
+    """One thing that the file lacks, and the settings for which it does."""
+
+    message: str
+    names: list[str]
+
+    def in_words(self, write_names: Callable[[list[str]], str] = ", ".join) -> str:
+        return _(self.message) % {"names": write_names(self.names)}
+
+
+def find_omissions(
+    states: Iterable[SettingState], in_file: Collection[str], *, is_selection: bool
+) -> list[Omission]:
+    """Settings with their default are listed only in a selection: there, each was asked for."""
+    names_by_message: dict[str, list[str]] = {}
+    for state in states:
+        for message in _messages_about(state, in_file, is_selection=is_selection):
+            names_by_message.setdefault(message, []).append(state.name)
+    return [Omission(message, names) for message, names in names_by_message.items()]
+
+
+def _messages_about(
+    state: SettingState, in_file: Collection[str], *, is_selection: bool
+) -> list[str]:
+    messages = []
+    is_from_environment = state.setting is not None and state.setting.is_from_environment
+    if state.is_default:
+        if is_selection:
+            messages.append(_ENVIRONMENT if is_from_environment else _DEFAULT)
+    elif state.name not in in_file:
+        messages.append(_SECRET)
+    elif is_from_environment:
+        messages.append(_ENVIRONMENT)
+    if state.name in in_file and state.end:
+        messages.append(_TEMPORARY)
+    if state.name in in_file and state.rollout:
+        messages.append(_ROLLOUT)
+    if state.planned:
+        messages.append(_SCHEDULED)
+    return messages
