@@ -216,6 +216,25 @@ def django_request(request: Request) -> HttpRequest:
     return request._request  # noqa: SLF001
 
 
+def authenticate(request: Request) -> None:
+    """Let DRF find the user now, unless it has done so or is doing so. Raises as DRF does."""
+    if "_user" in vars(request):
+        return
+    for frame, _line in walk_stack(sys._getframe()):  # noqa: SLF001
+        # An authentication class that reads a flag would otherwise call itself without end.
+        if frame.f_code.co_name == "_authenticate" and frame.f_locals.get("self") is request:
+            return
+    _ = request.user
+
+
+def take_over_api_request(request: Request, earlier: Request) -> None:
+    """Give a new request of DRF what an earlier one has found: its user, body and attributes."""
+    vars(request).update(vars(earlier), parser_context=request.parser_context)
+    # These also set the attributes of Django's request.
+    request.user = earlier.user
+    request.auth = earlier.auth
+
+
 def send_noting_refusals(
     mail: EmailMessage, timeout_seconds: float
 ) -> tuple[bool, dict[str, tuple[int, bytes]]]:

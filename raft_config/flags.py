@@ -7,7 +7,6 @@ A flag is a setting that is true or false. Here it may also be spelled as in dja
 from __future__ import annotations
 
 import inspect
-import re
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -17,16 +16,19 @@ from typing import Any, TypeVar, cast
 from asgiref.sync import iscoroutinefunction, sync_to_async
 from django.http import Http404, HttpRequest, HttpResponseBase, HttpResponseRedirect
 from django.shortcuts import resolve_url
+from django.template.response import SimpleTemplateResponse
 from django.urls import NoReverseMatch, reverse
+from django.utils.cache import patch_cache_control
 from django.views import View
 
 from .compat import is_api_request
-from .conf import close_match
 from .exceptions import ConfigurationError
 from .live import config
-from .live.api_requests import on_api_request
-from .live.visitors import Visitor, served_visitor, visiting
-from .schema import declared, present_names
+from .live.visitors import served_visitor, visiting, visitor_of
+from .schema import declared
+from .schema.flag_names import declared_name, readable_name
+from .schema.flag_names import setting_name as setting_name  # noqa: PLC0414 - programs import it
+from .schema.text import parse_boolean
 
 __all__ = [
     "FlagRequiredMixin",
@@ -39,22 +41,6 @@ __all__ = [
 ViewFunction = TypeVar("ViewFunction", bound=Callable[..., Any])
 
 
-def setting_name(flag: str) -> str:
-    """The setting for a flag: `new-checkout` is NEW_CHECKOUT, unless it is declared as it is."""
-    found = flag if flag in declared() else re.sub(r"\W", "_", flag).upper()
-    found = found if found[:1].isalpha() else f"FLAG_{found}"
-    return present_names().get(found, found)
-
-
-def _declared_name(flag: str) -> str:
-    name = setting_name(flag)
-    if name not in declared():
-        problem = f'is not declared: add "{name}": Setting(False) to RAFT_CONFIG["SETTINGS"].'
-        hint = close_match(name, declared())
-        raise ConfigurationError(f'The flag "{flag}"', f"{problem} {hint}".rstrip())
-    return name
-
-
 def flag_is_active(request: HttpRequest | None, flag: str) -> bool:
     """Whether the flag is on for the visitor of this request; with "!NAME", whether it is off.
 
@@ -65,14 +51,24 @@ def flag_is_active(request: HttpRequest | None, flag: str) -> bool:
         raise TypeError(
             'Write flag_is_active(request, "NAME"), or config.context(user=user).NAME for a user.'
         )
-    name = _declared_name(flag.removeprefix("!"))
-    served = served_visitor()
-    if request is None or (served and served.has_sent(request)):
-        is_on = config[name]
+    name = readable_name(flag.removeprefix("!"))
+    visitor = None if request is None else visitor_of(request)
+    if visitor is None or visitor is served_visitor():
+        value = config[name]
     else:
-        with visiting(Visitor(request)):
-            is_on = config[name]
-    return bool(is_on) is not flag.startswith("!")
+        with visiting(visitor):
+            value = config[name]
+    if flag.startswith("!"):
+        return not _is_on(value)
+    return _is_on(value)
+
+
+def _is_on(value: object) -> bool:
+    """Python's truth value, except that a string such as "off" or "false" is off."""
+    if isinstance(value, str):
+        with suppress(ValueError):
+            return parse_boolean(value)
+    return bool(value)
 
 
 def add_to_flag(
@@ -100,15 +96,15 @@ def remove_from_flag(
 def _edit_list(flag: str, attribute: str, values: Sequence[Any], **options: Any) -> bool:
     from .writing.flag_lists import edit_list  # noqa: PLC0415 - most processes only read
 
-    return edit_list(_declared_name(flag), attribute, values, **options)
+    return edit_list(declared_name(flag), attribute, values, **options)
 
 
 def flag_required(flag: str, redirect_to: Any = None) -> Callable[[ViewFunction], ViewFunction]:
     """A decorator for a sync, async or DRF view. Visitors who do not have the flag get a 404.
 
     With `redirect_to`, a URL or the name of one, they are redirected instead. That URL gets the
-    arguments of the view if it takes them. With "!NAME", the flag must be off. In a view of DRF,
-    the flag is read after authentication and permissions.
+    arguments of the view if it takes them. With "!NAME", the flag must be off. Responses are marked
+    `private`, so that no shared cache keeps them.
     """
     if not isinstance(flag, str):
         raise TypeError(f'Name the flag, as in @flag_required("NEW_CHECKOUT"), not {flag!r}.')
@@ -117,22 +113,22 @@ def flag_required(flag: str, redirect_to: Any = None) -> Callable[[ViewFunction]
         if isinstance(view, type):
             raise TypeError(f"{view.__name__} is a class: let it inherit from FlagRequiredMixin.")
         owner = _instance_of(view)
-        is_api = hasattr(getattr(view, "cls", owner), "initialize_request")
 
         def check_of(args: Sequence[Any], kwargs: Mapping[str, Any]) -> _Check:
-            request, *rest = args[1:] if isinstance(args[0], View) else args
-            is_deferred = is_api and not is_api_request(request)
-            return _Check(flag, redirect_to, request, rest, kwargs, is_deferred)
+            if isinstance(args[0], View):  # a decorated method, called with `self`
+                return _Check(flag, redirect_to, view, args[0], args[1], args[2:], kwargs)
+            return _Check(flag, redirect_to, view, owner, args[0], args[1:], kwargs)
 
         def respond(*args: Any, **kwargs: Any) -> Any:
-            check = check_of(args, kwargs)
-            return check.before() or check.after(view(*args, **kwargs))
+            if redirect := check_of(args, kwargs).run():
+                return redirect
+            return _keep_out_of_shared_caches(view(*args, **kwargs))
 
         async def respond_async(*args: Any, **kwargs: Any) -> Any:
             check = check_of(args, kwargs)
-            if refusal := await sync_to_async(check.before)():  # finding the user is a query
-                return refusal
-            return check.after(await view(*args, **kwargs))
+            if redirect := await sync_to_async(check.run)():  # finding the user is a query
+                return redirect
+            return _keep_out_of_shared_caches(await view(*args, **kwargs))
 
         is_async = iscoroutinefunction(view) or getattr(owner, "view_is_async", False)
         return cast("ViewFunction", wraps(view)(respond_async if is_async else respond))
@@ -165,54 +161,74 @@ class FlagRequiredMixin:
             raise TypeError(f"List FlagRequiredMixin first in the base classes of {cls.__name__}.")
 
 
+# An OpenAPI schema describes a view with the first docstring that its base classes have.
+FlagRequiredMixin.__doc__ = None
+
+
 @dataclass
 class _Check:
-    """Checks the flag for one request."""
+    """Checks the flag for one call of a view."""
 
     flag: str
     redirect_to: Any
+    view: Callable[..., Any]
+    instance: object
+    """The class-based view of which `view` is a method, or None."""
     request: HttpRequest
     args: Sequence[Any]
     kwargs: Mapping[str, Any]
-    is_deferred: bool
-    """True while it waits for DRF, which finds the user only within the view."""
 
-    def before(self) -> HttpResponseBase | None:
+    def run(self) -> HttpResponseBase | None:
         """The redirect, or None if the view may be called. Raises Http404."""
-        if not self.is_deferred:
-            return self._refusal()
-        on_api_request(self.request, self._check_after_initial)
-        return None
-
-    def after(self, response: Any) -> Any:
-        """The view's response, unless something in front of DRF, such as a cache, has given it."""
-        return (self.is_deferred and self._refusal()) or response
-
-    def _check_after_initial(self, api_request: Any) -> None:
-        view = api_request.parser_context.get("view")
-        if view is None:  # a decorator has made this request for itself
-            return
-        self.is_deferred, initial = False, view.initial
-
-        def initial_and_check(request: Any, *args: Any, **kwargs: Any) -> None:
-            initial(request, *args, **kwargs)
-            self.request, method = request, request.method.lower()
-            if (redirect := self._refusal()) and method in view.http_method_names:
-                setattr(view, method, lambda *_args, **_kwargs: redirect)
-
-        view.initial = initial_and_check
-
-    def _refusal(self) -> HttpResponseBase | None:
         if isinstance(self.redirect_to, str) and self.redirect_to in declared():
             raise TypeError(f"{self.redirect_to} is not a URL. For two flags, use two decorators.")
-        if flag_is_active(self.request, self.flag):
-            return None
-        if not self.redirect_to:
+        is_api_view = hasattr(getattr(self.view, "cls", self.instance), "initialize_request")
+        if is_api_view and not is_api_request(self.request):
+            return self._check_before_api()
+        return self._check(self.request)
+
+    def _check_before_api(self) -> HttpResponseBase | None:
+        from .live.api_views import ApiCall  # noqa: PLC0415 - it imports DRF
+
+        call = ApiCall(self.view, self.instance, self.request, self.args, self.kwargs)
+        if not (call.leads_straight_to_initial() or call.has_flag_early(self._has_flag)):
+            return self._refuse(self.request)
+        call.check_after_initial(self._check)
+        return None
+
+    def _check(self, request: Any) -> HttpResponseBase | None:
+        return None if self._has_flag(request) else self._refuse(request)
+
+    def _has_flag(self, request: Any) -> bool:
+        return flag_is_active(request, self.flag)
+
+    def _refuse(self, request: Any) -> HttpResponseBase:
+        redirect = self._redirect() if self.redirect_to else None
+        if is_api_request(request) and (api_view := request.parser_context.get("view")):
+            from .live.api_views import refuse_within_api  # noqa: PLC0415 - it imports DRF
+
+            refuse_within_api(api_view, redirect)
+        if redirect is None:
             raise Http404
-        with suppress(NoReverseMatch):
+        return redirect
+
+    def _redirect(self) -> HttpResponseBase:
+        try:
             url = reverse(self.redirect_to, args=self.args, kwargs=dict(self.kwargs))
-            return HttpResponseRedirect(url)
-        return HttpResponseRedirect(resolve_url(self.redirect_to))
+        except NoReverseMatch:
+            url = resolve_url(self.redirect_to)
+        return HttpResponseRedirect(url, headers={"Cache-Control": "private"})
+
+
+def _keep_out_of_shared_caches(response: Any) -> Any:
+    """Mark it private: a cache in front of the flag would serve it to visitors without the flag."""
+    mark_private = partial(patch_cache_control, private=True)
+    if isinstance(response, SimpleTemplateResponse):
+        # A `cache_page` behind the flag is safe, and stores the response only once it is rendered.
+        response.add_post_render_callback(mark_private)
+    elif isinstance(response, HttpResponseBase):
+        mark_private(response)
+    return response
 
 
 def _instance_of(view: Callable[..., Any]) -> object:

@@ -64,6 +64,24 @@ def test_request_of_django_is_found_in_that_of_the_rest_framework(rf):
     assert compat.django_request(Request(request)) is request
 
 
+def test_request_of_the_rest_framework_takes_over_the_user_of_an_earlier_one(rf):
+    request, calls = rf.get("/"), []
+
+    class Once:
+        def authenticate(self, api_request):
+            calls.append(compat.authenticate(api_request))
+            return "ada", "token"
+
+    earlier = Request(request, authenticators=[Once()])
+    compat.authenticate(earlier)
+    assert request.user == "ada"
+    later = Request(request)
+    compat.take_over_api_request(later, earlier)
+    compat.authenticate(later)
+    assert (later.user, later.auth, len(calls)) == ("ada", "token", 1)
+    assert isinstance(later.successful_authenticator, Once)
+
+
 def test_form_that_is_given_up_is_not_parsed(rf):
     compat.give_up_form(request := rf.post("/", {"name": "value"}))
     assert (dict(request.FILES), dict(request.POST)) == ({}, {})

@@ -3,11 +3,13 @@
 import datetime as dt
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from enum import Enum
 from types import SimpleNamespace
 from unittest import mock
 
 import pytest
 from asgiref.sync import async_to_sync, iscoroutinefunction
+from django import forms
 from django.contrib.auth.models import AnonymousUser, User
 from django.core.exceptions import ValidationError
 from django.db import connections
@@ -195,6 +197,44 @@ def test_mistakes_say_what_to_do():
         type("Last", (Page, FlagRequiredMixin), {})
     with pytest.raises(ConfigurationError, match=r"Unnamed\.flag_required is missing"):
         type("Unnamed", (FlagRequiredMixin, Page), {}).as_view()(request_of())
+
+
+class Stage(Enum):
+    OFF = "off"
+    BETA = "beta"
+
+
+@pytest.mark.parametrize(
+    "setting",
+    [
+        Setting("off", choices=[("off", "Off"), ("beta", "Beta")]),
+        Setting(1, choices=[(1, "Nobody"), (2, "Everybody")]),
+        Setting(Stage.OFF),
+        Setting("closed", type=lambda: forms.ChoiceField(choices=[("closed", "Closed")])),
+    ],
+)
+def test_choice_is_refused_as_a_flag(settings, setting):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"STAGE": setting}}
+    for flag in ("stage", "!stage"):
+        with pytest.raises(ConfigurationError, match=r"is a choice.*compare config\.STAGE"):
+            flag_required(flag)(page)(request_of())
+
+
+@pytest.mark.parametrize(
+    ("setting", "is_on"),
+    [
+        (Setting("off"), False),
+        (Setting("False"), False),
+        (Setting(""), False),
+        (Setting("Hello"), True),
+        (Setting(0), False),
+        (Setting(True, choices=[(True, "Open"), (False, "Closed")]), True),
+        (Setting(["a"], choices=[("a", "A")]), True),
+    ],
+)
+def test_other_setting_is_on_unless_it_is_empty_or_says_off(settings, setting, is_on):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"BANNER": setting}}
+    assert flag_is_active(None, "banner") is is_on
 
 
 # -- templates

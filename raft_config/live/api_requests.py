@@ -29,8 +29,10 @@ def notice_api_requests() -> None:
     def construct_and_note(self: Any, request: Any, *args: Any, **options: Any) -> None:
         construct(self, request, *args, **options)
         vars(request)[_WRAPPERS] = (*api_requests_of(request), self)
-        for listener in vars(request).pop(_LISTENERS, ()):
-            listener(self)
+        listeners = vars(request).get(_LISTENERS, [])
+        for listener in list(listeners):
+            if listener(self):
+                listeners.remove(listener)
 
     Request.__init__ = construct_and_note  # type: ignore[method-assign]
 
@@ -40,8 +42,8 @@ def api_requests_of(request: Any) -> Sequence[Any]:
     return getattr(request, "__dict__", {}).get(_WRAPPERS, ())  # type: ignore[no-any-return]
 
 
-def on_api_request(request: Any, listener: Callable[[Any], None]) -> None:
-    """Call `listener` with the next request of DRF that wraps this one."""
+def on_api_request(request: Any, listener: Callable[[Any], bool]) -> None:
+    """Call `listener` with each new request of DRF that wraps this one, until it returns True."""
     notice_api_requests()
     vars(request).setdefault(_LISTENERS, []).append(listener)
 

@@ -25,7 +25,7 @@ from django.utils.functional import LazyObject, cached_property
 from django.utils.translation import get_language
 from django.utils.translation import gettext_lazy as _
 
-from ..compat import django_request, is_api_request
+from ..compat import authenticate, django_request, is_api_request
 from ..conf import close_match, did_you_mean, get_config, name_of
 from ..conf.problem_log import OngoingProblems
 from ..exceptions import ConfigurationError
@@ -361,6 +361,8 @@ def served_visitor() -> RequestVisitor | None:
 
 def visitor_of(request: Any) -> Visitor:
     """The visitor of a request. That of the one being answered has its cookie, and its lookups."""
+    if is_api_request(request):
+        authenticate(request)  # until then, Django's request does not know a user with a token
     served = served_visitor()
     return served if served and served.has_sent(request) else Visitor(request)
 

@@ -1,0 +1,187 @@
+"""Closes a view of Django REST framework (DRF) for visitors who do not have its flag.
+
+DRF finds the user only within the view, in `initial()`, and a project may find its tenant there.
+So the flag is read right after `initial()`. That is early enough only if nothing else runs first.
+
+    flag --> DRF's dispatch --> initial() --> check --> handler
+    flag --> check --> a cache, or another dispatch --> ... initial() --> check --> handler
+
+The early check authenticates with a stand-in for the view. The real view takes over the result, so
+that a password is hashed once and a one-time token is used once.
+
+A refusal leaves DRF as an exception. DRF's own error page would show the view's name, its
+docstring and its form.
+"""
+
+from __future__ import annotations
+
+import copy
+import inspect
+import logging
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from functools import partial
+from typing import Any, Final, NoReturn
+
+from django.core.exceptions import PermissionDenied
+from django.http import Http404, HttpRequest, HttpResponseBase
+from rest_framework.exceptions import APIException
+
+from ..compat import authenticate, take_over_api_request
+from ..conf import get_config
+from .api_requests import api_requests_of, notice_api_requests, on_api_request
+
+logger = logging.getLogger("raft_config")
+
+_IS_STAND_IN: Final = "_raft_config_is_stand_in"
+_HARMLESS_WRAPPERS: Final = ("django.views.decorators.csrf", "raft_config.")
+"""DRF's `csrf_exempt`, and another flag."""
+_MODULES_OF_AS_VIEW: Final = frozenset({"django.views.generic.base", "rest_framework.viewsets"})
+
+
+def refuse_within_api(view: Any, redirect: HttpResponseBase | None) -> NoReturn:
+    """End the request of a running view with the redirect, or else with Django's own 404."""
+
+    def handle_exception(error: Exception) -> HttpResponseBase:
+        if redirect is None:
+            raise error
+        return redirect
+
+    view.handle_exception = handle_exception
+    view.headers = {}  # "Allow" would list the view's methods
+    raise Http404
+
+
+@dataclass
+class ApiCall:
+    """One call of a DRF view, before DRF has seen the request."""
+
+    function: Any
+    """What is called: the result of `as_view()`, or `dispatch`, perhaps within decorators."""
+    instance: Any
+    """The view whose `dispatch` that is; None for the result of `as_view()`."""
+    request: HttpRequest
+    args: Sequence[Any]
+    kwargs: Mapping[str, Any]
+
+    @property
+    def view_class(self) -> Any:
+        return self.function.cls if self.instance is None else type(self.instance)
+
+    def leads_straight_to_initial(self) -> bool:
+        """Whether only code of Django and DRF runs before `initial()`."""
+        first = inspect.unwrap(
+            self.function, stop=lambda found: not _module_of(found).startswith(_HARMLESS_WRAPPERS)
+        )
+        if self.instance is None:
+            if _module_of(first) not in _MODULES_OF_AS_VIEW:
+                return False
+            first = self.view_class.dispatch
+        steps = (first, self.view_class.initialize_request, self.view_class.get_parser_context)
+        return all(_module_of(step).startswith("rest_framework.") for step in steps)
+
+    def has_flag_early(self, has_flag: Callable[[Any], bool]) -> bool:
+        """Whether the visitor has the flag, without calling the view."""
+        if has_flag(self.request):
+            return True
+        attributes = vars(self.request)
+        before = {name: attributes[name] for name in ("user", "auth") if name in attributes}
+        try:
+            return self._ask_stand_in(has_flag)
+        except Exception as error:  # noqa: BLE001 - the visitor gets the refusal, not an error page
+            self._log_if_unexpected(error)
+            return False
+        finally:
+            # A decorator in between, such as login_required, must not see DRF's user.
+            attributes.pop("user", None)
+            attributes.pop("auth", None)
+            attributes.update(before)
+
+    def _ask_stand_in(self, has_flag: Callable[[Any], bool]) -> bool:
+        api_request = self._early_request() or self._make_early_request()
+        api_request.user = api_request.user  # authenticates, and tells Django's request
+        if has_flag(api_request):
+            return True
+        if get_config().context is None:
+            return False
+        # CONTEXT may need something that the project finds in `initial()`, such as a tenant.
+        stand_in = api_request.parser_context["view"]
+        stand_in.check_throttles = lambda _request: None  # the real view counts the request
+        stand_in.initial(api_request, *self.args, **self.kwargs)
+        return has_flag(api_request)
+
+    def _early_request(self) -> Any:
+        """The request of this view's stand-in, which all flags of the view share; or None."""
+        for api_request in api_requests_of(self.request):
+            view = api_request.parser_context.get("view")
+            if isinstance(view, self.view_class) and hasattr(view, _IS_STAND_IN):
+                return api_request
+        return None
+
+    def _make_early_request(self) -> Any:
+        notice_api_requests()
+        if self.instance is None:
+            stand_in = self.view_class(**getattr(self.function, "initkwargs", {}))
+            stand_in.action_map = getattr(self.function, "actions", {})
+        else:
+            stand_in = copy.copy(self.instance)
+        setattr(stand_in, _IS_STAND_IN, True)
+        stand_in.args = self.args
+        stand_in.kwargs = self.kwargs
+        stand_in.headers = {}
+        stand_in.request = self.request
+        stand_in.request = stand_in.initialize_request(self.request, *self.args, **self.kwargs)
+        return stand_in.request
+
+    def check_after_initial(self, check: Callable[[Any], object]) -> None:
+        """Have the view call `check` with DRF's request, also if its `initial()` fails."""
+
+        def on_request(api_request: Any) -> bool:
+            view = api_request.parser_context.get("view")
+            if not isinstance(view, self.view_class) or hasattr(view, _IS_STAND_IN):
+                return False  # a decorator has made this request for itself
+            if early_request := self._early_request():
+                take_over_api_request(api_request, early_request)
+            view.initial = partial(self._initial_and_check, view.initial, check)
+            return True
+
+        on_api_request(self.request, on_request)
+
+    def _initial_and_check(
+        self,
+        initial: Any,
+        check: Callable[[Any], object],
+        request: Any,
+        /,
+        *args: Any,
+        **kwargs: Any,
+    ) -> None:
+        try:
+            try:
+                initial(request, *args, **kwargs)
+            finally:
+                authenticate(request)  # the view may authenticate lazily, or have failed before
+        except Exception as error:
+            # Only a visitor with the flag may see the error: a 403 or 429 page describes the view.
+            try:
+                check(request)
+            except Http404:
+                self._log_if_unexpected(error)
+                raise
+            raise
+        check(request)
+
+    def _log_if_unexpected(self, error: Exception) -> None:
+        if not isinstance(error, APIException | Http404 | PermissionDenied):
+            logger.error(
+                "%s is behind a flag, and failed while it identified the visitor, who was refused.",
+                self.view_class.__qualname__,
+                exc_info=error,
+            )
+
+
+def _module_of(function: Any) -> str:
+    """Where its code is. `__module__` does not tell, because `wraps` copies that."""
+    if isinstance(function, partial):  # from `method_decorator`
+        function = function.func
+    return str(getattr(function, "__globals__", {}).get("__name__", ""))

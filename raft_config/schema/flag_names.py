@@ -1,0 +1,51 @@
+"""Which setting a flag's name means, and whether that setting can serve as a flag."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from django import forms
+
+from ..conf import close_match
+from ..exceptions import ConfigurationError
+from .declarations import declared, present_names
+from .form_fields import is_factory, sample_field
+from .setting import Setting
+
+
+def setting_name(flag: str) -> str:
+    """The setting for a flag: `new-checkout` is NEW_CHECKOUT, unless it is declared as it is."""
+    found = flag if flag in declared() else re.sub(r"\W", "_", flag).upper()
+    found = found if found[:1].isalpha() else f"FLAG_{found}"
+    return present_names().get(found, found)
+
+
+def declared_name(flag: str) -> str:
+    """Like `setting_name`, but raises ConfigurationError if the setting is not declared."""
+    name = setting_name(flag)
+    if name not in declared():
+        problem = f'is not declared: add "{name}": Setting(False) to RAFT_CONFIG["SETTINGS"].'
+        hint = close_match(name, declared())
+        raise ConfigurationError(f'The flag "{flag}"', f"{problem} {hint}".rstrip())
+    return name
+
+
+def readable_name(flag: str) -> str:
+    """Like `declared_name`, but also refuses a choice: nothing says which of its values is "on"."""
+    name = declared_name(flag)
+    if _is_choice(declared()[name]):
+        problem = (
+            f"is a choice, not true or false: compare config.{name} with one of its values, or "
+            "declare a separate Setting(False)."
+        )
+        raise ConfigurationError(f'The flag "{flag}"', problem)
+    return name
+
+
+def _is_choice(setting: Setting[Any]) -> bool:
+    if setting.kind.stored in {"bool", "json"}:  # a list of choices is off while it is empty
+        return False
+    if is_factory(setting.type):
+        return isinstance(sample_field(setting.type), forms.ChoiceField)
+    return setting.enum is not None or setting.offered_choices is not None

@@ -1,0 +1,442 @@
+"""Without the flag, a view does not run, and its response is that of an address without a view.
+
+The table has each kind of view, with the flag in each place, inside and outside other code. The
+requests pass Django's middleware, and DRF has its default renderers.
+"""
+
+from functools import wraps
+
+import pytest
+from django.contrib.auth.decorators import login_required
+from django.contrib.auth.mixins import LoginRequiredMixin
+from django.contrib.auth.models import User
+from django.core.cache import cache
+from django.http import HttpResponse
+from django.template import engines
+from django.template.response import SimpleTemplateResponse
+from django.test import Client
+from django.urls import clear_url_caches, path
+from django.utils.decorators import method_decorator
+from django.views import View
+from django.views.decorators.cache import cache_page
+from drf_spectacular.generators import SchemaGenerator
+from rest_framework.authentication import BaseAuthentication, SessionAuthentication
+from rest_framework.decorators import api_view, authentication_classes
+from rest_framework.exceptions import AuthenticationFailed
+from rest_framework.permissions import IsAuthenticated
+from rest_framework.request import Request
+from rest_framework.response import Response
+from rest_framework.serializers import Serializer
+from rest_framework.throttling import BaseThrottle
+from rest_framework.views import APIView
+from rest_framework.viewsets import ViewSet
+
+from raft_config import Conditional, Setting, config
+from raft_config.flags import FlagRequiredMixin, flag_is_active, flag_required
+from raft_config.testing import override_config
+
+USERS = {"ada": User(username="ada", is_staff=True), "bob": User(username="bob")}
+urlpatterns = []
+events = []
+"""What has run in the last request."""
+
+
+def log_in(get_response):
+    """In place of a session, which would make a cache vary on the cookie."""
+
+    def respond(request):
+        if user := USERS.get(request.headers.get("Session")):
+
+            async def auser():
+                return user
+
+            request.user = user
+            request.auser = auser
+        return get_response(request)
+
+    return respond
+
+
+@pytest.fixture(autouse=True)
+def _site(settings, tmp_path):
+    settings.ROOT_URLCONF = __name__
+    settings.MIDDLEWARE = [*settings.MIDDLEWARE, f"{__name__}.log_in"]
+    settings.RAFT_CONFIG = {
+        "SETTINGS": {"BETA": Setting(default=False), "OTHER": Setting(default=False)},
+        "CONTEXT": lambda request: {"customer": getattr(request, "customer", None)},
+        "VERSION_FILE": str(tmp_path / "version"),
+    }
+    rules = Conditional(False, {"staff": True, "customer is 7": True})
+    with override_config(BETA=rules, OTHER=rules):
+        yield
+    cache.clear()
+
+
+def serve(view):
+    urlpatterns[:] = [path("beta/", view)]
+    clear_url_caches()
+
+
+def visit(method="GET", url="/beta/", body="", accept="application/json", **headers):
+    events.clear()
+    headers["Accept"] = accept
+    return Client().generic(method, url, body, "application/json", headers=headers)
+
+
+def assert_closed(**request):
+    missing = visit(url="/nothing/", **request)
+    response = visit(**request)
+    assert (response.status_code, response.content) == (404, missing.content)
+    assert "Allow" not in response
+    assert {"view", "between"}.isdisjoint(events)
+
+
+# -- the kinds of views
+
+
+def answer(response_class=HttpResponse):
+    events.append("view")
+    return response_class("unreleased")
+
+
+def function(_request):
+    return answer()
+
+
+async def async_function(_request):
+    return answer()
+
+
+class Page(View):
+    def get(self, _request):
+        return answer()
+
+
+class AsyncPage(View):
+    async def get(self, _request):
+        return answer()
+
+
+class TemplatePage(View):
+    def get(self, _request):
+        return answer(lambda text: SimpleTemplateResponse(engines["django"].from_string(text)))
+
+
+class ByToken(BaseAuthentication):
+    def authenticate(self, request):
+        token = request.headers.get("Token")
+        if token is None:
+            return None
+        events.append("token")
+        if token not in USERS:
+            raise AuthenticationFailed
+        return USERS[token], token
+
+
+class Api(APIView):
+    """The unannounced partner programme."""
+
+    authentication_classes = (ByToken, SessionAuthentication)
+
+    def get(self, _request):
+        return answer(Response)
+
+    def post(self, request):
+        return Response([request.user.username, request.auth, request.data])
+
+
+class Things(ViewSet):
+    authentication_classes = Api.authentication_classes
+    list = Api.get
+
+
+@api_view()
+@authentication_classes(Api.authentication_classes)
+def api_function(_request):
+    return answer(Response)
+
+
+# -- where the flag is, and what is around it
+
+
+def recording(view):
+    """Like a project's decorator that logs or bills a request."""
+
+    @wraps(view)
+    def respond(*args, **kwargs):
+        events.append("between")
+        return view(*args, **kwargs)
+
+    return respond
+
+
+def with_own_api_request(view):
+    @wraps(view)
+    def respond(request):
+        Request(request)
+        return view(request)
+
+    return respond
+
+
+def unchanged(view):
+    return view
+
+
+def as_view(view_class):
+    if issubclass(view_class, ViewSet):
+        return view_class.as_view({"get": "list"})
+    return view_class.as_view()
+
+
+def subclass(*bases, **attributes):
+    return type("Partners", bases, attributes)
+
+
+def in_urls(view, outer, inner):
+    if isinstance(view, type):
+        view = as_view(view)
+    return outer(flag_required("beta")(inner(view)))
+
+
+def as_mixin(view_class, outer, inner):
+    if inner is not unchanged:
+        view_class = method_decorator(inner, "dispatch")(subclass(view_class))
+    return outer(as_view(subclass(FlagRequiredMixin, view_class, flag_required="beta")))
+
+
+def on_dispatch(view_class, outer, inner):
+    decorators = [outer, flag_required("beta"), inner]
+    return as_view(method_decorator(decorators, "dispatch")(subclass(view_class)))
+
+
+def on_handler(view_class, outer, inner):
+    handler = "list" if view_class is Things else "get"
+    decorators = [outer, flag_required("beta"), inner]
+    return as_view(method_decorator(decorators, handler)(subclass(view_class)))
+
+
+PLACES = (in_urls, as_mixin, on_dispatch, on_handler)
+API_VIEWS = [
+    (api_function, in_urls),
+    *((view, place) for view in (Api, Things) for place in PLACES),
+]
+SYNC_VIEWS = [
+    (function, in_urls),
+    *((view, place) for view in (Page, TemplatePage) for place in PLACES),
+    *API_VIEWS,
+]
+ASYNC_VIEWS = [(async_function, in_urls), (AsyncPage, in_urls)]
+SURROUNDINGS = {
+    "alone": (unchanged, unchanged),
+    "cache outside": (cache_page(600), unchanged),
+    "cache inside": (unchanged, cache_page(600)),
+    "login inside": (unchanged, login_required),
+    "another flag inside": (unchanged, flag_required("other")),
+}
+TABLE = [
+    *((*view, name) for view in SYNC_VIEWS + ASYNC_VIEWS for name in SURROUNDINGS),
+    *((AsyncPage, place, "alone") for place in PLACES[1:]),
+]
+
+
+@pytest.mark.parametrize(("view", "place", "surroundings"), TABLE)
+def test_view_is_closed_before_and_after_a_visit_by_somebody_with_the_flag(
+    view, place, surroundings
+):
+    serve(place(view, *SURROUNDINGS[surroundings]))
+    assert_closed()
+    response = visit(Session="ada")
+    assert (response.status_code, events) == (200, ["view"])
+    assert "private" in response["Cache-Control"]
+    assert_closed()
+    assert_closed(Session="bob")
+    assert_closed(accept="text/html")
+    with override_config(BETA=False):
+        assert_closed(Session="ada")
+
+
+@pytest.mark.parametrize(("view", "place"), SYNC_VIEWS)
+def test_code_between_the_flag_and_the_view_runs_only_with_the_flag(view, place):
+    serve(place(view, unchanged, recording))
+    assert_closed()
+    assert (visit(Session="ada").status_code, events) == (200, ["between", "view"])
+
+
+@pytest.mark.parametrize(("view", "place"), SYNC_VIEWS + ASYNC_VIEWS)
+def test_cache_behind_the_flag_still_saves_the_work(view, place):
+    serve(place(view, unchanged, cache_page(600)))
+    visit(Session="ada")
+    response = visit(Session="ada")
+    assert (response.status_code, events) == (200, [])
+    assert "private" in response["Cache-Control"]
+
+
+@pytest.mark.parametrize(("view", "place"), SYNC_VIEWS + ASYNC_VIEWS)
+def test_cache_of_the_whole_site_does_not_open_the_view(settings, view, place):
+    settings.MIDDLEWARE = [
+        "django.middleware.cache.UpdateCacheMiddleware",
+        *settings.MIDDLEWARE,
+        "django.middleware.cache.FetchFromCacheMiddleware",
+    ]
+    serve(place(view, unchanged, unchanged))
+    assert visit(Session="ada").status_code == 200
+    assert_closed()
+
+
+def test_first_of_the_flag_and_the_login_mixin_answers():
+    serve(subclass(FlagRequiredMixin, LoginRequiredMixin, Page, flag_required="beta").as_view())
+    assert_closed()
+    serve(subclass(LoginRequiredMixin, FlagRequiredMixin, Page, flag_required="beta").as_view())
+    assert (visit().status_code, events) == (302, [])
+    assert_closed(Session="bob")
+
+
+# -- Django REST framework
+
+INNER = [unchanged, recording, cache_page(600), flag_required("other")]
+
+
+@pytest.mark.parametrize("inner", INNER)
+@pytest.mark.parametrize(("view", "place"), API_VIEWS)
+def test_user_with_a_token_is_found_and_authenticated_once(view, place, inner):
+    serve(place(view, unchanged, inner))
+    assert visit(Token="ada").status_code == 200
+    assert (events.count("token"), events.count("view")) == (1, 1)
+    assert_closed(Token="bob")
+
+
+def test_two_flags_in_front_of_other_code_share_one_authentication():
+    serve(flag_required("other")(in_urls(Api, unchanged, recording)))
+    assert (visit(Token="ada").status_code, events) == (200, ["token", "between", "view"])
+
+
+@pytest.mark.parametrize("place", PLACES[:3])
+def test_request_that_a_decorator_makes_for_itself_does_not_use_up_the_check(place):
+    serve(place(Api, unchanged, with_own_api_request))
+    assert_closed()
+    assert_closed(Session="ada", Token="bob")  # DRF prefers the token
+
+
+class Exhausted(BaseThrottle):
+    def allow_request(self, _request, _view):
+        return False
+
+
+def lazily(_view, _request):
+    """In place of `perform_authentication`."""
+
+
+@pytest.mark.parametrize("inner", [unchanged, recording])
+@pytest.mark.parametrize("place", PLACES[:3])
+@pytest.mark.parametrize(
+    ("attributes", "sent", "status_with_flag"),
+    [
+        ({"permission_classes": [IsAuthenticated]}, {}, 403),
+        ({"throttle_classes": [Exhausted]}, {}, 429),
+        ({}, {"Token": "expired"}, 403),
+        ({"perform_authentication": lazily}, {"Token": "expired"}, 403),
+        ({}, {"accept": "image/png"}, 406),
+        ({}, {"method": "OPTIONS"}, 200),
+        ({}, {"method": "DELETE"}, 405),
+        ({}, {"method": "BREW"}, 405),
+    ],
+)
+def test_answers_of_drf_itself_are_only_for_those_with_the_flag(
+    place, inner, attributes, sent, status_with_flag
+):
+    serve(place(subclass(Api, **attributes), unchanged, inner))
+    assert_closed(**{"accept": "text/html", **sent})
+    with override_config(BETA=True):
+        assert visit(**sent).status_code == status_with_flag
+
+
+class OfTenant(Api):
+    def initial(self, request):
+        super().initial(request)
+        request.customer = int(request.headers["Customer"])
+
+
+@pytest.mark.parametrize("inner", INNER)
+@pytest.mark.parametrize("place", PLACES)
+def test_tenant_that_the_view_finds_in_initial_gets_the_flag(place, inner):
+    class Counted(BaseThrottle):
+        def allow_request(self, _request, _view):
+            events.append("throttle")
+            return True
+
+    serve(place(subclass(OfTenant, throttle_classes=[Counted]), unchanged, inner))
+    assert (visit(Customer="7").status_code, events.count("throttle")) == (200, 1)
+    assert_closed(Customer="8")
+
+
+@pytest.mark.parametrize("inner", [unchanged, recording])
+def test_bug_in_initial_is_logged_if_the_visitor_is_refused(caplog, inner):
+    serve(in_urls(OfTenant, unchanged, inner))
+    assert_closed(Customer="seven")
+    assert "OfTenant is behind a flag, and failed" in caplog.text
+    with pytest.raises(ValueError, match="seven"):
+        visit(Customer="seven", Token="ada")
+
+
+def test_early_authentication_leaves_the_body_to_the_view_and_the_user_to_django():
+    class BySignedBody(BaseAuthentication):
+        def authenticate(self, request):
+            return USERS[request.data["signed"]], "signature"
+
+    view = subclass(Api, authentication_classes=[BySignedBody])
+    serve(in_urls(view, unchanged, recording))
+    sent = {"method": "POST", "body": '{"signed": "ada"}'}
+    assert visit(**sent).json() == ["ada", "signature", {"signed": "ada"}]
+    serve(in_urls(view, unchanged, login_required))
+    assert visit(**sent).status_code == 302
+
+
+@pytest.mark.parametrize("method", ["dispatch", "initial", "get"])
+def test_redirect_from_a_view_of_drf_does_not_list_its_methods(method):
+    decorator = flag_required("beta", "/else/")
+    serve(method_decorator(decorator, method)(subclass(Api)).as_view())
+    response = visit(accept="text/html")
+    assert (response["Location"], response.content, events) == ("/else/", b"", [])
+    assert (response.get("Allow"), response["Cache-Control"]) == (None, "private")
+
+
+@pytest.mark.parametrize(
+    "read",
+    [
+        lambda request: flag_is_active(request, "beta"),
+        lambda request: config.context(request).BETA,
+    ],
+)
+def test_flag_of_a_request_of_drf_knows_the_token_before_initial(read):
+    class Early(Api):
+        def initial(self, request):
+            self.is_on = read(request)
+            super().initial(request)
+
+        def get(self, _request):
+            return Response(self.is_on)
+
+    serve(Early.as_view())
+    assert (visit(Token="ada").json(), events) == (True, ["token"])
+    assert visit(Token="bob").json() is False
+    assert visit(Token="expired").status_code == 403
+
+
+def test_authentication_class_may_read_a_flag():
+    class Flagged(ByToken):
+        def authenticate(self, request):
+            events.append(flag_is_active(request, "beta"))
+            return super().authenticate(request)
+
+    serve(subclass(Api, authentication_classes=[Flagged]).as_view())
+    assert (visit(Token="ada").status_code, events) == (200, [False, "token", "view"])
+
+
+@pytest.mark.parametrize("description", [None, "The project's own text."])
+def test_mixin_does_not_change_the_openapi_schema(description):
+    base = subclass(APIView, get=Api.get, serializer_class=Serializer, __doc__=description)
+    flagged = subclass(FlagRequiredMixin, base, flag_required="beta")
+    generator = SchemaGenerator(patterns=[path("beta/", flagged.as_view())])
+    operation = generator.get_schema(public=True)["paths"]["/beta/"]["get"]
+    assert operation.get("description") == description
