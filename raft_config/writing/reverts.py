@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, fields, replace
-from typing import Any
+from typing import Any, NamedTuple
 
 from django.utils.translation import gettext as _
 
@@ -16,10 +16,10 @@ from ..history.forecast import timeline_of
 from ..history.timeline_text import PLAIN, Wording
 from ..live.cache import latest
 from ..live.rollout import Rollout
-from ..live.setting_state import before_and_after, setting_state_of, state_in
+from ..live.setting_state import SettingState, before_and_after, setting_state_of, state_in
 from ..node.node import get_node
 from ..schema import SchemaError, declared
-from ..state_machine import NEST_VERSION
+from ..state_machine import NEST_VERSION, is_end
 from .consequences import Consequence, ConsequenceKind, Effects, of_timeline
 from .differences import text_to_show
 from .earlier_state import Earlier
@@ -62,6 +62,15 @@ def plan_revert(index: int, earlier: Earlier | None = None) -> ChangePlan:
         if is_same and old.text and earlier.ends_of(name) != present.ends_of(name):
             # The value is the same, but it has lost its end or has got one.
             texts[name], expected[name] = old.text, present.index_of(name)
+    successors = _successors_of_expired(texts, earlier)
+    for name, successor in successors.items():
+        del texts[name]
+        if successor.text == present.text_of(name) and present.index_of(name) != index:
+            continue  # it is in force already
+        if successor.text is None:
+            reset += (name,)
+        else:
+            texts[name] = successor.text
     plan = _going_back(texts, reset, expected)
     # Undoing a change neither switches off nor resumes, and undoing a switch changes no value.
     switched = {
@@ -72,9 +81,53 @@ def plan_revert(index: int, earlier: Earlier | None = None) -> ChangePlan:
     only_switched = {name for name, has_same_value in switched.items() if has_same_value}
     switch = {name: off for name, off in plan.switch.items() if name in switched}
     plan = replace(plan.only({*plan.names} - only_switched), switch=switch, expected=plan.expected)
-    plan = _with_ends(plan.only(plan.names), earlier)
+    ends = {name: successor.end_id for name, successor in successors.items()}
+    plan = _with_ends(plan.only(plan.names), earlier, ends)
     later = changed_since(plan.expected, index)
-    return replace(plan, changed_since=later, earlier=earlier.timelines({*plan.names} - {*later}))
+    # The end of an expired value has left the schedule, so its earlier timeline is not known.
+    compared = set(plan.names).difference(later, successors)
+    return replace(plan, changed_since=later, earlier=earlier.timelines(compared))
+
+
+class _Successor(NamedTuple):
+    """The value that follows a temporary one."""
+
+    text: str | None
+    end_id: int
+    """The number of its own end, if it is temporary too; otherwise 0."""
+
+
+def _successors_of_expired(old_texts: records.Texts, earlier: Earlier) -> dict[str, _Successor]:
+    """What an undo sets in place of old values that were temporary, and are over by now.
+
+    The end of the entry's own temporary value has that. It differs from the old value only if the
+    old value is not meant to return.
+    """
+    schedule = earlier.present.scheduled
+    own_end = schedule.get(earlier.index)
+    if own_end is None or not is_end(own_end):
+        return {}
+    successors = {}
+    for name in old_texts.keys() & own_end.values.keys():
+        old_ends = earlier.ends_of(name)
+        is_still_running = old_ends and old_ends[0].apply_at > earlier.now
+        old = state_in(name, old_texts[name])
+        returns_anyway = old.value_text == own_end.values[name]
+        if is_still_running or returns_anyway or _was_kept_for_good(old, earlier.index):
+            continue
+        end_id = own_end.interrupts.get(name, 0)
+        successors[name] = _Successor(own_end.values[name], end_id if end_id in schedule else 0)
+    return successors
+
+
+def _was_kept_for_good(old: SettingState, index: int) -> bool:
+    """Whether the value was permanent, because its end was cancelled before `index`."""
+    for plan in records.plans(names=[old.name], before_index=index):
+        is_cancelled_start = plan.is_cancelled and plan.apply_at
+        has_value = state_in(old.name, plan.values[old.name]).has_value_of(old)
+        if plan.expires_at and has_value and not is_cancelled_start:
+            return plan.is_cancelled
+    return False
 
 
 def changed_since(names: Collection[str], index: int) -> tuple[str, ...]:
@@ -85,14 +138,18 @@ def changed_since(names: Collection[str], index: int) -> tuple[str, ...]:
 
 def plan_restore(index: int) -> ChangePlan:
     """Bring everything back to how it was after the entry at `index`. Raises like `plan_revert`."""
-    plan = _with_ends(_going_back(*records.restoring(index)), Earlier(index + 1))
+    plan = _with_ends(_going_back(*records.restoring(index)), Earlier(index + 1), {})
     given = {field.name: getattr(plan, field.name) for field in fields(plan)}
     return Restoration(**given, index=index)
 
 
-def _with_ends(plan: ChangePlan, earlier: Earlier) -> ChangePlan:
-    """The values that were temporary get their ends again."""
-    resumes = {name: end for name in plan.values if (end := earlier.resumable_end(name))}
+def _with_ends(plan: ChangePlan, earlier: Earlier, known_ends: Mapping[str, int]) -> ChangePlan:
+    """The values that were temporary get their ends again; `known_ends` has some of their ids."""
+    resumes = {}
+    for name in plan.values:
+        end_id = known_ends[name] if name in known_ends else earlier.resumable_end(name)
+        if end_id:
+            resumes[name] = end_id
     if not (resumes and get_node().all_speak(NEST_VERSION)):
         return plan
     # A change that is made in several parts has no place for them.

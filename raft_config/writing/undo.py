@@ -4,6 +4,7 @@
     set a value, or ended one              sets the earlier value, with its end if it had one
     scheduled a change                     cancels that
     edited or cancelled a plan             makes the plan again as it was, with its reason
+    started a scheduled change early       sets the earlier value, and schedules the change again
     kept a temporary value for good        gives it its end again, with what was to return
 
 Where that is not enough, as for an entry that replaced two plans, a warning says what differs.
@@ -12,13 +13,14 @@ Where that is not enough, as for an entry that replaced two plans, a warning say
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import fields, replace
+from typing import Any
 
 from django.utils.timezone import get_current_timezone
 from django.utils.translation import gettext as _
 
 from .._time import datetime_at
-from ..exceptions import InvalidCommandError, noop
+from ..exceptions import HistoryUnavailableError, InvalidCommandError, noop
 from ..history.comments import UNDOES
 from ..live.setting_state import state_in
 from ..node.node import get_node
@@ -27,6 +29,7 @@ from .consequences import ConsequenceKind
 from .earlier_state import Earlier
 from .gate import names_that_wait
 from .plan import ChangePlan
+from .rescheduling import RemovedChange, Rescheduling
 from .reverts import changed_since, plan_revert
 from .schedule_changes import Cancellation, Replacement, datetime_of, plan_of_states, reason_of
 
@@ -40,6 +43,22 @@ def plan_undo(index: int, earlier: Earlier | None = None) -> ChangePlan | Cancel
         if not plan.stops and names_that_wait(changed, plan.switch):  # the approver has to know
             return replace(plan, summary=undo_in_words(entry.note))
     return plan
+
+
+def can_undo(index: int, user: Any = None) -> bool:
+    """Whether the user's undo of this entry would bring back all of the earlier timeline."""
+    try:
+        undo = plan_undo(index)
+    except (HistoryUnavailableError, InvalidCommandError):
+        return False
+    if isinstance(undo, ChangePlan):
+        is_allowed = undo.limited_to(user).names == undo.names
+        if undo.is_empty or undo.unreadable or not is_allowed:
+            return False
+    if not undo.earlier:
+        return True
+    kinds = {consequence.kind for consequence in undo.effects().consequences}
+    return ConsequenceKind.NOT_RESTORED not in kinds
 
 
 def undo_in_words(note: Note) -> str:
@@ -80,7 +99,32 @@ def _undo_of(earlier: Earlier) -> ChangePlan | Cancellation:
             "want."
         )
         raise InvalidCommandError(problem)
-    return plan
+    return _with_removed_changes(plan, earlier)
+
+
+def _with_removed_changes(revert: ChangePlan, earlier: Earlier) -> ChangePlan:
+    """Add the scheduled changes that the entry removed when it set its values, if possible."""
+    replaced = earlier.planned.replaced if earlier.planned else ()
+    rows = [row for row in replaced if not is_end(row) and not _is_back(row, earlier)]
+    if revert.is_empty or not rows:
+        return revert
+    if any(row.apply_at <= earlier.now and not row.expires_at for row in rows):
+        problem = noop(
+            "That change replaced a scheduled one, which would be in force by now. Set the value "
+            "that you want."
+        )
+        raise InvalidCommandError(problem)
+    if names_that_wait(revert.names, {}):  # one approval cannot cover several entries
+        return revert
+    removed = {
+        row.schedule_id: RemovedChange(row, _plan_again(row, None, earlier))
+        for row in rows
+        if row.apply_at > earlier.now and not _is_lost(row, earlier.state)
+    }
+    if not removed:
+        return revert
+    given = {field.name: getattr(revert, field.name) for field in fields(revert)}
+    return Rescheduling(**given, removed=removed).only(revert.names)
 
 
 def _has_only_added_an_end(earlier: Earlier) -> bool:
@@ -112,17 +156,22 @@ def _replaced_by(earlier: Earlier, own: Scheduled | None) -> Scheduled | None:
     if len(removed) != 1 or not (row := _pending(removed[0], earlier.state)):
         return None
     if own:
-        is_alike = is_end(own) == is_end(row) and own.values.keys() == row.values.keys()
+        would_be_running = is_end(row) or (is_end(own) and row.apply_at <= earlier.now)
+        is_alike = is_end(own) == would_be_running and own.values.keys() == row.values.keys()
         return row if is_alike else None
     if not planned.is_cancelled:
         return row if is_end(row) and not planned.expires_at else None  # it was ended
-    is_back = any(
+    return None if _is_back(row, earlier) or _is_lost(row, earlier.state) else row
+
+
+def _is_back(row: Scheduled, earlier: Earlier) -> bool:
+    """Whether a later entry has scheduled the same settings for the same times."""
+    return any(
         (other.apply_at, other.expires_at, other.values.keys())
         == (row.apply_at, row.expires_at, row.values.keys())
-        for other in present.scheduled.values()
+        for other in earlier.present.scheduled.values()
         if other.schedule_id > earlier.index
     )
-    return None if is_back or _is_lost(row, earlier.state) else row
 
 
 def _is_lost(row: Scheduled, before: State) -> bool:
@@ -170,7 +219,7 @@ def _plan_again(row: Scheduled, own: Scheduled | None, earlier: Earlier) -> Chan
     if is_end(row) and (was_kept or (own and _has_swallowed_a_sale(row, own, earlier))):
         returns = {name: (text, row.interrupts.get(name, 0)) for name, text in row.values.items()}
         plan = replace(plan, returns=returns)
-    if is_end(row):  # it is about the values in force
+    if is_end(row) or (own and is_end(own)):  # it is about the values in force
         expected = {name: earlier.present.index_of(name) for name in texts}
         later = () if own else changed_since(texts, earlier.index)
         plan = replace(plan, expected=expected, changed_since=later)

@@ -120,6 +120,8 @@ class Change:
     off_after: frozenset[str]
     set_by_before: dict[str, int]
     set_by_after: dict[str, int]
+    number: int
+    """As in `Plan.ends_change`."""
     index: int | None = None
     """The number that the nodes have given it."""
 
@@ -224,6 +226,22 @@ class Model:
     def end_of(self, setting):
         """The plan that ends its value, if that is temporary."""
         return next(iter(self.ends_of(setting)), None)
+
+    def undoing(self, change):
+        """The values that an undo sets, and the changes that had set them.
+
+        A temporary value that is over does not come back: what was to follow this change does.
+        """
+        values, set_by = dict(change.old), dict(change.set_by_before)
+        for end in self.data.plans:
+            if end.ends_change != change.number:
+                continue
+            for setting in values.keys() & end.values.keys():
+                is_running = self.ends_of(setting, set_by.get(setting, -1))
+                if values[setting] and not is_running:
+                    values[setting] = end.values[setting]
+                    set_by[setting] = end.resumes.get(setting, -1)
+        return values, set_by
 
     def nest(self, settings, at, until):
         """What the admin makes of a temporary value. Return the settings that it interrupts."""
@@ -332,7 +350,8 @@ class Model:
         if old or switch:
             was_off = {setting: not is_off for setting, is_off in switch.items()}
             set_by = set_by_before, dict(data.set_by)
-            data.history.append(Change(old, data.values, was_off, frozenset(data.off), *set_by))
+            off = frozenset(data.off)
+            data.history.append(Change(old, data.values, was_off, off, *set_by, number))
             data.changed_at |= dict.fromkeys({*old, *switch}, self.now)
         for request in data.requests:
             request.is_outdated |= not request.plan.values.keys().isdisjoint({*old, *switch})

@@ -252,14 +252,15 @@ class Steps:
     def go_back(self, interface, node, action, which):
         change = pick(self.model.data.history, which)
         everything = dict.fromkeys(self.model.settings) | change.everything_after
-        wanted = change.old if action == "revert" else everything
+        wanted, set_by = everything, change.set_by_after
+        if action == "revert":
+            wanted, set_by = self.model.undoing(change)
         values = self.model.differing(wanted)
         for setting in filter(self._is_secret, self._declared(wanted.keys() - values)):
             if wanted[setting] is not self.model.data.values.get(setting):
                 return  # It may be set again: telling that two secrets are equal would reveal one.
         off_then = {setting: setting in change.off_after for setting in self.model.settings}
         switch = self.model.switches(change.was_off if action == "revert" else off_then)
-        set_by = change.set_by_before if action == "revert" else change.set_by_after
         ends = {
             setting: self.model.ends_of(setting, set_by.get(setting, -1))
             for setting in self._declared(wanted)

@@ -11,16 +11,22 @@ from django.utils import translation
 
 from raft_config import Conditional, approvals, config, history, proposals
 from raft_config.approvals import requests
-from raft_config.exceptions import AwaitingApprovalError, ConflictError, InvalidCommandError
+from raft_config.exceptions import (
+    AwaitingApprovalError,
+    ConflictError,
+    InvalidCommandError,
+    OutcomeUnknownError,
+)
 from raft_config.node.node import get_node
 from raft_config.rollouts.changes import plan_rollout
 from raft_config.schema import Setting
+from raft_config.writing import delivery
 from raft_config.writing.overlaps import nested
 from raft_config.writing.plan import ChangePlan
 from raft_config.writing.reverts import plan_restore
 from raft_config.writing.schedule_changes import plan_edit, plan_end, plan_keep
 from raft_config.writing.trial import Present
-from raft_config.writing.undo import plan_undo, undo_in_words
+from raft_config.writing.undo import can_undo, plan_undo, undo_in_words
 
 from ..cli.conftest import run
 from .sales import HOURS, at, in_admin, made, save, timeline, two_sales, warnings
@@ -265,6 +271,14 @@ def test_the_undo_of_a_keep_of_an_interrupted_sale_can_be_undone():
     assert timeline() == "is 50 until 2h, then 20."
 
 
+def test_the_undo_of_a_keep_can_be_undone():
+    undone = made(plan_undo(proposals.keep_for_good(save(20, None, 9)).index))
+
+    made(plan_undo(undone))
+
+    assert timeline() == "stays 20."
+
+
 def test_a_keep_is_not_undone_if_what_was_to_return_cannot_be_read(deploy):
     deploy(FEE=Setting("free"))
     config.FEE = "dear"
@@ -358,12 +372,50 @@ def test_swallowed_sale_also_comes_back_after(deploy, meanwhile):
     assert timeline(name) == before
 
 
-def test_undo_of_a_running_sale_says_that_the_expired_one_before_it_would_stay(wait):
-    save(20, None, 2)
-    index = config.set("FEE", 7, expires_at=at(9))
+@pytest.mark.parametrize("regular", [None, 6])
+@pytest.mark.parametrize(
+    "replace_it",
+    [
+        lambda _first: config.set("FEE", 7, expires_at=at(9)),
+        lambda _first: config.set("FEE", 20, expires_at=at(9)),
+        lambda first: made(plan_edit(first, {"FEE": 7}, expires_at=at(9))),
+    ],
+    ids=["another value", "the same value", "an edit"],
+)
+def test_undo_returns_to_the_regular_value_if_the_replaced_one_has_expired(
+    wait, regular, replace_it
+):
+    if regular:
+        config.FEE = regular
+    save(9, 20, 21)
+    index = replace_it(save(20, None, 2))
     wait(3)
 
-    assert warnings(plan_undo(index)) == ["FEE no longer goes back to 5 (9h)."]
+    undo = plan_undo(index)
+    assert warnings(undo) == []
+    made(undo)
+
+    assert timeline() == f"is {regular or 5} until 20h, then 9 until 21h, then {regular or 5}."
+    assert plan_undo(index).is_empty
+
+
+def test_undo_returns_to_the_longer_temporary_value_if_the_replaced_one_has_expired(wait):
+    two_sales()
+    index = save(7, None, 5)
+    wait(4)
+
+    made(plan_undo(index))
+
+    assert timeline() == "is 20 until 9h, then 5."
+
+
+def test_undo_of_an_interruption_does_not_revive_the_value_that_was_ended_since():
+    long, short = two_sales()
+    made(plan_end(long))
+
+    made(plan_undo(short))
+
+    assert timeline() == "stays 5."
 
 
 def test_undo_of_a_sale_that_is_over_is_refused_only_if_it_would_revive_another(wait):
@@ -396,23 +448,79 @@ def test_undo_of_an_edit_that_added_a_setting_cancels_it_and_names_the_lost_plan
     assert (timeline(), timeline("BANNER")) == ("stays 5.", "stays none.")
 
 
-def test_undo_of_starting_a_sale_early_sets_the_value_back_and_names_the_lost_plan():
-    undo = plan_undo(made(plan_edit(save(20, 1, 9), apply_at=None)))
+@pytest.mark.parametrize("end", [None, 9])
+@pytest.mark.parametrize("is_running", [False, True])
+def test_undo_of_an_early_start_schedules_the_change_again_with_its_reason(end, is_running):
+    if is_running:
+        save(30, None, 12)
+    planned = save(20, 1, end, BANNER="new")
+    before = timeline(), timeline("BANNER")
+    index = made(plan_edit(planned, {"FEE": 25}, apply_at=None))
 
-    assert warnings(undo) == [
+    undo = plan_undo(index)
+    assert (warnings(undo), can_undo(index)) == ([], True)
+    undo.propose(comment="Too early")
+
+    assert (timeline(), timeline("BANNER")) == before
+    assert history.scheduled()[0].note.comment == "Sale 20"
+    assert (plan_undo(index).is_empty, can_undo(index)) == (True, False)
+
+
+def test_undo_of_an_early_start_that_fails_halfway_is_finished_by_a_retry(monkeypatch):
+    index = made(plan_edit(save(20, 1, 9), apply_at=None))
+    submit = delivery.submit
+
+    def submit_only_scheduled(command, *arguments, **options):
+        if not command.apply_at:
+            raise ConflictError(("FEE",))
+        return submit(command, *arguments, **options)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(delivery, "submit", submit_only_scheduled)
+        with pytest.raises(OutcomeUnknownError) as unknown:
+            plan_undo(index).propose()
+    plan_undo(index).propose(request_id=unknown.value.request_id)
+
+    assert (timeline(), len(history.scheduled())) == ("is 5 until 1h, then 20 until 9h, then 5.", 1)
+
+
+def test_undo_of_an_early_start_stores_nothing_after_a_change_made_meanwhile():
+    undo = plan_undo(made(plan_edit(save(20, 1), apply_at=None)))
+    config.FEE = 7
+
+    with pytest.raises(ConflictError):
+        undo.propose()
+    assert timeline() == "stays 7."
+
+
+def test_undo_of_an_early_start_gives_the_planned_value_once_that_is_due(wait):
+    index = made(plan_edit(save(20, 1, 9), {"FEE": 25}, apply_at=None, expires_at=at(4)))
+    wait(2)
+
+    made(plan_undo(index))
+
+    assert timeline() == "is 20 until 9h, then 5."
+
+
+def test_undo_of_an_early_start_is_refused_once_a_permanent_change_is_due(wait):
+    index = made(plan_edit(save(20, 1), apply_at=None))
+    wait(2)
+
+    with pytest.raises(InvalidCommandError, match="would be in force by now"):
+        plan_undo(index)
+
+
+def test_undo_of_an_early_start_that_needs_an_approval_names_the_lost_plan(deploy):
+    index = made(plan_edit(save(20, 1, 9), apply_at=None))
+    deploy(FEE=Setting(5, approval=True))
+
+    assert not can_undo(index)
+    assert warnings(plan_undo(index)) == [
         (
             "This does not bring back all of the earlier plan, which was: FEE is 5 until "
             "1h, then 20 until 9h, then 5."
         )
     ]
-    made(undo)
-    assert timeline() == "stays 5."
-
-
-def test_undo_of_making_a_planned_price_at_once_sets_the_value_back():
-    made(plan_undo(made(plan_edit(save(20, 1), apply_at=None))))
-
-    assert config.FEE == 5
 
 
 def test_undo_of_a_cancelled_plan_does_not_drop_its_rollout_in_silence():
@@ -577,7 +685,7 @@ def test_undo_of_a_running_sale_is_not_refused_although_the_one_before_it_is_ove
     config.FEE = 6
     wait(10)
 
-    assert plan_undo(index).values == {"FEE": 7}
+    assert plan_undo(index).reset == ("FEE",)
 
 
 def test_undo_of_a_regular_price_within_a_sale_is_refused_because_it_has_no_plan_of_its_own():
