@@ -2,8 +2,8 @@
 
     live    the web server answers. Nothing else is checked, so trouble in the cluster never makes
             a supervisor restart a node.
-    values  this process can serve visitors: nothing shows that it is behind. It needs neither a
-            leader nor the database, so a site stays in service without them.
+    values  this process can serve visitors: no node is known to serve newer values. It needs
+            neither a leader nor the database, so a site stays in service without them.
     ready   its values are current, and its database can be written.
 
 `live.freshness` makes the judgement. All three are cheap, write nothing and show no value, so
@@ -27,7 +27,7 @@ from django.views.decorators.http import require_safe
 
 from ._time import datetime_at
 from .exceptions import RaftConfigError
-from .live.freshness import EVIDENCE, Freshness, Reason, Verdict, freshness
+from .live.freshness import EVIDENCE, Freshness, Reason, freshness
 from .node.node import get_node
 
 logger = logging.getLogger("raft_config")
@@ -121,16 +121,18 @@ def ready(request: HttpRequest) -> HttpResponse:
 @require_safe
 @never_cache
 def values(request: HttpRequest) -> HttpResponse:
-    """Answer 200, or 503 while visitors would get defaults, or values of the past."""
+    """Answer 200, or 503 while visitors would get defaults, or newer values on another node."""
     found = _freshness()
-    decisive = EVIDENCE if found.has_values else {Reason.DATABASE}
-    problems = [reason.value for reason in found.reasons if reason in decisive]
+    problems: list[str] = []
+    if not found.may_serve_visitors:
+        decisive = EVIDENCE if found.has_values else {Reason.DATABASE}
+        problems = [reason.value for reason in found.reasons if reason in decisive]
     more: dict[str, object] = {}
-    if warnings := [reason.value for reason in found.reasons if reason not in decisive]:
+    if warnings := [reason.value for reason in found.reasons if reason.value not in problems]:
         more["warnings"] = warnings
     if found.since is not None:
         more["since"] = datetime_at(found.since, timezone.utc).isoformat("T", "seconds")
-    if found.verdict is not Verdict.BEHIND:
+    if found.may_serve_visitors:
         return JsonResponse({"status": "has values", **more})
     content = {"status": "no values", "problems": problems, **more}
     return log_quietly(request, JsonResponse(content, status=HTTPStatus.SERVICE_UNAVAILABLE))

@@ -23,7 +23,7 @@ from .log import Entry
 from .messages import AppendEntries, AppendEntriesResponse, Rest
 from .roles import accept_leader
 from .snapshot import send_chunk
-from .state import Follower, Lag, Leader, Progress
+from .state import Leader, Progress
 from .step_context import StepContext, is_waking
 
 
@@ -180,10 +180,9 @@ def handle_append_entries_response(
 
 def handle_append_entries(context: StepContext, sender: str, message: AppendEntries) -> None:
     """Store the new entries, and answer how far our log now equals the leader's (§5.3)."""
-    if not accept_leader(context, sender, message.term):
+    if not accept_leader(context, sender, message.term, message.leader_commit):
         context.reply(_refusal(context, message))
         return
-    _note_lag(context, message.leader_commit)
     prev_log_index = message.prev_log_index
     if not agrees_at(context, prev_log_index, message.prev_log_term):
         context.reply(_refusal(context, message))
@@ -202,14 +201,6 @@ def handle_append_entries(context: StepContext, sender: str, message: AppendEntr
             prev_log_index=message.prev_log_index,
         ),
     )
-
-
-def _note_lag(context: StepContext, leader_commit: int) -> None:
-    """Remember that entries are missing: heartbeats may arrive although they do not."""
-    state = context.state
-    if leader_commit > state.last_applied:
-        lag = Lag(leader_commit, context.now if state.last_applied else None)
-        context.set_role(replace(cast("Follower", state.role), lag=lag))
 
 
 def _without_known(context: StepContext, entries: Sequence[Entry]) -> Sequence[Entry]:

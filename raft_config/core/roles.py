@@ -5,9 +5,12 @@ The caller does what follows from the new role: ask for votes, or append the fir
 
 from __future__ import annotations
 
+from dataclasses import replace
+from typing import cast
+
 from ..exceptions import InvariantViolatedError
-from .state import Candidate, Follower, Leader, PreCandidate, Progress
-from .step_context import StepContext
+from .state import NO_CONTACT, Candidate, Follower, Lag, Leader, PreCandidate, Progress
+from .step_context import StepContext, contact_of
 
 
 def become_follower(context: StepContext, term: int, leader_id: str | None = None) -> None:
@@ -38,14 +41,23 @@ def become_follower(context: StepContext, term: int, leader_id: str | None = Non
         context.update(quiet_since=None)
 
 
-def accept_leader(context: StepContext, sender: str, term: int) -> bool:
-    """Follow the sender as leader of `term`; return False if that term is over (§5.1)."""
+def accept_leader(context: StepContext, sender: str, term: int, committed_index: int) -> bool:
+    """Follow the sender as leader of `term`; return False if that term is over (§5.1).
+
+    If this node lacks `committed_index`, it remembers that: heartbeats may arrive although the
+    entries do not.
+    """
     state = context.state
     if term < state.current_term:
         return False
     if term == state.current_term and state.leader_id not in (None, sender):
         raise InvariantViolatedError(f"Both {sender} and {state.leader_id} lead term {term}.")
     become_follower(context, term, sender)
+    if committed_index > state.last_applied:
+        # The entry may have been committed at any time since the previous contact.
+        previous_contact_at = contact_of(state, context.now) or NO_CONTACT
+        lag = Lag(committed_index, previous_contact_at if state.last_applied else None)
+        context.set_role(replace(cast("Follower", context.state.role), lag=lag))
     return True
 
 

@@ -116,10 +116,10 @@ def handle_install_snapshot_response(
 
 def handle_install_snapshot(context: StepContext, sender: str, message: InstallSnapshot) -> None:
     """Store a chunk. The complete snapshot replaces the log and the values (figure 13)."""
-    if not accept_leader(context, sender, message.term):
+    meta = message.meta
+    if not accept_leader(context, sender, message.term, meta.last_included_index):
         _answer(context, message, next_offset=0)
         return
-    meta = message.meta
     if agrees_at(context, meta.last_included_index, meta.last_included_term):
         # Rule 6: our log contains the snapshot's last entry, so it keeps what follows.
         follow_commit_index(context, meta.last_included_index)

@@ -68,6 +68,10 @@ class Transfer:
     """Until then the leader waits for the target's election before it asks again."""
 
 
+NO_CONTACT = 0.0
+"""In place of a time: a node without a leader does not know when it last heard one."""
+
+
 @dataclass(frozen=True, slots=True)
 class Lag:
     """An entry that a leader has called committed before this node had applied it.
@@ -77,7 +81,10 @@ class Lag:
 
     index: int
     since: float | None
-    """When the node heard of it; None if it had applied nothing by then, so it was never level."""
+    """The node's last contact before it heard of the entry, or NO_CONTACT if it had no leader.
+
+    None for a new node, which has never been up to date.
+    """
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,7 +16,7 @@ from .effects import Append, Effect, Reply, Send
 from .log import Entry, LogView
 from .messages import Envelope, Message, Request, Response
 from .settings import RaftSettings
-from .state import Leader, NodeState, Progress, Role
+from .state import Follower, Leader, NodeState, Progress, Role
 
 NO_INDEX = -1
 
@@ -202,6 +202,15 @@ class StepContext:
         if self.state.configuration.is_unknown:  # not a member yet
             envelope = replace(envelope, generation=self.request.generation)
         self.effects.append(Reply(envelope))
+
+
+def contact_of(state: NodeState, now: float) -> float | None:
+    """When the node last heard its leader, or as leader a majority; None without a leader."""
+    if not isinstance(state.role, Leader):
+        return state.role.heard_at if isinstance(state.role, Follower) and state.leader_id else None
+    progress, members = state.role.progress, state.configuration
+    heard = [progress[voter].contact_at if voter in progress else now for voter in members.voters]
+    return sorted(heard)[-members.majority]
 
 
 def allowed_silence(state: NodeState, settings: RaftSettings, now: float) -> float:

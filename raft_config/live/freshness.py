@@ -5,7 +5,8 @@
     behind    the node has never caught up, or the cluster has gone on without it
 
 Only *behind* takes a node out of service, so it needs evidence that another node has more. A fault
-that may hit all nodes at once, such as a lost majority, leaves the answer *unknown*.
+that may hit all nodes at once, such as a lost majority, leaves the answer *unknown*. A node with
+old values returns to service when no node that has more answers any longer.
 
 A healthy node answers from its own row. One that is in doubt asks the others (`node.following`).
 """
@@ -21,10 +22,9 @@ from weakref import WeakKeyDictionary
 
 from django.db import Error as DatabaseFailure
 
-from ..core.state import Leader, NodeState
-from ..core.step_context import allowed_silence
+from ..core.state import NO_CONTACT, Lag, Leader, NodeState
+from ..core.step_context import allowed_silence, contact_of
 from ..node.copies import Standing
-from ..node.journal import contact_of
 from ..node.node import Node, get_node
 from .cache import latest, shows
 from .value_set import Loaded
@@ -64,6 +64,9 @@ EVIDENCE: Final = frozenset(
 )
 """The reasons that show a node to be behind. The others only cast doubt."""
 
+NEVER_CURRENT: Final = frozenset({Reason.NOTHING_APPLIED, Reason.CATCHING_UP})
+"""Such a node may serve defaults, which could turn on what was switched off."""
+
 
 @dataclass(frozen=True, slots=True)
 class Freshness:
@@ -74,12 +77,18 @@ class Freshness:
     """Until when the values were known to be current; None if they are, or that is not known."""
     has_values: bool = True
     """False if this process has loaded none, and serves the defaults."""
+    is_last_resort: bool = False
+    """The node is behind, but no node with newer values answers. Old values beat no site."""
 
     @property
     def verdict(self) -> Verdict:
         if not self.has_values or not EVIDENCE.isdisjoint(self.reasons):
             return Verdict.BEHIND
         return Verdict.UNKNOWN if self.reasons else Verdict.CURRENT
+
+    @property
+    def may_serve_visitors(self) -> bool:
+        return self.verdict is not Verdict.BEHIND or self.is_last_resort
 
     def with_reasons(self, *more: Reason) -> Freshness:
         found = {*self.reasons, *more}
@@ -134,8 +143,9 @@ def _judge_row(node: Node) -> tuple[NodeState, Freshness]:
         silence = allowed_silence(state, node.config.timing, now) + LATE_SECONDS
         is_member = bool(state.configuration.members) and not node.is_removed(state)
         is_new = is_member and not state.has_caught_up
+        since = _start_of(lag, node) if lag else contact_at or node.journal.lost_contact_at()
         # A halted node lags too, but perhaps all nodes have halted at the same entry.
-        is_stuck = lag is not None and _is_late(lag.since, now) and not (is_halted or is_new)
+        is_stuck = lag is not None and _is_late(since, now) and not (is_halted or is_new)
         found |= {
             Reason.DATABASE: node.storage.writes.fault() is not None,
             # A node that cannot store, or has no driver, goes on naming its last leader.
@@ -146,11 +156,17 @@ def _judge_row(node: Node) -> tuple[NodeState, Freshness]:
             Reason.NOT_FOLLOWING: is_stuck,
             Reason.OTHER_CLUSTER: _has_lost_member(node, state, silent_since=now - silence),
         }
-        since = lag.since if lag else contact_at or node.journal.lost_contact_at()
     reasons = [reason for reason, is_so in found.items() if is_so]
     # Nobody knows since when the values of two nodes have differed.
     is_dated = bool({*reasons} - {Reason.DISAGREEMENT, Reason.OTHER_CLUSTER})
     return state, Freshness(since=since if is_dated else None).with_reasons(*reasons)
+
+
+def _start_of(lag: Lag, node: Node) -> float | None:
+    """When the node was last known to be current; None if it never was, or that is not known."""
+    if lag.since == NO_CONTACT:
+        return node.journal.lost_contact_at()
+    return lag.since
 
 
 def _has_lost_member(node: Node, state: NodeState, *, silent_since: float) -> bool:
@@ -173,20 +189,25 @@ def _without_database(node: Node, loaded: Loaded) -> Freshness:
 
 
 def _with_evidence(node: Node, state: NodeState, found: Freshness) -> Freshness:
-    """If the doubt has lasted, ask the others whether they have gone on."""
+    """If the doubt has lasted, ask the others whether they have gone on, and are still there."""
     has_lost_contact = not {Reason.DATABASE, Reason.NO_LEADER}.isdisjoint(found.reasons)
     is_lasting = Reason.HALTED in found.reasons or (
         has_lost_contact and _is_late(found.since, node.clock())
     )
     # The members of a copy are those of another site.
-    if not is_lasting or found.verdict is Verdict.BEHIND or Reason.COPY in found.reasons:
+    if not is_lasting or Reason.COPY in found.reasons:
+        return found
+    if not found.has_values or not NEVER_CURRENT.isdisjoint(found.reasons):
         return found
     elsewhere = node.following.furthest(state)
     # Our own index is read after theirs. So the node that has the most is never behind.
-    if elsewhere.last_applied <= latest().version:
-        return found
-    evidence = Reason.NO_MEMBER if elsewhere.has_removed_us else Reason.NOT_FOLLOWING
-    return found.with_reasons(evidence)
+    version = latest().version
+    if elsewhere.last_applied > version:
+        evidence = Reason.NO_MEMBER if elsewhere.has_removed_us else Reason.NOT_FOLLOWING
+        found = found.with_reasons(evidence)
+    if found.verdict is Verdict.BEHIND and not node.following.has_better_source(state, version):
+        return replace(found, is_last_resort=True)
+    return found
 
 
 def _is_late(since: float | None, now: float) -> bool:

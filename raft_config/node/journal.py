@@ -19,7 +19,8 @@ from ..core import effects
 from ..core.configuration import Configuration
 from ..core.effects import Effect
 from ..core.messages import Rejection
-from ..core.state import UNKNOWN_VERSION, Follower, Leader, NodeState
+from ..core.state import NO_CONTACT, UNKNOWN_VERSION, Leader, NodeState
+from ..core.step_context import contact_of
 from ..exceptions import CommandError, ConflictError
 from ..storage.journal_tables import SAMPLE_SECONDS, Measured, Rings
 from . import instruments
@@ -82,7 +83,7 @@ class Journal:
                 self.note("leader", term=effect.term, subject=effect.leader_id)
             else:
                 # A node that was down notices long after its last contact.
-                contact_at = before and contact_of(before, self.clock())
+                contact_at = before and self._last_full_contact(before)
                 self.note("no leader", term=effect.term, detail=str(contact_at or ""))
         elif isinstance(effect, effects.MembershipChanged):
             self._note_members(effect.configuration, term)
@@ -94,6 +95,12 @@ class Journal:
             self.note("snapshot", term=term, detail=str(effect.index))
         elif isinstance(effect, effects.Restore):
             self.note("restored", term=term, detail=str(effect.meta.last_included_index))
+
+    def _last_full_contact(self, state: NodeState) -> float | None:
+        """Heartbeats do not count if the node has lacked entries ever since it found a leader."""
+        if state.lag is not None and state.lag.since == NO_CONTACT:
+            return self.lost_contact_at()
+        return contact_of(state, self.clock())
 
     def _note_members(self, configuration: Configuration, term: int) -> None:
         """Store who belongs to the cluster, unless only an address or a database has changed."""
@@ -211,15 +218,6 @@ class Journal:
     def _is_early(self) -> bool:
         # abs: a clock that was set back must not stop the journal.
         return abs(self.clock() - self._sampled_at) < SAMPLE_SECONDS
-
-
-def contact_of(state: NodeState, now: float) -> float | None:
-    """When the node last heard its leader, or as leader a majority; None without a leader."""
-    if not isinstance(state.role, Leader):
-        return state.role.heard_at if isinstance(state.role, Follower) and state.leader_id else None
-    progress, members = state.role.progress, state.configuration
-    heard = [progress[voter].contact_at if voter in progress else now for voter in members.voters]
-    return sorted(heard)[-members.majority]
 
 
 def lag_of(state: NodeState) -> int:

@@ -51,7 +51,7 @@ class Node(BaseNode):
     def __init__(self, config: RaftConfig, transport: Transport, **options: Any) -> None:
         super().__init__(config, transport, **options)
         self._scheduled: tuple[tuple[str, str], ScheduledChanges] | None = None
-        self.following = Following(self._sources_of)
+        self.following = Following(self._sources_of, self.monotonic)
 
     def _scheduled_in(self, state: NodeState) -> ScheduledChanges:
         """What this process knows of the scheduled changes. After a restore it knows nothing."""

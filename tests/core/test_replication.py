@@ -400,20 +400,20 @@ def test_steps_repeat_byte_for_byte():
 # -- since when a follower lacks what is committed
 
 
-def test_lag_begins_with_the_first_heartbeat_that_shows_it_and_outlasts_the_leader():
+def test_lag_begins_at_the_contact_before_it_shows_and_outlasts_the_leader():
     node = follower(term=1, log="1", commit=1)
     node.apply()
-    node.receive("b", AppendEntries(1, 1, 1, (), 1))
+    node.receive("b", AppendEntries(1, 1, 1, (), 1), now=150.0)
     assert node.state.lag is None
     node.receive("b", AppendEntries(1, 1, 1, (), 2), now=200.0)
     node.receive("b", AppendEntries(1, 1, 1, (), 3), now=201.0)
     node.step(Tick(), now=210.0)
-    assert (node.role.name, node.state.lag) == ("pre_candidate", Lag(2, since=200.0))
+    assert (node.role.name, node.state.lag) == ("pre_candidate", Lag(2, since=150.0))
     node.receive("c", AppendEntries(2, 1, 1, entries("1", start=2), 3))
     node.apply()
     assert node.state.lag is None
     node.receive("c", AppendEntries(2, 2, 1, (), 3), now=211.0)
-    assert node.state.lag == Lag(3, since=211.0)
+    assert node.state.lag == Lag(3, since=210.0)
 
 
 def test_node_that_has_applied_nothing_was_never_level():

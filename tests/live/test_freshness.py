@@ -19,8 +19,8 @@ from raft_config.cluster.operate.executor import view_of
 from raft_config.cluster.operate.join import forget_all
 from raft_config.cluster.report import overview
 from raft_config.core.events import Receive
-from raft_config.core.log import Entry
-from raft_config.core.messages import PreVoteResponse
+from raft_config.core.log import Entry, SnapshotMeta
+from raft_config.core.messages import InstallSnapshot, PreVoteResponse
 from raft_config.live.freshness import LATE_SECONDS, Freshness, Reason, freshness
 from raft_config.models import Node, StoredValue
 from raft_config.node import following
@@ -148,6 +148,94 @@ def test_evidence_outlasts_its_source_but_not_the_repair(node):
     node.receive(from_peer(node, append(1, Entry(4, 1), previous=(3, 1), commit=4)))
     fall_silent(node)
     assert answer() == ("unknown", "no leader")
+
+
+def values_url():
+    response = Client().get("/raft/health/values")
+    said = response.json()
+    return response.status_code, said.get("problems", []), said.get("warnings", [])
+
+
+def hear_of_a_missing_entry(node):
+    node.receive(from_peer(node, append(1, previous=(3, 1), commit=4)))
+
+
+def get_part_of_a_snapshot(node):
+    meta = SnapshotMeta(4, 1, node.state.configuration, 100, "0" * 64)
+    node.receive(from_peer(node, InstallSnapshot(1, meta, 0, b"part")))
+
+
+@pytest.mark.parametrize("first_message", [hear_of_a_missing_entry, get_part_of_a_snapshot])
+@pytest.mark.parametrize("has_campaigned", [False, True])
+def test_node_that_was_away_gets_no_grace_period(node, first_message, has_campaigned):
+    heard_at = node.state.role.heard_at
+    node.clock.skipped += 60
+    if has_campaigned:
+        node.transport.down = {"b", "c"}
+        node.tick()
+    first_message(node)
+    assert values_url() == (503, ["not following"], [])
+    assert health.check().problems == ("not following",)
+    assert freshness().since == heard_at
+
+
+def test_another_election_gives_a_node_that_was_away_no_grace_period_either(node):
+    heard_at = node.state.role.heard_at
+    node.transport.down = {"b", "c"}
+    for seconds in (60, 2):
+        node.clock.skipped += seconds
+        node.tick()
+        hear_of_a_missing_entry(node)
+    assert (answer(), freshness().since) == (("behind", "not following"), heard_at)
+
+
+def test_node_that_was_current_before_an_election_keeps_its_grace_period(node):
+    node.clock.skipped += 2
+    node.transport.down = {"b", "c"}
+    node.tick()
+    hear_of_a_missing_entry(node)
+    assert values_url() == (200, [], [])
+
+
+@pytest.mark.parametrize(
+    ("begin", "peer", "word"),
+    [
+        (lambda _node: None, AHEAD, "not following"),
+        (hear_of_a_missing_entry, AHEAD, "not following"),
+        (lambda _node: None, AHEAD | {"members": ("b", "c")}, "no member"),
+    ],
+    ids=["a peer has said so", "the leader has said so", "it was removed"],
+)
+def test_node_that_is_behind_serves_visitors_while_no_better_node_answers(node, begin, peer, word):
+    begin(node)
+    node.transport.facts["b"] = peer
+    fall_silent(node)
+    assert values_url() == (503, [word], ["no leader"])
+    node.transport.down = {"b"}  # c answers, but has nothing newer
+    assert values_url() == (503, [word], ["no leader"])  # one lost answer proves little
+    node.clock.skipped += following.GONE_SECONDS + 0.1
+    assert values_url() == (200, [], ["no leader", word])
+    assert health.check().problems == ("no leader", word)
+    node.transport.down = set()
+    assert values_url() == (503, [word], ["no leader"])
+
+
+def test_last_node_serves_visitors_even_if_its_database_fails_too(node, monkeypatch):
+    node.clock.skipped += 60
+    hear_of_a_missing_entry(node)
+    assert values_url() == (503, ["not following"], [])
+    node.transport.down = {"b", "c"}
+    monkeypatch.setattr(node.storage, "load_with_halt", fail)
+    assert values_url() == (200, [], ["database", "not following"])
+
+
+@pytest.mark.usefixtures("_flag")
+def test_last_node_serves_no_visitors_if_it_has_never_caught_up(one_of_three):
+    node = one_of_three
+    node.receive(from_peer(node, append(1, Entry(1, 1), commit=3)))
+    node.transport.down = {"b", "c"}
+    fall_silent(node)
+    assert values_url() == (503, ["catching up"], ["no leader"])
 
 
 def test_peer_that_hangs_is_asked_once_and_delays_no_answer(node, monkeypatch):
@@ -316,6 +404,7 @@ def test_node_that_lacks_entries_stays_behind_since_then_when_its_database_fails
     assert (found.reasons, found.since) == ((Reason.NOT_FOLLOWING,), pytest.approx(since, abs=1))
 
     monkeypatch.setattr(node.storage, "load_with_halt", fail)
+    node.transport.facts["b"] = AHEAD
 
     assert freshness() == found.with_reasons(Reason.DATABASE)
 

@@ -9,9 +9,9 @@ from django.db import Error as DatabaseFailure
 from ...conf import ETCD, get_config
 from ...core.configuration import Member
 from ...core.state import UNKNOWN_VERSION, Follower, Leader, NodeState
-from ...core.step_context import allowed_silence
+from ...core.step_context import allowed_silence, contact_of
 from ...node.copies import Standing
-from ...node.journal import IDLE_SECONDS, contact_of
+from ...node.journal import IDLE_SECONDS
 from ...node.node import Node, get_node
 from ...storage.journal_tables import SAMPLE_SECONDS
 from ...storage.local.version_file import version_file_of
