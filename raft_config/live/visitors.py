@@ -51,6 +51,8 @@ VISITOR_COOKIE: Final = "raft_config_visitor"
 """Holds the id of an anonymous visitor; set when a condition on a share first needs it."""
 
 _logged: Final = OngoingProblems()
+_read_without_visitor: Final[dict[str, Conditional]] = {}
+"""The conditions that each setting had at its last such read; they need no second inspection."""
 
 
 class Visitor:
@@ -103,10 +105,8 @@ class Visitor:
         language = get_language() if "language" in conditional.attributes else None
         _condition, value = self._decide(name, conditional)
         self._values[name] = (conditional, language, value)
-        if self.unavailable and self.attribute("user"):
-            self._log_unavailable(
-                name, ", ".join(sorted(self.unavailable & conditional.attributes))
-            )
+        if self.unavailable:
+            _log_unavailable(name, self.unavailable & conditional.attributes)
         return value
 
     def refresh(self) -> None:
@@ -124,14 +124,6 @@ class Visitor:
     def served(self) -> RequestVisitor | None:
         """The visitor of the request that a roll-out's guard counts this read for."""
         return self.within
-
-    def _log_unavailable(self, name: str, attributes: str) -> None:
-        if attributes and _logged.begins(f"{name} {attributes}"):
-            logger.warning(
-                "The conditions of %s need %s, which could not be asked for a named user. Give "
-                "config.context() a user object, and these attributes or %s.",
-                *(name, attributes, name_of("USER_CONTEXT")),
-            )
 
     def decide(self, name: str, conditional: Conditional, salt: str = "") -> tuple[str, Any]:
         """The condition that decides for this visitor, "" if none does, and the value."""
@@ -245,6 +237,7 @@ class Visitor:
             with suppress(ImproperlyConfigured, Site.DoesNotExist):
                 return [query(lambda: Site.objects.get_current(self._request)).domain]
         if self._request is None:
+            self.unavailable |= {"site"}
             return []
         host = self._request.get_host()
         return [host, split_domain_port(host)[0]]
@@ -300,14 +293,22 @@ class _Everybody(Visitor):
 
 def attribute_names() -> frozenset[str] | None:
     """The attributes of this project; None if they are not known without a real request."""
+    examples = example_attributes()
+    return None if examples is None else frozenset((*ATTRIBUTES, *examples))
+
+
+def example_attributes() -> dict[str, Any] | None:
+    """The project's own attributes for an empty request and any user; None if that fails."""
     from django.contrib.auth import get_user_model  # noqa: PLC0415 - few readers need it
 
     config = get_config()
     users = get_user_model()._default_manager if config.user_context else None  # noqa: SLF001
     user = None if users is None else users.first() or users.model()
-    found = _names_from(config.context, "CONTEXT", _any_request())
-    of_users = _names_from(config.user_context, "USER_CONTEXT", user)
-    return None if found is None or of_users is None else frozenset(ATTRIBUTES) | found | of_users
+    of_request = _examples_from(config.context, "CONTEXT", _any_request())
+    of_user = _examples_from(config.user_context, "USER_CONTEXT", user)
+    if of_request is None or of_user is None:
+        return None
+    return of_request | of_user
 
 
 def _any_request() -> HttpRequest:
@@ -321,10 +322,10 @@ def _any_request() -> HttpRequest:
     return request
 
 
-def _names_from(function: object, key: str, example: object) -> frozenset[str] | None:
+def _examples_from(function: object, key: str, example: object) -> dict[str, Any] | None:
     try:
         with for_everybody():
-            return frozenset(query(attributes_from, function, key, example))
+            return query(attributes_from, function, key, example)
     except ConfigurationError:
         raise
     except Exception:
@@ -340,7 +341,7 @@ def is_node_built_in() -> bool:
 
 @cache
 def _has_own_node(context: object) -> bool:
-    return NODE in (_names_from(context, "CONTEXT", _any_request()) or ())
+    return NODE in (_examples_from(context, "CONTEXT", _any_request()) or ())
 
 
 def has_new_forms(value: Conditional) -> bool:
@@ -413,6 +414,31 @@ def value_for_visitor(name: str, conditional: Conditional) -> Any:
     visitor = current_visitor.get()
     if visitor is not None:
         return visitor.value_of(name, conditional)
+    if _read_without_visitor.get(name) is not conditional:
+        _read_without_visitor[name] = conditional
+        _log_unavailable(name, _attributes_of_requests(conditional))
     if not (conditional.for_nodes and is_node_built_in()):
         return conditional.value
     return Visitor().decide(name, conditional.for_nodes)[1]
+
+
+def _attributes_of_requests(conditional: Conditional) -> frozenset[str]:
+    """The site and the attributes of CONTEXT, as far as the conditions test them."""
+    try:
+        tested = conditional.attributes
+    except SchemaError:  # a later release has written it
+        return frozenset()
+    if get_config().context is None:
+        return tested & {"site"}
+    return (tested & {"site"}) | (tested - {*ATTRIBUTES, SHARE, WAFFLE_COOKIE})
+
+
+def _log_unavailable(name: str, attributes: frozenset[str]) -> None:
+    listed = ", ".join(sorted(attributes))
+    if listed and _logged.begins(f"{name} {listed}"):
+        logger.warning(
+            "The conditions of %s need %s, which could not be asked without a request. Give "
+            "config.context() these attributes, or a user object for those of a user.",
+            name,
+            listed,
+        )

@@ -10,7 +10,7 @@ import difflib
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
-from itertools import islice
+from itertools import chain, islice
 from typing import Any, Final
 
 from django.apps import apps
@@ -34,6 +34,7 @@ from ..schema.conditions.conditional import EQUALITIES, EXACT, FLAGS, NEGATIONS,
 from ..schema.conditions.localized import COMPARISONS, LABELS
 from ..schema.conditions.mistakes import is_pattern, meant_by
 from ..schema.text import parse_decimal
+from .type_warnings import type_warnings
 
 MAX_WARNINGS: Final = 20
 _USERS_PER_QUERY: Final = 500
@@ -107,11 +108,11 @@ def warnings_about(value: Any, reader: Any = None) -> list[str]:
         if names and (reader is None or permissions.sees_users(reader)):
             spellings = (form for name in names for form in (name, name.lower(), name.title()))
             known["user"] = users_among(spellings)
+        about_types = list(type_warnings(clauses))
     except (SchemaError, DatabaseError):  # the write itself reports these
         return []
-    return list(
-        islice((text for clause in clauses for text in _warnings(clause, known)), MAX_WARNINGS)
-    )
+    about_operands = (text for clause in clauses for text in _warnings(clause, known))
+    return list(islice(chain(about_operands, about_types), MAX_WARNINGS))
 
 
 def warnings_about_steps(steps: Iterable[tuple[str, str]], reader: Any = None) -> list[str]:

@@ -1,5 +1,9 @@
 """Conditions that mean what they say: warnings, verdicts, named users and nodes."""
 
+import datetime as dt
+import random
+from uuid import UUID
+
 import pytest
 from django.contrib.auth.models import Group, Permission, User
 from django.utils import translation
@@ -110,6 +114,59 @@ def test_sound_conditions_get_no_warning():
     others += ("plan is one of none, pro", "plan is 10.0.0.0/8", "plan contains @acme.com")
     others += ("plan is 50%", "plan starts with /shop/", "plan is 2025-01-01", "plan is 10-20")
     assert warnings_about(flag(*sound, *others)) == []
+
+
+def test_no_uuid_looks_like_a_pattern():
+    chance = random.Random(1)
+    ids = [str(UUID(int=chance.getrandbits(128))) for _ in range(500)]
+    assert warnings_about(flag(f"tenant is one of {', '.join(ids)}, 20250101-0001")) == []
+
+
+@pytest.mark.parametrize("noon", [dt.time(12), "12:00", lambda: dt.time(12)])
+def test_hour_without_a_colon_gets_a_warning_with_the_time_of_day(site, noon):
+    site(CONTEXT=lambda _request: {"time": noon})
+    meant = {"after 9": "after 09:00", "before 17.30": "before 17:30"}
+    for typed, suggestion in meant.items():
+        (warning,) = warnings_about(flag(f"time {typed}"))
+        assert warning.endswith(f"Did you mean “time {suggestion}”?")
+        assert warnings_about(flag(f"time {suggestion}")) == []
+
+
+@pytest.mark.parametrize(
+    ("example", "comparison", "is_doubtful"),
+    [
+        (dt.time(12), "is one of 9:00, 10", True),
+        (dt.date(2025, 1, 1), "less than 30 days", True),
+        (dt.date(2025, 1, 1), "is yesterday", True),
+        (dt.timedelta(0), "before 2025-01-01", True),
+        (5, "after 09:00", True),
+        (5, "after 9", False),
+        (dt.date(2025, 1, 1), "is 2024", False),
+        (dt.date(2025, 1, 1), "starts with 2024-0", False),
+        (None, "after 9", False),
+        (False, "before 2025-01-01", False),
+        ("unknown", "at least 2.10", False),
+        (lambda: 1 / 0, "after 9", False),
+    ],
+)
+def test_operand_of_another_type_gets_a_warning(site, example, comparison, is_doubtful):
+    site(CONTEXT=lambda _request: {"x": example})
+    warnings = warnings_about(flag(f"x {comparison}"))
+    assert ["cannot be compared" in warning for warning in warnings] == [True] * is_doubtful
+
+
+def test_after_a_day_gets_a_warning_unless_the_attribute_is_a_date(site):
+    site(USER_CONTEXT=lambda user: {"joined": user.date_joined, "day": user.date_joined.date()})
+    assert warnings_about(flag("joined after 2025-07-31")) == [
+        (
+            "“joined after 2025-07-31” also holds during that day if joined has a time of day. "
+            "Write “joined at least 2025-08-01” to leave that day out, or “joined at least "
+            "2025-07-31” to include it."
+        )
+    ]
+    assert len(warnings_about(flag("plan more than 2025-07-31"))) == 1  # its type is not known
+    clear = ("day after 2025-07-31", "joined after 2025-07-31 12:00", "joined at most 2025-07-31")
+    assert warnings_about(flag(*clear, "joined at least 2025-08-01", "joined after 2024")) == []
 
 
 @pytest.mark.slow
@@ -232,6 +289,33 @@ def test_attribute_that_could_not_be_asked_is_named(ada, caplog):
     (message,) = caplog.messages
     assert "FLAG need plan, which could not be asked" in message
     assert "could not be asked: plan" in run("explain", "FLAG", "--user", "ada", "-v2").out
+
+
+@pytest.mark.parametrize(
+    ("name", "condition", "reader"),
+    [
+        ("IN_TASK", "tenant is bakery", lambda: config),
+        ("BY_SHARE", "100 % of tenant", lambda: config),
+        ("BY_SITE", "site is shop.example", lambda: config),
+        ("HALF_GIVEN", "tenant is bakery", lambda: config.context(plan="pro")),
+        ("FOR_USER", "site is shop.example", lambda: config.context(user="ada")),
+    ],
+)
+def test_rule_that_a_task_skips_is_logged_once(site, caplog, name, condition, reader):
+    missing = "site" if "site" in condition else "tenant"
+    site(SETTINGS={name: Setting(default=False)})
+    config.set(name, flag(condition))
+    assert config.context(tenant="bakery", site="shop.example")[name] is True
+    assert caplog.messages == []
+    assert [reader()[name], reader()[name]] == [False, False]
+    (message,) = caplog.messages
+    assert f"{name} need {missing}, which could not be asked without a request" in message
+
+
+def test_task_is_not_warned_that_it_has_no_user(caplog):
+    config.FLAG = flag("staff", "10 %", "language is de")
+    assert config.FLAG is False
+    assert caplog.messages == []
 
 
 def test_argument_that_is_no_user_is_an_error(ada):

@@ -26,7 +26,8 @@ _PRESENT: Final = ("set", "defined", "present", "given", "any", "anything", "*")
 _ABSENT: Final = ("empty", "blank", "null", "none", "nil", "unset", "undefined", "missing")
 
 _REGEX: Final = r"^\^|.\$$|^\.[*+]|\\[.dw]|^/.*[*+|^$].*/[a-z]?$|\w\|\w|\[\w-\w.*\]"
-_PATTERN: Final = rf"{_REGEX}|\*|^%.|^(like|matching|regex|between) |^[\d.]{{7,}} ?[-/] ?\d"
+_ADDRESS_RANGE: Final = r"^\d+(\.\d+){3} ?[-/] ?\d"
+_PATTERN: Final = rf"{_REGEX}|\*|^%.|^(like|matching|regex|between) |{_ADDRESS_RANGE}"
 _RANGE: Final = r"(?:between |from )(\S+?) ?(?:-|\.\.| to ) ?(\S+)|(\d+) ?(?:\.\.| to ) ?(\d+)"
 
 

@@ -1,0 +1,113 @@
+"""Warnings about comparisons that do not fit the type of an attribute: `time after 9`.
+
+Attributes are not declared. Their types are those of the values that the project's functions return
+for an example visitor. If that value is None, a mismatch is found only by a read, which logs it.
+"""
+
+from __future__ import annotations
+
+import datetime as dt
+import logging
+import re
+from collections.abc import Collection, Iterator
+from dataclasses import replace
+from decimal import Decimal
+from typing import Any, Final
+
+from django.utils.translation import gettext as _
+
+from ..live.attributes import ATTRIBUTES, evaluated, query
+from ..live.visitors import example_attributes, for_everybody
+from ..schema.conditions import Clause
+from ..schema.conditions.comparisons import ORDERS, is_in_order, is_time
+from ..schema.conditions.conditional import EQUALITIES
+from ..schema.text import parse_date
+
+logger = logging.getLogger("raft_config")
+
+_HOUR: Final = r"(?P<hour>[01]?\d|2[0-3])(?:[.h](?P<minute>[0-5]\d)|h)?"
+
+
+def type_warnings(clauses: Collection[Clause]) -> Iterator[str]:
+    """At most one sentence for each clause."""
+    own = [clause for clause in clauses if clause.operands and clause.attribute not in ATTRIBUTES]
+    if not own:
+        return
+    examples = example_attributes() or {}
+    # The project may return a function for a slow value. Only a comparison of sizes is worth it.
+    for name in {clause.attribute for clause in own if clause.operator in ORDERS}:
+        examples[name] = _evaluated_or_none(name, examples.get(name))
+    for clause in own:
+        example = examples.get(clause.attribute)
+        if warning := _mismatch_warning(clause, example) or _midnight_warning(clause, example):
+            yield warning
+
+
+def _evaluated_or_none(name: str, example: Any) -> Any:
+    try:
+        with for_everybody():
+            return query(evaluated, example)
+    except Exception:
+        logger.info("The attribute %s needs a real visitor", name, exc_info=True)
+        return None
+
+
+def _shows_type(example: Any, operator: str) -> bool:
+    """Whether the example says enough about other visitors to judge this comparison."""
+    if isinstance(example, dt.date | dt.time | dt.timedelta):
+        return operator in ORDERS or operator in EQUALITIES
+    if isinstance(example, str):
+        return operator in ORDERS and is_time(example)
+    # False is what `user.is_authenticated and user.date_joined` gives for an anonymous visitor.
+    is_number = isinstance(example, int | float | Decimal) and not isinstance(example, bool)
+    return operator in ORDERS and is_number
+
+
+def _mismatch_warning(clause: Clause, example: Any) -> str:
+    if not _shows_type(example, clause.operator):
+        return ""
+    misfits = [operand for operand in clause.operands if not _can_compare(example, operand)]
+    if not misfits:
+        return ""
+    text = _("In “%(condition)s”, “%(text)s” cannot be compared with the value of %(attribute)s.")
+    warning = text % {"condition": clause, "text": misfits[0], "attribute": clause.attribute}
+    operands = tuple(map(_as_time_of_day, clause.operands))
+    if all(_can_compare(example, operand) for operand in operands):
+        advice = _("Did you mean “%s”?") % replace(clause, operands=operands)
+    else:
+        advice = _("Write a number, date, time or duration like 1.5, 2025-12-31, 09:30 or 30 days.")
+    return f"{warning} {advice}"
+
+
+def _can_compare(example: Any, operand: str) -> bool:
+    return is_in_order(example, "at least", operand) is not None
+
+
+def _as_time_of_day(operand: str) -> str:
+    """09:00 for 9, 9.00 and 9h. Any other operand stays as it is."""
+    found = re.fullmatch(_HOUR, operand)
+    if found is None:
+        return operand
+    return f"{int(found['hour']):02}:{found['minute'] or '00'}"
+
+
+def _midnight_warning(clause: Clause, example: Any) -> str:
+    """`after` a day means after its first moment, while `at most` includes the whole day."""
+    is_plain_date = isinstance(example, dt.date) and not isinstance(example, dt.datetime)
+    if clause.operator not in {"after", "more than"} or is_plain_date:
+        return ""
+    try:
+        day = parse_date(clause.operands[0])
+        next_day = day + dt.timedelta(days=1)
+    except (ValueError, OverflowError):
+        return ""
+    text = _(
+        "“%(condition)s” also holds during that day if %(attribute)s has a time of day. Write "
+        "“%(excluding)s” to leave that day out, or “%(including)s” to include it."
+    )
+    return text % {
+        "condition": clause,
+        "attribute": clause.attribute,
+        "excluding": Clause(clause.attribute, "at least", (next_day.isoformat(),)),
+        "including": Clause(clause.attribute, "at least", (day.isoformat(),)),
+    }
