@@ -76,12 +76,12 @@ def add_to_flag(
 ) -> bool:
     """Add values to the rule "ATTRIBUTE is one of ...: on"; return whether one was new.
 
-        add_to_flag("NEW_CHECKOUT", "customer", customer.pk)
-        add_to_flag("NEW_CHECKOUT", "user", "ada")  # by username; `user=` is the author
+        add_to_flag("NEW_CHECKOUT", "customer", *ids)
 
-    A new rule goes before the first share, or else last. An earlier rule that turns the flag off
-    still wins, which is logged. An edit that somebody makes at the same time is kept. It raises
-    like `config.set`, and InvalidCommandError during a roll-out or a temporary value.
+    For occasional scripts: pass all values in one call. `user=` is the author. A new rule goes
+    before the first share; an earlier rule that turns the flag off still wins, which is logged.
+    It raises like `config.set`, and InvalidCommandError during a roll-out or a temporary value, or
+    if a scheduled change would undo the edit.
     """
     return _edit_list(flag, attribute, values, adds=True, user=user, comment=comment)
 

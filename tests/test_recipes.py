@@ -17,7 +17,7 @@ pytestmark = pytest.mark.long
 PAGE = (ROOT / "docs/recipes.md").read_text()
 FILES = re.findall(r"^```python\n# (\S+\.py)(.*?)\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL)
 DEBUG, EXPORT, TRY_IMPORT, IMPORT = map(
-    shlex.split, re.findall(r"^manage.py (.*)", PAGE, re.MULTILINE)
+    shlex.split, re.findall(r"^(?:\$ )?manage.py (.*)", PAGE, re.MULTILINE)
 )
 HAS_WAGTAIL = find_spec("wagtail") is not None
 
@@ -28,6 +28,10 @@ DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
 ROOT_URLCONF = "recipes_in_project" if "test" in __import__("sys").argv else "tests.support.no_urls"
 """
 KEY = 'RAFT_CONFIG["ENCRYPTION_KEYS"] = ["for the tests only, and long enough for that"]\n'
+CUSTOMER = """
+class Customer(models.Model):
+    is_beta = models.BooleanField(default=False)
+"""
 WAGTAIL = """
 INSTALLED_APPS += ["django.contrib.staticfiles", "taggit", "wagtail"]
 INSTALLED_APPS += [f"wagtail.{app}" for app in ("admin", "documents", "users", "search")]
@@ -45,7 +49,7 @@ def migrated(tmp_path_factory):
         if "/migrations/" in name:
             continue  # it has a test of its own
         if name != "settings.py":
-            project.write(name, code)
+            project.write(name, code + CUSTOMER if name == "shop/models.py" else code)
         elif other_django not in remark:
             lines += code
     project.configure(lines + KEY + (WAGTAIL if HAS_WAGTAIL else ""))
@@ -71,7 +75,7 @@ def test_recipes_for_mail_pages_flags_models_and_menus(copy):
     site = copy()
     shutil.copy(Path(__file__).parent / "support/recipes_in_project.py", site.folder)
     said = site.run("django", "test", "recipes_in_project")
-    assert "Ran 12 tests" in said
+    assert "Ran 13 tests" in said
     assert ("skipped=3" in said) is not HAS_WAGTAIL
 
 
@@ -96,10 +100,11 @@ log.warning("third")
 
 def test_settings_of_staging_reach_production_and_the_others_stay(copy):
     staging, production = copy("staging"), copy("production")
-    values = ["WARRANTY_MONTHS=36", 'SIZES=["XL"]', "MAINTENANCE=true"]
-    staging.run("django", "raft_config", "set", *values)
+    staging.run("django", "raft_config", "set", "WARRANTY_MONTHS=36", "MAINTENANCE=true")
+    staging.run("django", "raft_config", "set", 'SIZES=["XL"]', "--expires-at", "+2d")
     production.run("django", "raft_config", "set", "API_RATE=5")
-    staging.run("django", *EXPORT)
+    (warning,) = re.findall(r"^The file .*\n", PAGE, re.MULTILINE)
+    assert warning in staging.run("django", *EXPORT)
     shutil.copy(staging.folder / "release.json", production.folder)
     assert "WARRANTY_MONTHS" in production.run("django", *TRY_IMPORT)
     production.run("django", *IMPORT)

@@ -18,11 +18,10 @@ from django.test import TestCase, TransactionTestCase, override_settings
 from django.urls import include, path
 from rest_framework.decorators import api_view
 from rest_framework.response import Response
-from shop.models import OrderForm, Product
-from shop.tenants import set_beta
+from shop.models import Customer, OrderForm, Product
 from shop.views import Receipt, checkout
 
-from raft_config import Conditional, config
+from raft_config import Conditional, config, rollouts
 from raft_config.mail import EmailBackend
 from tests.support.html_forms import read_form
 
@@ -44,7 +43,7 @@ class Plain(Receipt):
 
 
 def of_customer(request, pk):
-    request.customer = User(pk=pk)
+    request.customer = Customer.objects.get(pk=pk)
     return checkout(request)
 
 
@@ -151,16 +150,30 @@ class Flags(TestCase):
         assert self.client.get("/django/").text == script % "true"
 
 
-class Tenants(TransactionTestCase):
+def assert_flag_follows_the_column(client):
+    customer = Customer.objects.create()
+    for is_beta in (False, True, False):
+        with transaction.atomic():
+            customer.is_beta = is_beta
+            customer.save()
+        assert client.get(f"/of/{customer.pk}/").status_code == (200 if is_beta else 302)
+        assert config.context(beta=customer.is_beta).NEW_CHECKOUT is is_beta
+
+
+class Tenants(TestCase):
+    def test_tenant_joins_and_leaves_and_a_task_agrees(self):
+        config.NEW_CHECKOUT = Conditional(False, when={"beta": True})
+        assert_flag_follows_the_column(self.client)
+
+
+class TenantsDuringRollout(TransactionTestCase):
     serialized_rollback = True  # Django needs it on all such classes, or on none
 
-    def test_tenants_are_added_and_removed_also_within_a_transaction(self):
-        for pk in range(1, 5):
-            with transaction.atomic():
-                set_beta(User(pk=pk), is_on=True)
-        set_beta(User(pk=3), is_on=False)
-        have = [pk for pk in range(1, 6) if self.client.get(f"/of/{pk}/").status_code == 200]
-        assert have == [1, 2, 4]
+    def test_tenant_joins_and_leaves_and_the_roll_out_goes_on(self):
+        call_command("raft_config", "set", "NEW_CHECKOUT", "off", "--when", "beta", "on")
+        rollouts.start("NEW_CHECKOUT", value=True, steps=[("authenticated and 50 %", "1h")])
+        assert_flag_follows_the_column(self.client)
+        assert len(rollouts.under_way()) == 1
 
 
 LIST_IN_WAGTAIL = "/cms/live/raft_config/storedvalue/"
