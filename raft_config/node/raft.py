@@ -42,6 +42,7 @@ from ..exceptions import (
     InvariantViolatedError,
     NotLeaderError,
     OutcomeUnknownError,
+    PeerSilentError,
     RaftConfigError,
     RolledBackError,
     UnavailableError,
@@ -49,7 +50,9 @@ from ..exceptions import (
 )
 from ..process.queries import query_in_thread
 from ..process.refresher import refresher_of
+from ..process.threads import Call, run_in_thread
 from ..state_machine import AnyCommand, encode_command, entry_version
+from ..transport import tracing
 from ..transport.calls import Appended, Keys, Position, Reached, read_reply
 from . import instruments
 from .copies import Standing
@@ -57,7 +60,7 @@ from .dispatcher import HELD_SECONDS, PeerDispatcher, Transport
 from .fetching import PATIENCE_SECONDS, Fetcher, answers_fetch
 from .following import Elsewhere, Source
 from .group_commit import Answered, GroupCommit
-from .latest_state import FILE_POLL_SECONDS
+from .latest_state import FILE_POLL_SECONDS, POLL_SECONDS
 from .node import Node, unsupported_error
 from .reachability import ReachabilityCheck
 from .read_index import LinearizableReads
@@ -123,17 +126,33 @@ class RaftNode(Node):
         if leader_id == self.node_id:
             return self.propose([data], timeout_seconds=timeout_seconds).index
         self.require_version(entry_version(command, data))  # an older leader could not read it
-        url, deadline = self.address_of(leader_id), self.monotonic() + timeout_seconds
+        deadline = self.monotonic() + timeout_seconds
         proposal: dict[str, object] = {"commands": [data]}
         if answers_fetch(self._known_state(), leader_id):
             proposal["is_brief"] = True
-        found = self.transport.call(leader_id, url, "propose", proposal, timeout_seconds)
+        found = self._call_leader(leader_id, "propose", proposal, timeout_seconds)
         entry = read_reply(Appended, leader_id, found)
         if entry.is_committed:
             self.apply_commit(ApplyCommit(entry.index, entry.term, entry.generation))
         else:
             self._wait_as_follower(entry, deadline - self.monotonic())
         return entry.index
+
+    def _call_leader(
+        self, leader_id: str, name: str, payload: dict[str, object], seconds: float
+    ) -> dict[str, object]:
+        """Like `Transport.call`, but stop waiting as soon as another node leads.
+
+        A frozen machine neither answers nor refuses. A shorter timeout would also give up on a
+        leader that is only busy, and send it the same change again.
+        """
+        url = self.address_of(leader_id)
+        call = Call(partial(self.transport.call, leader_id, url, name, payload, seconds))
+        run_in_thread(tracing.carried(call))
+        while not call.done.wait(POLL_SECONDS):
+            if self._known_state().leader_id not in (leader_id, None):
+                raise PeerSilentError(f"Node {leader_id} did not answer, and no longer leads.")
+        return call.result()
 
     def _wait_as_follower(self, entry: Appended, seconds: float) -> None:
         """Wait until the entry is applied here, or its term is over; raises as `propose`."""
@@ -153,8 +172,7 @@ class RaftNode(Node):
         leader_id = self.leader_or_self()
         if leader_id == self.node_id:
             return self.read_index(timeout_seconds=timeout_seconds)
-        url = self.address_of(leader_id)
-        found = self.transport.call(leader_id, url, "read_index", {}, timeout_seconds)
+        found = self._call_leader(leader_id, "read_index", {}, timeout_seconds)
         return read_reply(Position, leader_id, found).index
 
     def require_leadership(self, timeout_seconds: float) -> None:
