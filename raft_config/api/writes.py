@@ -56,7 +56,7 @@ class WritingView(SettingsView):
     def handle_exception(self, exc: Exception) -> Response:
         if isinstance(exc, DatabaseFailure) and self._writes:
             logger.warning("The database failed after a change: %s", exc)
-            exc = OutcomeUnknownError(self._writes[0])
+            exc = OutcomeUnknownError(self._writes[0].request_id)
         return super().handle_exception(exc)
 
     def read(self, shape: type[StrictSerializer], sent: Any) -> dict[str, Any]:

@@ -42,6 +42,7 @@ from ..writing.consequences import Consequence, Effects, cancellation_in_words, 
 from ..writing.from_python import AnswerOptions, answer_of
 from ..writing.gate import account_of, needing_approval
 from ..writing.stale_requests import outdated_among
+from ..writing.stored_change import StoredChange
 from ..writing.trial import Present
 from .requested_change import plan_request
 
@@ -238,6 +239,11 @@ class Closing:
         if self.status != RequestStatus.APPROVED:
             return Effects([], if_muted())
         return Effects([], consequences_of(self.request.number, reader, wording))
+
+    def contradicts(self, _stored: StoredChange) -> bool:
+        """Whether the request lacks this answer, which a first attempt would have given."""
+        found = find_request(self.request.number)
+        return found is not None and found.status != self.status
 
     @hides_secrets
     def make(self, author: Author) -> Answer:

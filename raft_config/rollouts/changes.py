@@ -29,6 +29,7 @@ from ..writing import delivery, gate
 from ..writing.command_builder import Author, encoded, known_setting
 from ..writing.from_python import Options, PlanOptions, answer_of
 from ..writing.plan import ChangePlan, Encoded, propose_plan
+from ..writing.stored_change import StoredChange
 from .guard import GuardOutcome
 from .progress import INTERRUPTED, OFF, RolloutStatus, status
 
@@ -68,6 +69,18 @@ class RolloutChange(ChangePlan):
     @property
     def _runs_rollout(self) -> bool:
         return self.action != TAKE_BACK
+
+    def contradicts(self, stored: StoredChange) -> bool:
+        """The values say nothing: a retry of a step would plan the step after it."""
+        (name,) = self.names
+        if name not in stored.names:
+            return self.action in (NEXT, TAKE_BACK) or bool(stored.names)
+        rollout = stored.state_of(name).rollout
+        if self.action == TAKE_BACK:
+            return rollout is not None
+        if self.action == NEXT:
+            return rollout is not None and (rollout.step == 0 or rollout.is_paused)
+        return rollout is None or rollout.is_paused != (self.action == PAUSE)
 
     def make(self, author: Author) -> Answer:
         """Stopping needs no approval."""

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import partial
-from typing import Any
+from typing import Any, NamedTuple
 
 from django.core.exceptions import SynchronousOnlyOperation
 from django.db import Error as DatabaseFailure
@@ -23,6 +23,7 @@ from django.db import connections
 from django.db.backends.base.base import BaseDatabaseWrapper
 
 from .._hooks import hook
+from ..conf import ETCD, get_config
 from ..exceptions import (
     AwaitingApprovalError,
     ConflictError,
@@ -44,7 +45,6 @@ from ..state_machine import (
     Command,
     FileRequest,
     MachineCommand,
-    Origin,
     Rewrite,
 )
 from ..storage.vendors import WriteFault
@@ -64,12 +64,21 @@ _begin_notifications: Callable[[Node, float | None], None] = hook("begin_notific
 LONGEST_SECONDS = 24 * 3600.0
 """The longest timeout, because locks and sockets accept no infinite one."""
 
-_writes: ContextVar[list[str]] = ContextVar("raft_config_writes")
+
+class Write(NamedTuple):
+    """A change or a request that is stored, or may be."""
+
+    request_id: str
+    is_repeat: bool = False
+    """An earlier entry had the same id, so this one got its answer and changed nothing."""
+
+
+_writes: ContextVar[list[Write]] = ContextVar("raft_config_writes")
 
 
 @contextmanager
-def recording_writes() -> Iterator[list[str]]:
-    """Collect the request ids of the changes and requests that the block has stored.
+def recording_writes() -> Iterator[list[Write]]:
+    """Collect the writes of the block. An inner block hides its own from an outer one.
 
     An interface reads its answer from the database. If that fails after a write, it has to report
     an unknown outcome with the first id, and not that nothing was changed.
@@ -79,6 +88,10 @@ def recording_writes() -> Iterator[list[str]]:
         yield _writes.get()
     finally:
         _writes.reset(token)
+
+
+def record_write(request_id: str, *, is_repeat: bool = False) -> None:
+    _writes.get([]).append(Write(request_id, is_repeat))
 
 
 def submit(
@@ -99,7 +112,6 @@ def submit(
         number = send(sent, timeout_seconds).index
     except OutcomeUnknownError as error:
         raise OutcomeUnknownError(command.request_id) from error
-    _writes.get([]).append(command.request_id)  # not the id of `sent`: a retry repeats this one
     raise AwaitingApprovalError(number)
 
 
@@ -154,9 +166,8 @@ def send(command: AnyCommand, timeout_seconds: float | None = None) -> Answer:
             )
         if answer.conflicts:
             raise ConflictError(answer.conflicts)
-        is_part = isinstance(command, Command) and command.note.origin == Origin.PART
-        if not (is_part or isinstance(command, Bookmark | FileRequest)):
-            _writes.get([]).append(command.request_id)
+        if not isinstance(command, Bookmark | MachineCommand):  # these change no setting
+            record_write(command.request_id, is_repeat=answer.index != index)
         written.set(answer.index)
         move_pin()
         watcher.announce()
@@ -171,8 +182,16 @@ def _answer_when_applied(node: Node, request_id: str, index: int, deadline: floa
     def find() -> Answer | None:
         return node.storage.answer(request_id, index)
 
-    # If the caller iterates over a query, SQLite shows this thread older rows.
-    return find() or query_in_thread(node.config.database, find) or Answer(index)
+    try:
+        # If the caller iterates over a query, SQLite shows this thread older rows.
+        answer = find() or query_in_thread(node.config.database, find)
+    except TimeoutError as error:
+        raise OutcomeUnknownError(request_id) from error
+    if answer is None:
+        # Answers are saved without a flush, so a crash of the database can lose one until the entry
+        # is applied again. It may have been a conflict.
+        raise OutcomeUnknownError(request_id)
+    return answer
 
 
 def _is_not_stored(node: Node, request_id: str) -> bool:
@@ -224,6 +243,18 @@ def catch_up(timeout_seconds: float | None = None) -> None:
         is_applied = node.wait_until_applied(index, max(0.0, deadline - time.monotonic()))
     if not (is_applied and shows(index)):
         raise UnavailableError(noop("This node lags behind the leader; try again later."))
+
+
+def catch_up_to_plan(request_id: object = None, timeout_seconds: float | None = None) -> None:
+    """Call this before making a plan that leaves out what is so already. Raises as `catch_up`.
+
+    Expected indexes protect only what a plan changes. On a node that is behind, "nothing to do"
+    would be said of old values. A retry needs no leader, and a single site cannot be behind.
+    """
+    config = get_config()
+    may_be_behind = config.may_have_peers or config.engine == ETCD
+    if may_be_behind and not earlier_answer(request_id):
+        catch_up(timeout_seconds)
 
 
 def read_latest(name: str, timeout_seconds: float | None = None) -> tuple[Any, int]:

@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 from django.db.models import Q
 
 from ..conf import get_config
+from ..history import records
 from ..models import Change
 from ..node.upkeep import salted_texts
 from ..schema import SchemaError, declared, present_names
@@ -22,6 +23,7 @@ from ..schema.strict_json import parse_typed, typed_text
 from ..state_machine import (
     Answer,
     ChangeRequest,
+    Origin,
     Rewrite,
     State,
     is_internal,
@@ -33,6 +35,7 @@ from .command_builder import Author
 from .consequences import Effects
 from .delivery import submit
 from .large_changes import rewrites_of
+from .stored_change import StoredChange
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,6 +135,11 @@ class Rewriting:
 
     def effects(self, *_how: object) -> Effects:
         return Effects([], [])
+
+    def contradicts(self, stored: StoredChange) -> bool:
+        """Whether that change was made by something other than maintenance."""
+        made = records.changes(after_index=stored.index - 1, before_index=stored.index + 1)
+        return any(change.note.origin != Origin.MAINTENANCE for change in made)
 
     def make(self, author: Author) -> Answer:
         command = replace(self.command, request_id=author.id, note=author.note())

@@ -1,6 +1,6 @@
 """The one way of every write, and its outcome. The interfaces only format that.
 
-A retry cannot be planned: its first attempt has changed what the plan would be made from. So the
+Planning a retry may fail, because its first attempt has changed what the plan is made from. So the
 request id is looked up first. The outcome is read from the history, and is the same each time.
 """
 
@@ -13,19 +13,29 @@ from functools import cached_property
 from itertools import pairwise
 from typing import Any, Protocol
 
-from ..exceptions import AwaitingApprovalError
+from django.core.exceptions import ValidationError
+from django.db import Error as DatabaseFailure
+
+from ..exceptions import (
+    AwaitingApprovalError,
+    InvalidCommandError,
+    OutcomeUnknownError,
+    RaftConfigError,
+    noop,
+)
 from ..history import records
 from ..history.forecast import timeline_of
-from ..history.states import current_states
+from ..history.states import current_states, pending
 from ..history.timeline_text import PLAIN, Wording
 from ..live.tracebacks import hides_secrets
 from ..node.node import get_node
-from ..state_machine import Answer, Plan, is_end
+from ..state_machine import Answer, ChangeRequest, Plan, is_end
 from . import delivery, gate
 from .command_builder import Author
 from .consequences import Consequence, Effects
 from .differences import Difference
 from .replay import Replay
+from .stored_change import StoredChange
 
 logger = logging.getLogger("raft_config")
 
@@ -35,6 +45,7 @@ class Writable(Protocol):
 
     def effects(self, reader: Any = None, wording: Wording = PLAIN, /) -> Effects: ...
     def make(self, author: Author) -> Answer: ...
+    def contradicts(self, stored: StoredChange, /) -> bool: ...
 
 
 Describe = Callable[[Writable | Replay], Effects]
@@ -116,30 +127,83 @@ def write(
     `make_plan` returns None if there is nothing to do, and may raise any error to refuse.
     `may_wait` is False for a write that never becomes a request.
     """
-
-    def earlier() -> Outcome | None:
-        outcome = earlier_outcome(author.request_id, describe, may_wait=may_wait)
-        if outcome and not outcome.waiting:  # a script may have used one id for two changes
-            text = "Nothing was changed now: the request id %.200r was used before, for index %d."
-            logger.warning(text, str(author.request_id), outcome.index)
-        return outcome
-
-    if outcome := earlier():
-        return outcome
+    earlier = earlier_outcome(author.request_id, describe, may_wait=may_wait)
     try:
         plan = make_plan()
     except Exception:
         # The first attempt may have been applied just now, as after a double click.
-        if outcome := earlier():
-            return outcome
-        raise
+        earlier = earlier or earlier_outcome(author.request_id, describe, may_wait=may_wait)
+        if earlier is None:
+            raise
+        plan = None
     if plan is None:
-        return earlier() or Outcome(0)
-    consequences = describe(plan).consequences
+        earlier = earlier or earlier_outcome(author.request_id, describe, may_wait=may_wait)
+    if earlier is not None:
+        return _answer_retry(earlier, plan, author)
+    if plan is None:
+        return Outcome(0)
+    return _carry_out(plan, author, describe(plan).consequences)
+
+
+def _carry_out(plan: Writable, author: Author, consequences: Sequence[Consequence]) -> Outcome:
+    """Store the plan. Only the author's request id is named to the caller.
+
+    A plan may take several entries, such as the parts of a file. A retry with the id of one of
+    those would get that entry's answer, and change nothing.
+    """
     try:
-        return Outcome(plan.make(author).index, consequences)
+        with delivery.recording_writes() as entries:
+            outcome = Outcome(plan.make(author).index, consequences)
     except AwaitingApprovalError as waiting:
-        return Outcome(waiting.number, consequences, waiting)
+        outcome = Outcome(waiting.number, consequences, waiting)
+    except OutcomeUnknownError as error:
+        delivery.record_write(author.id)
+        raise OutcomeUnknownError(author.id) from error
+    delivery.record_write(author.id)
+    if author.request_id and any(entry.is_repeat for entry in entries):
+        # This node was behind, and did not know the id.
+        try:
+            _refuse_another_change(plan, outcome, author)
+        except DatabaseFailure as error:
+            raise OutcomeUnknownError(author.id) from error
+    return outcome
+
+
+def _answer_retry(earlier: Outcome, plan: Writable | None, author: Author) -> Outcome:
+    if plan is not None:
+        _refuse_another_change(plan, earlier, author)
+    if not earlier.waiting:  # it may be another change all the same
+        text = "Nothing was changed now: the request id %.200r was used before, for index %d."
+        logger.warning(text, author.id, earlier.index)
+    return earlier
+
+
+def _refuse_another_change(plan: Writable, earlier: Outcome, author: Author) -> None:
+    """Raise InvalidCommandError if the id has stored something that the plan does not ask for."""
+    try:
+        if earlier.waiting:
+            is_another = _is_another_request(plan, earlier.index)
+        else:
+            stored = StoredChange(earlier.index, earlier.names, earlier.planned)
+            is_another = plan.contradicts(stored)
+    except (ValidationError, RaftConfigError):
+        return  # the values are no longer valid, or the history does not go back that far
+    if is_another:
+        problem = noop(
+            "Nothing was changed: the request id %(id)s was used for another change, at index "
+            "%(index)d. Use a new id for each change."
+        )
+        raise InvalidCommandError(problem, id=author.id, index=earlier.index)
+
+
+def _is_another_request(plan: Writable, number: int) -> bool:
+    if getattr(plan, "stops", False):  # an emergency stop never becomes a request
+        return True
+    names = set(getattr(plan, "names", ()))
+    for request in pending():
+        if isinstance(request, ChangeRequest) and request.number == number:
+            return bool(names) and names.isdisjoint(request.names)
+    return False
 
 
 def earlier_outcome(

@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 from .. import permissions
 from .._time import datetime_at
 from ..conf.translation import localized_message
-from ..exceptions import ConflictError, InvalidCommandError, OutcomeUnknownError, noop
+from ..exceptions import ConflictError, InvalidCommandError, noop
 from ..history.forecast import Timeline
 from ..history.states import current_states, may_be_scheduled
 from ..history.timeline_text import PLAIN, Wording
@@ -51,6 +51,7 @@ from .differences import Difference, text_to_show
 from .earlier_state import compared_with
 from .files import store_contents
 from .from_python import PlanOptions, answer_of
+from .stored_change import StoredChange
 from .trial import Present
 
 if TYPE_CHECKING:
@@ -243,14 +244,11 @@ class ChangePlan:
         seconds = author.timeout_seconds
         while True:
             made = self.encoded()
-            try:
-                store_contents(made.texts.values(), lambda part: delivery.submit(part, seconds))
-                names, is_temporary = {*made.texts, *self.reset}, self.expires_at is not None
-                if move := move_needed(names, author.user, self.switch, is_temporary=is_temporary):
-                    delivery.submit(move, seconds)
-            except OutcomeUnknownError as error:
-                # A retry with the id of a part would get that part's answer, and change nothing.
-                raise OutcomeUnknownError(author.id) from error
+            store_contents(made.texts.values(), lambda part: delivery.submit(part, seconds))
+            names = {*made.texts, *self.reset}
+            is_temporary = self.expires_at is not None
+            if move := move_needed(names, author.user, self.switch, is_temporary=is_temporary):
+                delivery.submit(move, seconds)
             only_kept = expectations(made.kept).keys() - expectations(self.expected)
             try:
                 return delivery.submit(self.command(author, made), seconds, summary=self.summary)
@@ -261,6 +259,45 @@ class ChangePlan:
                     raise ConflictError(tuple(changed)) from None
                 # The conditions that we meant to keep have changed. Try again with the new ones.
                 author = author.after_conflict()
+
+    def contradicts(self, stored: StoredChange) -> bool:
+        """Whether it is plainly not a retry of that change. Raises as `encoded`."""
+        # A plan with expected indexes may be an import or a restore. Its retry covers whatever has
+        # changed since.
+        concerned = {*self.names, *self.unchanged}
+        if self.names and not self.expected and stored.names and concerned.isdisjoint(stored.names):
+            return True
+        if self.nests or self.resumes or self.returns:  # its values may wait for another's end
+            return False
+        now = datetime.now(timezone.utc)
+        if self.expires_at and self.expires_at <= now:
+            return False
+        if self.apply_at and self.apply_at > now:
+            has_same_times = stored.has_times
+        else:
+            has_same_times = not stored.starts_later and (stored.has_times or not self.expires_at)
+        return not (has_same_times and self._is_result_of(stored))
+
+    def _is_result_of(self, stored: StoredChange) -> bool:
+        """Whether that change has left each setting as this plan would."""
+        if any(not stored.state_of(name).is_default for name in self.reset):
+            return False
+        if not stored.has_times:  # a planned value does not say whether its setting is off
+            for name, off in self.switch.items():
+                if stored.state_of(name).is_off != off:
+                    return False
+        elif self.switch and not (self.values or self.texts or self.reset):
+            return False
+        texts = self.encoded().texts if self.values else self.texts
+        for name, text in texts.items():
+            if name in self.rollouts:  # its conditions depend on the present value
+                is_same = stored.state_of(name).rollout is not None
+            else:
+                has_conditions = isinstance(self.values.get(name), Conditional)
+                is_same = stored.has_value(name, text, with_conditions=has_conditions)
+            if not is_same:
+                return False
+        return True
 
     def trial_to_log(self) -> Callable[[], Effects] | None:
         """A plain change, to settings with nothing scheduled, skips the trial."""

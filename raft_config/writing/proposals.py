@@ -11,7 +11,7 @@ from ..live.tracebacks import hides_secrets
 from ..schema.strict_json import plain_value
 from ..state_machine import Answer, Origin
 from .command_builder import Author
-from .delivery import read_latest
+from .delivery import earlier_answer, read_latest
 from .from_python import PlanOptions, answer_of
 from .plan import ChangePlan, plan_switch, propose_plan
 
@@ -59,6 +59,8 @@ def switch(name: str, options: PlanOptions, *, off: bool) -> int:
 @hides_secrets
 def compare_and_set(name: str, old_value: Any, new_value: Any, options: PlanOptions) -> bool:
     def make_plan() -> ChangePlan:
+        if earlier_answer(options.get("request_id")):  # the comparison was made then
+            return ChangePlan({name: new_value})
         found, index = read_latest(name, options.get("timeout_seconds"))
         if plain_value(found) != plain_value(old_value):
             raise ConflictError((name,))

@@ -45,6 +45,7 @@ from .earlier_state import compared_with
 from .from_python import Options, answer_of
 from .gate import WITHOUT_APPROVAL
 from .plan import ChangePlan, Encoded
+from .stored_change import StoredChange
 from .trial import Present
 
 if TYPE_CHECKING:
@@ -85,6 +86,10 @@ class Cancellation:
     def validate(self) -> None:
         if not self.texts:
             raise NotPendingError(self.schedule_id)
+
+    def contradicts(self, _stored: StoredChange) -> bool:
+        """Whether the scheduled change is still there: a first attempt would have removed it."""
+        return any(row.schedule_id == self.schedule_id for row in history.scheduled())
 
     def make(self, author: Author) -> Answer:
         """Raises NotPendingError, and as `config.set`."""

@@ -117,7 +117,7 @@ def test_three_nodes_move_to_etcd_and_back_under_their_readers(start_with):
         assert {agent.ask()["value"] for agent in nodes.agents.values()} == {"with raft"}
         start_with("etcd")
         switch(nodes)
-        assert nodes.agents["b"].ask(set="again", request_id="first")["index"] == index
+        assert nodes.agents["b"].ask(set="with raft", request_id="first")["index"] == index
         assert "error" not in nodes.agents["c"].ask(set="with etcd")
         back = [move(nodes, node_id, "raft") for node_id in nodes.agents]
         assert [report["step"] for report in back] == ["move", "follow", "follow"]
@@ -125,7 +125,7 @@ def test_three_nodes_move_to_etcd_and_back_under_their_readers(start_with):
         start_with("raft")
         switch(nodes)
         wait_for(lambda: nodes.leader() in nodes.agents)
-        assert nodes.agents["b"].ask(set="again", request_id="first")["index"] == index
+        assert nodes.agents["b"].ask(set="with raft", request_id="first")["index"] == index
         found = nodes.agents["a"].ask(set="with raft again")
         assert "error" not in found, found
         wait_for(nodes.are_level)

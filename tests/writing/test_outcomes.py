@@ -110,9 +110,9 @@ def test_program_logs_surprises_as_warnings_and_the_rest_as_information(caplog):
     assert logged(lambda: in_program(9, 3).propose(origin="a script")) == []
 
 
-def test_request_id_that_is_used_for_a_second_change_is_logged(caplog):
+def test_a_retry_is_logged(caplog):
     index = config.set("FEE", 6, request_id="deploy-7")
-    assert config.set("BANNER", "new", request_id="deploy-7") == index
+    assert config.set("FEE", 6, request_id="deploy-7") == index
     assert caplog.messages == [
         f"Nothing was changed now: the request id 'deploy-7' was used before, for index {index}."
     ]

@@ -105,7 +105,7 @@ class TerminalCommand(TranslatedCommand):
             raise CommandError(text, returncode=next(codes, Exit.REFUSED)) from error
         except DatabaseFailure as error:
             if writes:
-                text = localized_message(OutcomeUnknownError(writes[0]))
+                text = localized_message(OutcomeUnknownError(writes[0].request_id))
                 raise CommandError(one_line(text), returncode=Exit.OUTCOME_UNKNOWN) from error
             raise unusable_database(error) from error
         except UnicodeEncodeError as error:
