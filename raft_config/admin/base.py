@@ -6,13 +6,17 @@ nodes have to agree on cannot take part in a rollback.
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable
+from functools import partial
+from http import HTTPStatus
 from typing import Any, Final, NamedTuple
 from urllib.parse import quote, urlencode
 
 import django
 from django.apps import apps
 from django.core.exceptions import PermissionDenied
+from django.db import Error as DatabaseFailure
 from django.http import HttpRequest, HttpResponse, HttpResponseBase, QueryDict
 from django.template.response import TemplateResponse
 from django.urls import reverse
@@ -30,14 +34,17 @@ from ..live.tracebacks import hides_secrets
 from ..models import Change, Node, ScheduledChange, StoredValue
 from ..schema.masking import revealing_unknown
 from ..writing import gate
-from . import problems
+from ..writing.delivery import Write, recording_writes
+from . import database_failures, problems
 from .carried_input import fields_of, fits, is_upload, sealed, take_uploads, unseal
 from .csrf import Continuation, csrf_refusal, lacks_only_token, renew_token
 from .forms.media import media_of
 from .index import CLUSTER_PAGE_NAME, ReadOnlyAdmin, Request
 from .large_forms import limits_for_script, read_form
 from .problems import PageError, PageProblem, lost_files
-from .unanswered_saves import cluster_problem, show_notices
+from .unanswered_saves import UNANSWERED, cluster_problem, has_unanswered_save, show_notices
+
+logger = logging.getLogger("raft_config")
 
 View = Callable[..., HttpResponseBase]
 
@@ -62,11 +69,19 @@ class Tab(NamedTuple):
 class PageResponse(TemplateResponse):
     """Django renders it after the view has returned, and the templates write values too."""
 
+    after_failure: Callable[[DatabaseFailure], PageResponse] | None = None
+    """Makes the page to send instead, if a query of the template fails."""
+
     @hides_secrets
     def render(self) -> Any:
         user = self._request.user
-        with revealing_unknown(is_allowed=permissions.changes_all(user)):
-            return super().render()
+        try:
+            with revealing_unknown(is_allowed=permissions.changes_all(user)):
+                return super().render()
+        except DatabaseFailure as error:
+            if self.after_failure is None:
+                raise
+            return self.after_failure(error).render()
 
 
 class PageAdmin:
@@ -89,15 +104,15 @@ class PageAdmin:
             if not self.model_admin.has_view_or_change_permission(request):
                 raise PermissionDenied
             request.current_app = self.admin_site.name
-            try:
-                with revealing_unknown(is_allowed=permissions.changes_all(request.user)):
-                    return view(request, **captured)
-            except PermissionDenied:
-                problem = problems.FORBIDDEN
-            except PageError as error:
-                problem = error.problem
-            page = self.render(request, "problem", _("Not possible"), problem=problem)
-            return log_quietly(request, page)
+            with recording_writes() as writes:
+                after_failure = partial(self._database_failure_page, request, writes)
+                try:
+                    response = self._run(request, view, captured)
+                except DatabaseFailure as error:
+                    return after_failure(error)
+            if isinstance(response, PageResponse):
+                response.after_failure = after_failure
+            return response
 
         if problem := read_form(request, is_trusted=self.admin_site.has_permission(request)):
             request.current_app = self.admin_site.name
@@ -118,14 +133,44 @@ class PageAdmin:
             return self._ask_to_send_again(request, problem)
         return self.admin_site.admin_view(checked)(request)
 
+    def _run(self, request: HttpRequest, view: View, captured: dict[str, Any]) -> HttpResponseBase:
+        try:
+            with revealing_unknown(is_allowed=permissions.changes_all(request.user)):
+                return view(request, **captured)
+        except PermissionDenied:
+            problem = problems.FORBIDDEN
+        except PageError as error:
+            problem = error.problem
+        page = self.render(request, "problem", _("Not possible"), problem=problem)
+        return log_quietly(request, page)
+
+    def _database_failure_page(
+        self, request: HttpRequest, writes: list[Write], error: DatabaseFailure
+    ) -> PageResponse:
+        """Say whether the form may be stored, and offer it again. This needs none of our tables."""
+        if not database_failures.is_outage(error):
+            raise error
+        logger.error("The database failed in the admin, at %.300r: %s", request.path, error)
+        context: dict[str, Any]
+        if not request.POST:
+            template = "problem"
+            context = {"problem": database_failures.NOT_SHOWN}
+        elif self.model is Node:  # operations on the cluster are not recorded as writes
+            template = "problem"
+            context = {"problem": database_failures.OPERATION_FAILED}
+        else:
+            template = "database_failure"
+            may_be_stored = bool(writes) or has_unanswered_save(request)
+            context = _form_after_failure(request, may_be_stored=may_be_stored)
+        status = HTTPStatus.SERVICE_UNAVAILABLE
+        response = self._page(request, template, _("Database error"), context, status)
+        add_never_cache_headers(response)
+        return response
+
     def _ask_to_send_again(self, request: HttpRequest, problem: PageProblem) -> HttpResponse:
         """Show a page that carries the posted fields, with a button that returns to the form."""
         request.current_app = self.admin_site.name
-        typed = list(sealed(fields_of(request.POST), all_values=request.user.is_anonymous))
-        if not fits(typed):
-            rest = [field for field in fields_of(request.POST) if not is_upload(field[1])]
-            typed = list(sealed(rest, all_values=request.user.is_anonymous))
-            problem = lost_files(problem)
+        typed, problem = _carried_fields(request, problem)
         continuation = Continuation(request)
         response = self.render(
             request,
@@ -156,18 +201,32 @@ class PageAdmin:
         """
         if not request.POST:
             show_notices(request)
+        state = {
+            "tabs": self._tabs(request, to_approve),
+            "attention": self.attention(),
+            "problem": problem or (problems.NOT_SAVED_YET if "_resumed" in request.POST else None),
+        }
+        status = problem.status if problem else HTTPStatus.OK
+        return self._page(request, template, title, {**state, **context}, status)
+
+    def _page(
+        self,
+        request: HttpRequest,
+        template: str,
+        title: str,
+        context: dict[str, Any],
+        status: int,
+    ) -> PageResponse:
+        """The parts of the layout that work without the settings' database."""
         query = self.list_query(request)
         frame = {
             **self.admin_site.each_context(request),
             "title": title,
             "opts": self.opts,
             "breadcrumbs": self._breadcrumbs(request),
-            "tabs": self._tabs(request, to_approve),
             # A project may unregister any page, so a link to another model's asks this first.
             "site_has": {name: bool(self.entry(model)) for name, model in ENTRIES.items()},
-            "attention": self.attention(),
             "breadcrumbs_are_a_list": django.VERSION >= (6, 1),  # as in the admin's own pages
-            "problem": problem or (problems.NOT_SAVED_YET if "_resumed" in request.POST else None),
             "widget_media": media_of(
                 context.get("form", context.get("starting")), self.model_admin
             ),
@@ -176,12 +235,8 @@ class PageAdmin:
             "time_zone": timezone.get_current_timezone_name(),
             "and_list": f"&{urlencode({'list': query})}" if query else "",
         }
-        return PageResponse(
-            request,
-            f"raft_config/admin/{template}.html",
-            {**frame, **context},
-            status=problem.status if problem else 200,
-        )
+        path = f"raft_config/admin/{template}.html"
+        return PageResponse(request, path, {**frame, **context}, status=status)
 
     def list_url(self, request: HttpRequest, name: str = "") -> str:
         """The list of settings as the user left it: with its filters, and at this setting's row."""
@@ -233,3 +288,29 @@ class PageAdmin:
         ]
         is_above = request.path != above[-1][0] or request.POST
         return above if is_above else above[:-1]
+
+
+def _carried_fields(
+    request: HttpRequest, problem: PageProblem
+) -> tuple[list[tuple[str, str]], PageProblem]:
+    """The posted fields for the next page, and the problem with advice if uploads do not fit."""
+    fields = fields_of(request.POST)
+    is_stranger = request.user.is_anonymous
+    typed = list(sealed(fields, all_values=is_stranger))
+    if fits(typed):
+        return typed, problem
+    rest = [field for field in fields if not is_upload(field[1])]
+    return list(sealed(rest, all_values=is_stranger)), lost_files(problem)
+
+
+def _form_after_failure(request: HttpRequest, *, may_be_stored: bool) -> dict[str, Any]:
+    """The context of a page that sends the same form again, and so the same request id."""
+    problem = database_failures.MAY_BE_STORED if may_be_stored else database_failures.NOT_STORED
+    typed, problem = _carried_fields(request, problem)
+    if request.FILES.keys() - request.POST.keys():  # a file to import
+        problem = lost_files(problem)
+    buttons = database_failures.buttons_of(request)
+    if may_be_stored:
+        buttons[UNANSWERED] = "1"
+    rows = database_failures.input_in_words(request)
+    return {"problem": problem, "typed": [*typed, *buttons.items()], "rows": rows}

@@ -32,6 +32,8 @@ from ..schema import labels_of
 from ..writing import delivery, gate
 
 SESSION_KEY: Final = "raft_config_unanswered"
+UNANSWERED: Final = "_unanswered"
+"""A hidden field of a form that may have been stored before. The session may be unwritable then."""
 NOTICE_SECONDS: Final = 600.0
 """How long pages mention a change that is still not applied."""
 
@@ -43,7 +45,7 @@ def saving(request: HttpRequest, names: Iterable[str], request_id: str) -> Itera
     Without a majority it raises UnavailableError at once, instead of waiting in vain. If the same
     request was sent before without an answer, a failure does not prove that nothing was stored.
     """
-    was_sent = request.session.get(SESSION_KEY, [""])[0] == request_id
+    was_sent = UNANSWERED in request.POST or request.session.get(SESSION_KEY, [""])[0] == request_id
     try:
         found = None if was_sent else cluster_problem()
         if found is not None and found.code in (NO_QUORUM.code, WAITS_FOR_PEERS.code):
@@ -57,6 +59,11 @@ def saving(request: HttpRequest, names: Iterable[str], request_id: str) -> Itera
         request.session[SESSION_KEY] = [request_id, labels_of(names), time.time()]
         request.session.save()  # Django does not, after a response of 503
         raise OutcomeUnknownError(request_id) from error
+
+
+def has_unanswered_save(request: HttpRequest) -> bool:
+    """Whether this form may be the repetition of a save whose outcome is unknown."""
+    return UNANSWERED in request.POST or SESSION_KEY in request.session
 
 
 def forget(request: HttpRequest) -> None:
