@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from http import HTTPStatus
 
 from django.contrib import messages
 from django.core.exceptions import PermissionDenied, ValidationError
@@ -18,16 +19,19 @@ from django.utils.translation import gettext as _
 from .. import permissions
 from ..conf.translation import localized_message
 from ..exceptions import ConflictError, RaftConfigError
+from ..live.cache import latest
 from ..schema import label_of
 from ..state_machine import Origin
+from ..writing.delivery import catch_up_to_plan
 from ..writing.plan import ChangePlan
 from .base import PageAdmin
 from .carried_input import sealed
 from .change_preview import ChangePreview, without_replaced
 from .changes import stored_values
 from .forms.why_and_when import CommentForm, Period
-from .problems import CHANGED_MEANWHILE, PageProblem, error_page_if_forgotten
+from .problems import CHANGED_MEANWHILE, PageError, PageProblem, error_page_if_forgotten, message_of
 from .saving import Review, SavingView
+from .unanswered_saves import saving
 
 
 @dataclass
@@ -45,10 +49,17 @@ class PlanReview(SavingView):
     carries: Mapping[str, str] = field(default_factory=dict)
     """Hidden fields that `make_plan` needs again when the form is submitted."""
     origin: str = Origin.ADMIN
+    is_emergency_stop = False
+    """True if the plan does not depend on the current values, and must not wait for them."""
 
     def respond(self) -> HttpResponseBase:
         posted = self.request.POST
         self._plan()
+        if self.plan.is_empty and not self.is_confirmed:  # the page would say "nothing to change"
+            try:
+                self._catch_up()
+            except RaftConfigError as error:
+                raise PageError(_not_current(error)) from error
         if not self.is_confirmed or "expected" not in posted:
             suggested = "" if self.review_of(self.plan.names) else self.comment
             suggested = getattr(self.plan, "reason", "") or suggested  # of a plan that comes back
@@ -63,6 +74,14 @@ class PlanReview(SavingView):
         request_id = self.request_id()
         if response := self.repeated(request_id):
             return response
+        if not self.is_emergency_stop:
+            try:
+                with saving(self.request, self.plan.names, request_id):
+                    was_behind = self._catch_up()
+            except RaftConfigError as error:
+                return self.refused(error)
+            if was_behind and (response := self.repeated(request_id)):
+                return response
         if self.plan.is_empty:
             messages.info(self.request, _("The settings already have these values."))
             return HttpResponseRedirect(self.page.url("changelist"))
@@ -84,8 +103,17 @@ class PlanReview(SavingView):
         self._plan()
         return self.show(CHANGED_MEANWHILE)
 
+    def _catch_up(self) -> bool:
+        """Return whether this node was behind. Then plan again: too much may have been left out."""
+        catch_up_to_plan()
+        was_behind = latest().version != self._version
+        if was_behind:
+            self._plan()
+        return was_behind
+
     def _plan(self) -> None:
         """Make the plan from the current values, and note why any setting is left out of it."""
+        self._version = latest().version
         with error_page_if_forgotten():
             plan = self.make_plan()
         self.left_out = {
@@ -120,3 +148,12 @@ class PlanReview(SavingView):
             overridden=list(map(label_of, self.plan.changed_since)),
             sees_all=permissions.views_all(self.request.user),
         )
+
+
+def _not_current(error: RaftConfigError) -> PageProblem:
+    return PageProblem(
+        _("This node cannot confirm that its values are current."),
+        message_of(error),
+        _("Reload this page in a moment."),
+        HTTPStatus.SERVICE_UNAVAILABLE,
+    )

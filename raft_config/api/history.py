@@ -12,6 +12,7 @@ from rest_framework.response import Response
 from .. import history, permissions
 from ..history.paging import newest_page
 from ..live.cache import latest
+from ..writing.delivery import catch_up_to_plan
 from ..writing.differences import Difference
 from ..writing.plan import ChangePlan
 from ..writing.reverts import plan_restore
@@ -73,6 +74,7 @@ class GoBackView(WritingView):
         raise NotImplementedError
 
     def go_back(self) -> Response:
+        catch_up_to_plan(self.author.request_id)
         if not self.body.get("dry_run"):
             return self.submit(self._allowed_plan)
         plan, user = self.plan(), self.request.user

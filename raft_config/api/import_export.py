@@ -12,6 +12,7 @@ from rest_framework.response import Response
 from ..exchange import import_export
 from ..exchange.omissions import Omission
 from ..live.cache import latest
+from ..writing.delivery import catch_up_to_plan
 from . import answers, inputs, parsing
 from .base import SettingsView, uncached
 from .openapi import conditional_read, operation
@@ -61,7 +62,8 @@ class ImportView(WritingView):
     def post(self, request: Request) -> Response:
         """Set what the file says as one entry; with `prune`, reset what is set and not in it."""
         prune = self.query.get("prune", False)
-        plan = import_export.plan_import(
+        catch_up_to_plan(self.author.request_id)
+        plan = import_export.plan_import_here(
             parsing.content_of(request), prune=prune, user=request.user
         )
         self.require_changeable(plan.forbidden)

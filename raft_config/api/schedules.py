@@ -15,6 +15,7 @@ from .. import history
 from ..history import states
 from ..history.timeline_text import timeline_data, timeline_in_words
 from ..live.cache import latest
+from ..writing.delivery import catch_up_to_plan
 from ..writing.plan import ChangePlan
 from ..writing.schedule_changes import Cancellation, plan_cancel, plan_edit, plan_end, plan_keep
 from . import answers, inputs, problems, writes
@@ -57,6 +58,7 @@ class PlanView(WritingView):
         """Write, if the user may change every setting of this scheduled change."""
 
         def make_plan() -> ChangePlan | Cancellation:
+            catch_up_to_plan(self.author.request_id)
             names = plan_cancel(schedule_id).names
             if not any(map(self.may_view, names)):
                 raise Http404

@@ -23,6 +23,7 @@ from dataclasses import replace
 from typing import Any, NamedTuple
 
 from django.core.exceptions import ValidationError
+from django.db import connections
 from django.utils import translation
 from django.utils.translation import gettext as _
 
@@ -42,6 +43,7 @@ from ..schema.strict_json import salt_in, sorted_keys, without_rollout
 from ..storage import stored_settings
 from ..storage.rebuild import ProgressListener, ignore_progress
 from ..writing.command_builder import check_together
+from ..writing.delivery import catch_up_to_plan
 from ..writing.files import with_contents
 from ..writing.plan import ChangePlan
 from .file_formats import decode_text, from_text, read_settings
@@ -54,6 +56,7 @@ __all__ = [
     "from_text",
     "make_export",
     "plan_import",
+    "plan_import_here",
     "read_settings",
     "settings_in",
     "to_text",
@@ -139,13 +142,29 @@ def plan_import(
     on_progress: ProgressListener = ignore_progress,
     heard: ProgressListener | None = None,
 ) -> ChangePlan:
-    """What importing `data` would change here. Raises InvalidImportError, for all that is wrong.
+    """What importing `data` would change. Raises InvalidImportError, for all that is wrong.
 
     `data` is what `read_settings`, `export` or `json.load` returned. `prune` resets what is
     set here and not in the file; secrets only if the file has secrets. With a `user`, the plan has
     only what they may change, and a setting that they may not see is unknown. `on_progress` is
     called with the number of values checked so far, and the total. `heard` is its former name.
+    In a cluster, it first waits for the latest values, and raises as a linearizable read does.
     """
+    # No plan can be carried out within a transaction, and the node could not apply entries there.
+    if not connections[get_config().database].in_atomic_block:
+        catch_up_to_plan()
+    return plan_import_here(data, prune=prune, user=user, on_progress=heard or on_progress)
+
+
+@hides_secrets
+def plan_import_here(
+    data: object,
+    *,
+    prune: bool = False,
+    user: Any = None,
+    on_progress: ProgressListener = ignore_progress,
+) -> ChangePlan:
+    """Like `plan_import`, but it compares with this node's values, which may be behind."""
     file = data if isinstance(data, SettingsFile) else settings_in(data)
     settings = declared() if user is None else permissions.viewable(user)
     changeable = settings if user is None else permissions.changeable(user)
@@ -165,7 +184,7 @@ def plan_import(
     unchanged: list[str] = []
     problems: dict[str, str] = {}
     for count, (name, entry) in enumerate(given.items()):
-        (heard or on_progress)(count, len(given))
+        on_progress(count, len(given))
         values[name] = None  # a placeholder, for settings that `limited_to` leaves out
         setting = settings[name]
         # A secret is not compared for other users: that would tell them whether a guess is right.

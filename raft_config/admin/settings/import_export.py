@@ -92,7 +92,7 @@ def import_file(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
         title=_("Import %s") % name,
         button=_("Save"),
         comment=_("Import of %s") % name,
-        make_plan=lambda: import_export.plan_import(
+        make_plan=lambda: import_export.plan_import_here(
             settings_in_text(text, name), prune=prune, user=request.user
         ),
         carries=carries,

@@ -29,6 +29,7 @@ class SwitchPage(PlanReview):
         if not permissions.may_change(request.user, setting):
             raise PermissionDenied
         button = _("Switch off for everybody") if off else _("Resume")
+        self.is_emergency_stop = off
         self.lead = ""
         if off and not setting.is_flag:
             state = current_state(self.name)

@@ -22,7 +22,7 @@ from ...writing.outcomes import Outcome
 from ...writing.plan import ChangePlan
 from .diffs import difference_data, difference_lines, skipped_lines
 from .terminal import Exit, Terminal
-from .write_options import consequence_lines, plan_options, write
+from .write_options import catch_up, consequence_lines, plan_options, write
 
 
 def copy_options(parser: ArgumentParser) -> None:
@@ -49,6 +49,7 @@ def copy_values(
     `notes` say what is different here, or is left behind. If the app `has_rules`, each value
     replaces the rules here too; otherwise only the value for everybody else.
     """
+    catch_up(options)
     with config.pinned() as loaded:
         present = dict(loaded.values)
         if has_rules:

@@ -20,7 +20,7 @@ from .command import Subcommand, one_version, require_setting
 from .diffs import difference_data, difference_lines
 from .files import read_input, write_text
 from .terminal import Exit, Terminal, json_option
-from .write_options import plan_options, write_plan
+from .write_options import catch_up, plan_options, write_plan
 
 # -- diff
 
@@ -60,7 +60,7 @@ def _differences(what: Sequence[str]) -> list[Difference]:
     if len(what) > 1:
         raise CommandError(_("Give one file, one index, two indexes, or nothing to compare with."))
     file = import_export.read_settings(read_input(what[0]), what[0])
-    return import_export.plan_import(file, prune=True).differences()
+    return import_export.plan_import_here(file, prune=True).differences()
 
 
 # -- export
@@ -116,8 +116,9 @@ def _import_arguments(parser: ArgumentParser) -> None:
 
 def _import(terminal: Terminal, options: Namespace) -> Exit:
     file = import_export.read_settings(read_input(options.file), options.file)
+    catch_up(options)
     with terminal.progress(_("Checking every value ...")) as progress:
-        plan = import_export.plan_import(file, prune=options.prune, on_progress=progress.part)
+        plan = import_export.plan_import_here(file, prune=options.prune, on_progress=progress.part)
     return write_plan(
         terminal, options, lambda: plan, _("Imported"), origin=Origin.IMPORT, skipped=plan
     )

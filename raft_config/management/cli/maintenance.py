@@ -23,7 +23,7 @@ from .command import Subcommand
 from .diffs import text_line
 from .files import write_text
 from .terminal import Exit, Terminal, one_line
-from .write_options import author_of, note_options
+from .write_options import author_of, catch_up, note_options
 
 
 def _rewrite(options: Namespace, command: Rewrite | None) -> Outcome:
@@ -48,6 +48,8 @@ def _stale_arguments(parser: ArgumentParser) -> None:
 
 
 def _stale(terminal: Terminal, options: Namespace) -> Exit:
+    if options.prune:
+        catch_up(options)
     stale = find_stale()
     lines = _stale_lines(stale)
     data = {"stale": list(stale.removed), "renamed": stale.renamed}
@@ -86,6 +88,7 @@ def _stale_lines(stale: Stale) -> list[str]:
 
 
 def _reencrypt(terminal: Terminal, options: Namespace) -> Exit:
+    catch_up(options)
     found = find_reencryption()
     problems = {name: localized_message(error) for name, error in found.problems.items()}
     lines = [

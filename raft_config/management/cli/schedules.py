@@ -24,6 +24,7 @@ from .terminal import Exit, Terminal, json_option, local_time, one_line, utc_tim
 from .values import assigned_values
 from .write_options import (
     answer_cancellation,
+    catch_up,
     instant,
     plan_options,
     write,
@@ -129,11 +130,13 @@ def _end(terminal: Terminal, options: Namespace) -> Exit:
 
 
 def _keep(terminal: Terminal, options: Namespace) -> Exit:
+    catch_up(options)
     outcome = write(options, lambda: plan_keep(options.id))
     return answer_cancellation(terminal, outcome, options.id, _("Kept %d for good"))
 
 
 def _cancel(terminal: Terminal, options: Namespace) -> Exit:
+    catch_up(options)
     outcome = write(options, lambda: plan_cancel(options.id))
     return answer_cancellation(terminal, outcome, options.id)
 

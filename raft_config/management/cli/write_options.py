@@ -21,6 +21,7 @@ from ...state_machine import Origin
 from ...writing import outcomes
 from ...writing.command_builder import Author
 from ...writing.consequences import ConsequenceKind
+from ...writing.delivery import catch_up_to_plan
 from ...writing.outcomes import Outcome
 from ...writing.plan import ChangePlan
 from ...writing.schedule_changes import Cancellation
@@ -139,6 +140,11 @@ def author_of(options: Namespace, origin: str = Origin.CLI) -> Author:
     return Author(options.user, options.comment, origin, options.request_id, options.timeout)
 
 
+def catch_up(options: Namespace) -> None:
+    """Call this before reading the values that decide what there is to do."""
+    catch_up_to_plan(options.request_id, options.timeout)
+
+
 def write(options: Namespace, make_plan: PlanMaker, origin: str = Origin.CLI) -> Outcome:
     """Write, unless it is a dry run. Raises AwaitingApprovalError, for the command to report."""
     planned = cache(lambda: _with_times(options, make_plan()))
@@ -185,7 +191,13 @@ def write_plan(
 
     `skipped` is the plan, if it is known in a retry too: the answer says what it leaves out.
     """
-    planned = cache(make_plan)
+
+    @cache
+    def planned() -> ChangePlan | Cancellation:
+        if skipped is None:  # otherwise the caller has made the plan already
+            catch_up(options)
+        return make_plan()
+
     with nullcontext() if options.dry_run else terminal.progress(_("Saving ...")):
         outcome = write(options, planned, origin)
     plan = skipped or (ChangePlan({}) if outcome.is_retry else planned())

@@ -1,0 +1,201 @@
+"""What a follower answers when it is behind, has lost an answer, or has a frozen leader."""
+
+import json
+import threading
+from dataclasses import replace
+from unittest import mock
+
+import pytest
+from django.contrib.auth.models import User
+from django.core.files.uploadedfile import SimpleUploadedFile
+
+from raft_config import Setting, config, exchange
+from raft_config.core.configuration import Member
+from raft_config.core.log import Entry
+from raft_config.core.state import PROTOCOL_VERSION
+from raft_config.exceptions import OutcomeUnknownError, PeerSilentError
+from raft_config.management.cli.terminal import Exit
+from raft_config.node.node import get_node
+from raft_config.schema import declared
+
+from ..admin.conftest import HISTORY, LIST, Browser, text_of
+from ..cli.conftest import run
+from ..support.peers import (
+    GENERATION,
+    PATIENCE_SECONDS,
+    SECRETS,
+    URLS,
+    Peers,
+    adopt,
+    append,
+    make_node,
+    put,
+    receive_apart,
+)
+
+FILE = {"PRICE": 30}
+
+
+class Cluster:
+    """The leader's log. The follower gets it only when it calls the leader."""
+
+    def __init__(self, node):
+        members = tuple(Member(name, url, version=PROTOCOL_VERSION) for name, url in URLS.items())
+        configuration = replace(node.state.configuration, members=members, index=1)
+        self.node = node
+        self.log = [Entry(1, 1, configuration=configuration)]
+        self.term = 1
+        self.leader = "b"
+        node.transport.answers |= {"propose": self.propose, "read_index": self.read_index}
+        self.replicate()
+
+    def set(self, name, value):
+        """A change that the follower has not heard of."""
+        index = len(self.log) + 1
+        command = put(name, declared()[name].encode(value), f"change {index}")
+        self.log.append(Entry(index, self.term, command))
+        return index
+
+    def replicate(self):
+        receive_apart(self.node, append(self.term, *self.log, commit=len(self.log)), self.leader)
+
+    def propose(self, commands, **_options):
+        self.log.append(Entry(len(self.log) + 1, self.term, *commands))
+        self.replicate()
+        return {"index": len(self.log), "term": self.term, "generation": GENERATION}
+
+    def read_index(self):
+        self.replicate()
+        return {"index": len(self.log)}
+
+
+@pytest.fixture
+def cluster(settings, tmp_path, transactional_db, monkeypatch):
+    settings.RAFT_CONFIG = {
+        "SETTINGS": {"PRICE": Setting(10), "OTHER": Setting(0), "OPEN": Setting(default=True)},
+        "NODE_ID": "a",
+        "PEERS": URLS,
+        "SECRETS": SECRETS,
+        "VERSION_FILE": str(tmp_path / "version"),
+        "WRITE_TIMEOUT_SECONDS": PATIENCE_SECONDS,
+    }
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "file.json").write_text(json.dumps(FILE))
+    node = adopt(make_node(Peers()))
+    yield Cluster(node)
+    node.close()
+
+
+@pytest.fixture
+def behind(cluster):
+    """PRICE is 30 here, as index 2 has set it, and 99 in the cluster."""
+    cluster.set("PRICE", 30)
+    cluster.replicate()
+    cluster.set("PRICE", 99)
+    return cluster
+
+
+@pytest.fixture
+def ada(cluster):
+    return Browser(User.objects.create(username="ada", is_staff=True, is_superuser=True))
+
+
+def post(browser, path, body):
+    return browser.client.post(f"/api/settings/{path}", body, content_type="application/json")
+
+
+def import_in_the_admin(browser):
+    upload = SimpleUploadedFile("file.json", json.dumps(FILE).encode())
+    browser.send_again(browser.post(f"{LIST}import/", {"file": upload}, status=200))
+
+
+WAYS_BACK_TO_30 = {
+    "import in Python": lambda _ada: exchange.plan_import(FILE).propose(),
+    "import on the command line": lambda _ada: run("import", "file.json"),
+    "import in the API": lambda ada: post(ada, "import/", FILE),
+    "import in the admin": import_in_the_admin,
+    "restore on the command line": lambda _ada: run("restore", "2"),
+    "restore in the API": lambda ada: post(ada, "restore/", {"index": 2}),
+    "restore in the admin": lambda ada: ada.send(f"{HISTORY}2/restore/"),
+}
+
+
+@pytest.mark.parametrize("way", WAYS_BACK_TO_30)
+def test_a_node_that_is_behind_does_not_say_that_there_is_nothing_to_do(way, behind, ada):
+    WAYS_BACK_TO_30[way](ada)
+    assert config.read("PRICE", consistency="linearizable") == 30
+
+
+def test_a_dry_run_on_a_node_that_is_behind_shows_what_would_change(behind):
+    assert len(run("import", "file.json", "--dry-run", "--json").json["changes"]) == 1
+
+
+def test_a_confirmed_restore_does_not_leave_out_what_this_node_has_missed(cluster, ada):
+    cluster.set("PRICE", 30)
+    cluster.set("OTHER", 1)
+    cluster.replicate()
+    review = ada.get(f"{HISTORY}2/restore/")
+    cluster.set("PRICE", 99)
+
+    ada.send_again(ada.send_again(review, status=409))
+
+    assert (config.PRICE, config.OTHER) == (30, 0)
+
+
+def test_pruning_finds_a_stale_value_that_this_node_has_missed(cluster):
+    cluster.log.append(Entry(2, 1, put("GONE", declared()["PRICE"].encode(1))))
+    assert run("stale", "--prune", "--json").json["stale"] == ["GONE"]
+
+
+def test_without_a_leader_an_import_fails_although_this_node_has_its_values(behind):
+    behind.node.transport.down.add("b")
+    assert run("import", "file.json", "--timeout", "0.1").code == Exit.TRY_AGAIN
+
+
+def test_without_a_leader_the_admin_does_not_say_that_nothing_is_left_to_change(behind, ada):
+    behind.node.transport.down.add("b")
+    with mock.patch("raft_config.writing.delivery.LONGEST_SECONDS", 0.1):
+        page = text_of(ada.get(f"{HISTORY}2/restore/", status=503))
+    assert "cannot confirm that its values are current" in page
+
+
+def test_a_retry_of_an_import_needs_no_leader(behind):
+    first = run("import", "file.json", "--request-id", "same", "--json").json
+    behind.node.transport.down.add("b")
+    assert run("import", "file.json", "--request-id", "same", "--json").json == first
+
+
+def test_an_answer_that_the_database_has_lost_is_not_taken_for_success(cluster):
+    with (
+        mock.patch.object(get_node().storage, "answer", return_value=None),
+        pytest.raises(OutcomeUnknownError, match="request mine may still"),
+    ):
+        config.set("PRICE", 12, expected_index=7, request_id="mine")
+
+
+@pytest.mark.parametrize(
+    ("call", "act"),
+    [
+        ("propose", lambda: config.switch_off("OPEN")),
+        ("read_index", lambda: config.read("OPEN", consistency="linearizable")),
+    ],
+)
+def test_a_call_to_a_frozen_leader_goes_to_the_next_one(call, act, cluster):
+    answers = cluster.node.transport.answers
+    answer, thawed, timed_out = answers[call], threading.Event(), threading.Event()
+
+    def freeze(**_payload):
+        answers[call] = answer
+        cluster.term += 1
+        cluster.leader = "c"
+        cluster.replicate()
+        if not thawed.wait(PATIENCE_SECONDS):
+            timed_out.set()
+        raise PeerSilentError
+
+    answers[call] = freeze
+    act()
+    thawed.set()
+
+    called = [peer for peer, _url, name, _payload in cluster.node.transport.calls if name == call]
+    assert (called, timed_out.is_set()) == (["b", "c"], False)
