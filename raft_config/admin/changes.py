@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
+from functools import cached_property
 from itertools import groupby
 from typing import Any, Final, Literal
 
@@ -63,17 +64,27 @@ MAX_STEPS: Final = 20
 """The most settings that one row of the history lists; an import may change thousands."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Step:
-    """One setting before and after a change."""
+    """One setting before and after a change.
+
+    `old` and `new` are written on first use: a value may be long, and few pages show it whole.
+    """
 
     name: str
-    old: str
-    new: str
     texts: tuple[str | None, str | None] = field(repr=False)
     """The stored strings that `old` and `new` display. No template may show them."""
+    _display: Callable[[str | None], str]
     style: HtmlStyle
     is_temporary: bool = False
+
+    @cached_property
+    def old(self) -> str:
+        return self._display(self.texts[0])
+
+    @cached_property
+    def new(self) -> str:
+        return self._display(self.texts[1])
 
     @property
     def title(self) -> str:
@@ -332,8 +343,11 @@ def value_display(setting: Setting[Any], value: object) -> str:
 
 def step_of(name: str, old: str | None, new: str | None) -> Step:
     """The step between two encoded values. None stands for the default."""
-    before, after = (_("default") if it is None else display_text(name, it) for it in (old, new))
-    return Step(name, before, after, (old, new), HtmlStyle())
+
+    def shown(text: str | None) -> str:
+        return _("default") if text is None else display_text(name, text)
+
+    return Step(name, (old, new), shown, HtmlStyle())
 
 
 def coming_step(name: str, old: str | None, new: str | None) -> Step:
@@ -349,4 +363,4 @@ def coming_step(name: str, old: str | None, new: str | None) -> Step:
             return _("default")
         return f"{display(setting, setting.default)} ({_('default')})"
 
-    return Step(name, shown(old), shown(new), (old, new), HtmlStyle(value_display))
+    return Step(name, (old, new), shown, HtmlStyle(value_display))

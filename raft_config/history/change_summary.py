@@ -13,7 +13,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import cached_property, partial
 from itertools import groupby
 from typing import Any, Final, NamedTuple
 
@@ -31,6 +32,10 @@ from ..schema.formatting import written_text
 
 MAX_SHORT: Final = 60
 """Two values up to this many characters are shown in full. Longer ones show only what differs."""
+MAX_COMPARED_BY_WORD: Final = 100
+"""Of a rule with more operands than this, the added and removed ones are named instead."""
+NAMED_OPERANDS: Final = 3
+"""How many operands of such a rule are enough to recognise it."""
 SAME_BEGINNING_CHARACTERS: Final = 10
 """What is kept of the beginning that two long values share."""
 
@@ -113,14 +118,24 @@ class _Clause(NamedTuple):
     facts: dict[str, str] = {}  # noqa: RUF012 - never changed
 
 
-class _Shown(NamedTuple):
+@dataclass(frozen=True)
+class _Shown:
     """A value. `key` tells whether two are the same, because `text` may be masked."""
 
-    text: str
+    write: Callable[[], str]
     key: str
     is_default: bool = False
     items: Sequence[Any] | None = None
     """Those of a list that is not masked."""
+
+    @cached_property
+    def text(self) -> str:
+        """Written on first use, because two long lists are compared by their items."""
+        return self.write()
+
+    @property
+    def is_long(self) -> bool:
+        return len(self.items or ()) > MAX_SHORT or len(self.text) > MAX_SHORT
 
 
 class _Side(NamedTuple):
@@ -167,11 +182,11 @@ class _Change:
         if text is not None:
             found = written_text(self.after.name, text, self._decoded)
             # A string is the mask, or a value that no declaration can read.
-            return _Side(_Shown(found, text), {}) if isinstance(found, str) else found
+            return _Side(_Shown(lambda: found, text), {}) if isinstance(found, str) else found
         if setting is None or setting.is_secret:
-            return _Side(_Shown(_("default"), ""), {})
+            return _Side(_Shown(lambda: _("default"), ""), {})
         default = self._decoded(setting, setting.default).base
-        return _Side(default._replace(is_default=True), {})
+        return _Side(replace(default, is_default=True), {})
 
     def _decoded(self, setting: Setting[Any], whole: Any) -> _Side:
         def shown(value: Any) -> _Shown:
@@ -179,7 +194,7 @@ class _Change:
             with suppress(SchemaError):  # a default need not be storable
                 key = repr(setting.to_json(value))
             items = value if isinstance(value, list | tuple) and not setting.is_secret else None
-            return _Shown(self.style.write(setting, value), key, items=items)
+            return _Shown(lambda: self.style.write(setting, value), key, items=items)
 
         if not isinstance(whole, Conditional):
             return _Side(shown(whole), {})
@@ -225,7 +240,7 @@ class _Change:
             elif candidates := edited.get((_shape(rule), value.key)):
                 kept.append(earlier := candidates.pop(0))
                 del removed[earlier]
-                yield self._edited(earlier, rule)
+                yield from self._edited_list(earlier, rule) or [self._edited(earlier, rule)]
             else:
                 facts = {"who": self._who(rule), "value": self.style.value(value.text, NEW)}
                 yield _Clause(_("added %(who)s: %(value)s"), facts)
@@ -235,6 +250,27 @@ class _Change:
             yield _Clause(_("rules reordered"))
         if old.salt and new.salt and old.salt != new.salt:
             yield _Clause(_("other visitors are in the shares"))
+
+    def _edited_list(self, old: Condition, new: Condition) -> list[_Clause]:
+        """What was added to and removed from a rule's long list; nothing for any other edit."""
+        edits = [pair for pair in zip(old.clauses, new.clauses, strict=True) if pair[0] != pair[1]]
+        if len(edits) != 1:
+            return []
+        before, after = edits[0]
+        if max(len(before.operands), len(after.operands)) <= MAX_COMPARED_BY_WORD:
+            return []
+
+        def listed(operands: list[str]) -> str:
+            return replace(after, operands=tuple(operands)).listed
+
+        who = self.style.value(audience(_abridged(new, NAMED_OPERANDS)))
+        return [
+            _Clause(
+                _("for %(who)s: %(change)s"),
+                {"who": who, "change": self.style.fill(template, **facts)},
+            )
+            for template, facts in self._added_and_removed(before.operands, after.operands, listed)
+        ]
 
     def _edited(self, old: Condition, new: Condition) -> _Clause:
         """A rule that keeps its value, and has another share or compares with something else."""
@@ -266,11 +302,9 @@ class _Change:
 
     def _replaced(self, old: _Shown, new: _Shown) -> Iterator[_Clause]:
         """One value in place of another: both in full if they are short, or else what differs."""
-        parts = _long_difference(old.text, new.text)
-        is_long = max(len(old.text), len(new.text)) > MAX_SHORT
-        if is_long and (by_item := list(self._items(old, new))):
+        if (old.is_long or new.is_long) and (by_item := list(self._items(old, new))):
             yield from by_item
-        elif parts:
+        elif parts := _long_difference(old.text, new.text):
             yield _Clause("%(change)s", {"change": self.style.by_word(parts)})
         else:
             first, second = self.style.pair(old.text, new.text)
@@ -285,12 +319,17 @@ class _Change:
         setting = self.after.setting
         if setting is None or old.items is None or new.items is None:
             return
+        yield from self._added_and_removed(old.items, new.items, partial(self.style.write, setting))
+
+    def _added_and_removed(
+        self, old: Sequence[Any], new: Sequence[Any], write: Callable[[list[Any]], str]
+    ) -> Iterator[_Clause]:
         for text, kind, items in (
-            (_("added %(what)s"), NEW, _without(new.items, old.items)),
-            (_("removed %(what)s"), OLD, _without(old.items, new.items)),
+            (_("added %(what)s"), NEW, _without(new, old)),
+            (_("removed %(what)s"), OLD, _without(old, new)),
         ):
             if items:
-                written = self.style.write(setting, items)
+                written = write(items[: self.style.width])  # the others would be cut off
                 yield _Clause(text, {"what": self.style.value(written, kind)})
 
     def _compared(self, old: str, new: str) -> str:
@@ -308,7 +347,18 @@ class _Change:
         return [_Clause(_("back to the default"))] if self.style.marks_defaults else []
 
     def _who(self, rule: Condition) -> str:
-        return self.style.value(audience(rule))
+        return self.style.value(audience(_abridged(rule, self.style.width)))
+
+
+def _abridged(rule: Condition, length: int) -> Condition:
+    """The rule for display, with an ellipsis in place of the operands after the first `length`."""
+    clauses = []
+    for clause in rule.clauses:
+        operands = clause.operands
+        if len(operands) > length:
+            operands = (*operands[:length], "…")
+        clauses.append(replace(clause, operands=operands))
+    return Condition(tuple(clauses))
 
 
 def _shape(rule: Condition) -> Sequence[tuple[str, str]]:
@@ -324,9 +374,11 @@ def _long_difference(old: str, new: str) -> list[Part]:
 
 def _without(items: Sequence[Any], others: Sequence[Any]) -> list[Any]:
     """The items that remain when each of the others has taken away one that is the same."""
-    counts, found = Counter(map(repr, others)), []
-    for item in items:
-        counts[repr(item)] -= 1
-        if counts[repr(item)] < 0:
+    counts = dict(Counter(map(repr, others)))  # because True == 1
+    found = []
+    for item, key in zip(items, map(repr, items), strict=True):
+        if counts.get(key):
+            counts[key] -= 1
+        else:
             found.append(item)
     return found

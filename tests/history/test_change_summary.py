@@ -7,7 +7,7 @@ from django.utils.html import strip_tags
 
 from raft_config import Conditional, Setting, config, history, rollouts
 from raft_config.admin.differences import HtmlStyle
-from raft_config.history.change_summary import summarize
+from raft_config.history.change_summary import Style, summarize
 from raft_config.notify.messages import Message
 from raft_config.schema.masking import revealing_unknown
 from raft_config.state_machine import Note
@@ -115,6 +115,29 @@ def test_switch_is_named_and_what_it_keeps_is_not():
     assert summarize("SIZE", off, off_text(more, more)) == "For staff: 1 → 2; still switched off"
     during_sale = off_text(rules, stored("SIZE", 5))
     assert summarize("SIZE", during_sale, off) == "5 → 20; still switched off"
+
+
+def test_edit_of_a_rule_with_a_long_list_names_what_was_added_and_removed():
+    ids = ", ".join(map(str, range(2, 500)))
+    old = stored("FLAG", (False, {f"user is one of 1, {ids}": True}))
+    new = stored("FLAG", (False, {f'user is one of {ids}, "Doe, Jo"': True}))
+    assert (
+        summarize("FLAG", old, new) == 'For 2, 3, 4, …: added "Doe, Jo"; for 2, 3, 4, …: removed 1'
+    )
+
+
+def test_edit_of_a_long_list_writes_only_the_items_that_differ(settings):
+    setting = Setting([0])
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"IDS": setting}}
+    written = []
+
+    def write(_setting, value):
+        written.append(value)
+        return str(value)
+
+    old, new = setting.encode([*range(500)]), setting.encode([*range(1, 501)])
+    assert summarize("IDS", old, new, Style(write)) == "Added [500]; removed [0]"
+    assert written == [[500], [0]]
 
 
 def test_many_changed_rules_are_counted():

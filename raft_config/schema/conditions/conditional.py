@@ -457,7 +457,9 @@ def _unquoted(text: str) -> str:
     text = text.strip()
     if text.startswith('"'):
         return str(json.loads(text))
-    return text[1:-1] if re.fullmatch(rf"{QUOTED}|'.*'", text) else text
+    # The first test is for speed: a list may have tens of thousands of operands.
+    is_quoted = text.startswith(("'", "“", "„")) and re.fullmatch(rf"{QUOTED}|'.*'", text)
+    return text[1:-1] if is_quoted else text
 
 
 def _quoted(operand: str) -> str:
