@@ -9,8 +9,6 @@ function takes a few queries, which use an index.
 from __future__ import annotations
 
 import json
-import math
-from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from datetime import datetime
@@ -24,7 +22,6 @@ from ..conf import get_config
 from ..conf.isolation import refuse_real_database
 from ..exceptions import HistoryUnavailableError
 from ..live import cache
-from ..live.setting_state import SettingState, before_and_after, state_in
 from ..models import Change as ChangeRow
 from ..models import PlanRecord, StoredValue
 from ..schema import declared, present_names
@@ -51,9 +48,6 @@ from ..storage.rows import last_records, plans_of, records_of, whole_schedule
 
 Change = Record
 """One setting changed by one entry: index, name, old, new (texts, None: not set), note."""
-
-SEARCHED_TEMPORARY_CHANGES, SEARCHED_CHANGES = 200, 100
-"""How far `were_temporary` looks back: among all settings, and in the changes of one."""
 
 Texts = dict[str, str]
 Reversal = tuple[Texts, tuple[str, ...], dict[str, int]]
@@ -205,74 +199,6 @@ def plans(
         texts = under_present_names(plan.values).items()
         if values := {name: text for name, text in texts if names is None or name in names}:
             yield replace(plan, values=values)
-
-
-def ends_of_begun(made: Iterable[Change]) -> dict[int, float]:
-    """By index, the ends of the temporary values among these that the schedule has begun."""
-    begun = {change.index: change for change in made if change.note.origin == Origin.SCHEDULE}
-    ends: dict[int, float] = {}
-    removed: set[int] = set()
-    for plan in plans(before_index=max(begun)) if begun else ():
-        is_kept = not (plan.is_cancelled or plan.schedule_id in removed)
-        for change in [change for change in begun.values() if is_kept and _is_of(change, plan)]:
-            del begun[change.index]
-            ends |= {change.index: plan.expires_at} if plan.expires_at else {}
-        if not begun:
-            break
-        removed.update(row.schedule_id for row in plan.replaced)
-        removed.update([plan.schedule_id] if plan.is_cancelled else ())
-    return ends
-
-
-def _is_of(change: Change, plan: Plan) -> bool:
-    """Whether the change is this plan, made at its time. It keeps the plan's author and reason."""
-    at, name = change.changed_at, present_names().get(change.name, change.name)
-    is_then = plan.apply_at is not None and plan.apply_at <= at < (plan.expires_at or math.inf)
-    has_note = (plan.note.user, plan.note.comment) == (change.user, change.comment)
-    if not (is_then and has_note and plan.index < change.index and name in plan.values):
-        return False
-    return state_in(name, plan.values[name]).has_value_of(state_in(name, change.new))
-
-
-def temporary_changes() -> list[Plan]:
-    """Where the latest temporary values were planned, or made to last; newest first."""
-    rows = PlanRecord.objects.using(database()).filter(expires_at__isnull=False)
-    return list(plans_of(rows[:SEARCHED_TEMPORARY_CHANGES]))
-
-
-def were_temporary(texts: Mapping[str, str], among: Iterable[Plan]) -> set[str]:
-    """The settings whose given text was temporary the last time that they had it."""
-    made_lasting, candidates = set(), defaultdict(list)
-    for plan in among:
-        if plan.is_cancelled:
-            made_lasting.add(plan.schedule_id)
-            continue
-        for name, text in under_present_names(plan.values).items():
-            if name in texts and state_in(name, text).has_value_of(state_in(name, texts[name])):
-                candidates[name].append(plan)
-    found = set()
-    for name, planned in candidates.items():
-        last = _last_change_to(state_in(name, texts[name]))
-        temporary = (plan for plan in planned if plan.schedule_id not in made_lasting)
-        if last and last.index not in made_lasting and any(_has_made(p, last) for p in temporary):
-            found.add(name)
-    return found
-
-
-def _last_change_to(wanted: SettingState) -> Change | None:
-    """The last change that set this value. Switching off and resuming do not count."""
-    for change in recent(wanted.name, SEARCHED_CHANGES):
-        old, new = before_and_after(change)
-        if new.has_value_of(wanted) and old.is_off == new.is_off:
-            return change
-    return None
-
-
-def _has_made(plan: Plan, change: Change) -> bool:
-    if plan.apply_at is None or plan.expires_at is None:
-        return change.index == plan.index
-    is_then = plan.apply_at <= change.note.changed_at < plan.expires_at
-    return is_then and change.note.origin == Origin.SCHEDULE
 
 
 def under_present_names(texts: Mapping[str, str | None]) -> dict[str, str | None]:

@@ -23,6 +23,7 @@ from ..conf.site import admin_path, guessed_url
 from ..exceptions import HistoryUnavailableError, noop
 from ..history import records as history
 from ..history.comments import comment_in_words
+from ..history.temporary_values import scheduled_end_times
 from ..history.timeline_text import Wording
 from ..live.setting_state import state_in
 from ..models import Change, PlanRecord
@@ -298,7 +299,7 @@ def _message(records: Sequence[Record], plan: Plan | None) -> Message:
         kind, note = f"request.{request.status}", request.answer or request.note
         return Message(kind, event.index, note, changes or asked, begins, ends, request)
     if plan is None or changes:
-        ends = plan.expires_at if plan else history.ends_of_begun(records).get(event.index)
+        ends = plan.expires_at if plan else scheduled_end_times(records).get(event.index)
         return Message(_type_of(changes, event.note), event.index, event.note, changes, None, ends)
     kind = "schedule.created"
     if plan.is_cancelled:

@@ -16,14 +16,21 @@ from ..conf import get_config
 from ..history import records
 from ..history.comments import comment_in_words
 from ..history.states import current_state
+from ..history.temporary_values import find_end_id
 from ..live.cache import latest
 from ..live.rollout import Rollout
-from ..live.setting_state import before_and_after, is_take_back, setting_state_of, state_in
+from ..live.setting_state import (
+    SettingState,
+    before_and_after,
+    is_take_back,
+    setting_state_of,
+    state_in,
+)
 from ..models import Change
 from ..schema import Setting, declared, display_text, resolve, shorten
 from ..schema.formatting import written_text
 from ..schema.strict_json import parse_cases
-from ..state_machine import Origin, Record, StrEnum
+from ..state_machine import Plan, Record, StrEnum
 from ..storage.buckets import Tally
 from ..storage.tallies import CURRENT_SECONDS, Progress, Tallies
 from . import guard
@@ -252,7 +259,7 @@ def status(name: str) -> RolloutStatus | None:
             state.rollout.id for state in before_and_after(change) if state.rollout
         }
 
-    since = rows[0].note.changed_at if rows else _last_changed_at(rollout, alias)
+    since = rows[0].note.changed_at if rows else _changed_at(index, alias)
     changes, text = tuple(takewhile(belongs, rows))[::-1], setting.value_text or ""
     share, progress = watched_share(rollout, text), Tallies(alias).progress(rollout.id)
     return RolloutStatus(name, rollout, state, text, index, share, since, changes, progress)
@@ -266,29 +273,43 @@ def under_way() -> list[RolloutStatus]:
     return [progress for progress in found if progress and not progress.is_over]
 
 
-def _last_changed_at(rollout: Rollout, alias: str) -> float:
-    """When the step began, if the history has nothing under the names that the code knows.
+def _changed_at(index: int, alias: str) -> float:
+    """When the step at this index began, if the history has nothing under the declared names.
 
     Either the step is recorded under a name that the code no longer has, or it was trimmed from the
     history. In that case the time of the oldest remaining change is used.
     """
     times = Change.objects.using(alias).order_by("index").values_list("changed_at", flat=True)
-    own = times.filter(new_text__contains=rollout.id).exclude(origin=Origin.MAINTENANCE)
-    return own.last() or times.first() or time.time()
+    return times.filter(index__gte=index).first() or time.time()
 
 
 def _ending(name: str, change: Record, rollout: Rollout, later: list[Record]) -> RolloutState:
+    """What became of the roll-out that `change` replaced. `later` are the changes after it."""
     if is_take_back(change):
         return TAKEN_BACK
-    if (returning := current_state(name).lasting.rollout) and returning.id == rollout.id:
+    if _has_rollout(current_state(name).lasting, rollout):
         return INTERRUPTED
-    # A take-back during a temporary value ends that, or changes only what returns after it.
-    if later and later[-1].new == rollout.before:
-        plan = records.plan_at(change.index)
-        if plan and plan.expires_at:
-            return TAKEN_BACK
+    # A take-back during a temporary value either ends that value...
+    if later and later[-1].new == rollout.before and find_end_id(change):
+        return TAKEN_BACK
+    # ...or changes only what returns after it.
     for plan in records.plans(names=[name], after_index=change.index):
-        was_returning = any(rollout.id in str(row.values) for row in plan.replaced)
-        if was_returning and not plan.expires_at and plan.values[name] == rollout.before:
+        if _replaces_returning_rollout(plan, name, rollout):
             return TAKEN_BACK
-    return FINISHED if rollout.is_finished_by(before_and_after(change)[1].value_text) else ENDED
+    new = before_and_after(change)[1]
+    return FINISHED if rollout.is_finished_by(new.value_text) else ENDED
+
+
+def _replaces_returning_rollout(plan: Plan, name: str, rollout: Rollout) -> bool:
+    """Whether the value from before the roll-out now returns in place of the roll-out."""
+    if plan.expires_at or plan.values[name] != rollout.before:
+        return False
+    for row in plan.replaced:
+        returning = records.under_present_names(row.values).get(name)
+        if _has_rollout(state_in(name, returning), rollout):
+            return True
+    return False
+
+
+def _has_rollout(state: SettingState, rollout: Rollout) -> bool:
+    return state.rollout is not None and state.rollout.id == rollout.id

@@ -118,10 +118,32 @@ def _returning(end: Scheduled, name: str, text: str | None, index: int) -> Sched
 def _resumption(
     state: State, texts: Texts, nesting: Nesting, index: int, note: Note
 ) -> tuple[Plan, ...]:
-    """The history's record of the end that applies again. An entry has room for one."""
-    if not (ids := [nesting.resumes[name] for name in texts if nesting.resumes.get(name)]):
+    """The history's record of the ends that apply again, if any.
+
+    An entry has only one record, which is about the first end. Any other end is listed in its
+    `replaced`, with only the settings that it applies to again.
+    """
+    names_by_end: dict[int, list[str]] = {}
+    for name in texts:
+        if end_id := nesting.resumes.get(name):
+            names_by_end.setdefault(end_id, []).append(name)
+    if not names_by_end:
         return ()
-    end = state.scheduled[min(ids)]
-    resumed = {name: texts[name] for name in texts if nesting.resumes.get(name) == end.schedule_id}
-    times = None, end.apply_at
-    return (Plan(index, end.schedule_id, resumed, *times, is_cancelled=False, note=note),)
+
+    first_id, *other_ids = sorted(names_by_end)
+    other_ends = []
+    for end_id in other_ids:
+        end = state.scheduled[end_id]
+        values = {name: text for name, text in end.values.items() if name in names_by_end[end_id]}
+        other_ends.append(replace(end, values=values))
+    plan = Plan(
+        index,
+        schedule_id=first_id,
+        values={name: texts[name] for name in names_by_end[first_id]},
+        apply_at=None,
+        expires_at=state.scheduled[first_id].apply_at,
+        is_cancelled=False,
+        note=note,
+        replaced=tuple(other_ends),
+    )
+    return (plan,)

@@ -175,7 +175,10 @@ class Plan:
     is_cancelled: bool
     note: Note
     replaced: tuple[Scheduled, ...] = field(default=(), repr=False)
-    """The rows that the entry removed, and the ends that it changed, as they were. For an undo."""
+    """For an undo: the rows that the entry removed, and the ends that it changed, as they were.
+
+    If it made several ends apply again, all except the first are here too.
+    """
 
 
 @dataclass(frozen=True, slots=True)

@@ -96,7 +96,8 @@ def _change(state: State, command: Command, index: int) -> Changes:
     own = Plan(index, index, texts, start, end, is_cancelled=False, note=command.note)
     plan = next(iter(changes.plans), own)
     replaced = tuple(state.scheduled[id_] for id_ in sorted(touched) if id_ != index)
-    return replace(changes, scheduled=scheduled, plans=(replace(plan, replaced=replaced),))
+    plan = replace(plan, replaced=(*plan.replaced, *replaced))
+    return replace(changes, scheduled=scheduled, plans=(plan,))
 
 
 def _conflicts_of(state: State, command: Command) -> tuple[str, ...]:
@@ -174,6 +175,11 @@ def _fire(state: State, command: FireSchedule, index: int) -> Changes:
     source = state.scheduled.get(min(resumed), planned) if len(resumed) == 1 else planned
     note = replace(source.note, changed_at=command.fired_at, origin=origin)
     changes = set_values(state, texts, index, note, planned.expires_at, nesting=nesting)
+    if planned.expires_at is not None and changes.values:
+        # Record the end in the history, as for a temporary value that starts at once.
+        started = {name: texts[name] for name in changes.values}
+        plan = Plan(index, index, started, None, planned.expires_at, is_cancelled=False, note=note)
+        changes = replace(changes, plans=(plan,))
     return replace(changes, scheduled={**changes.scheduled, planned.schedule_id: None})
 
 

@@ -15,8 +15,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
 from .._hooks import hook
-from ..history import records
 from ..history.forecast import Span
+from ..history.temporary_values import were_temporary
 from ..history.timeline_text import (
     PLAIN,
     Wording,
@@ -66,7 +66,7 @@ def effects_of(
     was_temporary: Collection[str] = ()
     permanent = {name: text for name, text in command.values.items() if name not in command.resumes}
     if permanent and not (command.expires_at or command.nests):
-        was_temporary = records.were_temporary(permanent, present.temporary_changes)
+        was_temporary = were_temporary(permanent, present.temporary_changes)
     found = [
         Consequence(ConsequenceKind.CANCELS, change.name, _replaced(plan, wording))
         for change in changes

@@ -13,6 +13,7 @@ from django.utils.translation import gettext as _
 
 from ..history import records
 from ..history.forecast import Timeline, timeline_in
+from ..history.temporary_values import find_end_id
 from ..history.timeline_text import Wording, timeline_in_words
 from ..live.setting_state import before_and_after, state_in
 from ..node.node import get_node
@@ -93,13 +94,24 @@ class Earlier:
     def _index_of(self, name: str) -> int:
         """The index that the setting's value had; 0 if it is not known."""
         if name not in self._indexes:
-            changes = records.changes(names=[name], before_index=self.index)
-            index = next((change.index for change in changes if _gives_index(change)), 0)
-            # A temporary value that has come back has the index of its plan.
-            resumed = records.plan_at(index) if index not in self.present.scheduled else None
-            index = resumed.schedule_id if resumed and name in resumed.values else index
-            self._indexes[name] = index
+            self._indexes[name] = self._find_index(name)
         return self._indexes[name]
+
+    def _find_index(self, name: str) -> int:
+        """Search the history backwards for the change that set the value.
+
+        A temporary value has the id of its end as its index, also after it has come back.
+        """
+        before = self.index
+        while changes := records.changes(names=[name], before_index=before):
+            for change in changes:
+                end = self.present.scheduled.get(change.index)
+                if end is not None and name in end.values:
+                    return change.index
+                if _gives_index(change):
+                    return find_end_id(change) or change.index
+            before = changes[-1].index
+        return 0
 
 
 def compared_with(earlier: Mapping[str, Timeline], effects: Effects, wording: Wording) -> Effects:

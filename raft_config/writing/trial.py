@@ -13,7 +13,7 @@ from typing import NamedTuple
 from django.db import Error as DatabaseFailure
 
 from .._hooks import hook
-from ..history import records
+from ..history import records, temporary_values
 from ..history.forecast import Span, Timeline, machine_state_of, timeline_in
 from ..live.setting_state import SettingState, setting_state_of, state_in
 from ..node.node import Node, get_node
@@ -64,7 +64,7 @@ class Present:
 
     @cached_property
     def temporary_changes(self) -> list[Plan]:
-        return records.temporary_changes()
+        return temporary_values.temporary_changes()
 
     @cached_property
     def is_muted(self) -> bool:

@@ -21,6 +21,7 @@ from ...approvals import requests
 from ...conf import get_config
 from ...exceptions import InvalidCommandError
 from ...history import records
+from ...history.temporary_values import scheduled_end_times
 from ...models import ScheduledChange
 from ...permissions import visible_names
 from ...schema import present_names
@@ -91,7 +92,7 @@ class HistoryPages(PageAdmin):
         ends = {
             row.index: row.ends_at for row in planned if row.kind == "planned" and not row.starts_at
         }
-        ends |= {index: moment(at) for index, at in records.ends_of_begun(found).items()}
+        ends |= {index: moment(at) for index, at in scheduled_end_times(found).items()}
         entries = [
             *(row.until(ends.get(row.index)) for row in made_rows(found, request.user)),
             *(

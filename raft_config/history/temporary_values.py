@@ -1,0 +1,118 @@
+"""Which changes in the history were temporary, and when they were to end.
+
+The entry that sets a temporary value also writes a `Plan` with its end. Releases up to 0.3.0 wrote
+none when a scheduled temporary value started; see `_started_schedule_ids`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+from typing import Final
+
+from ..live.setting_state import SettingState, before_and_after, state_in
+from ..models import AnsweredRequest, PlanRecord
+from ..schema import present_names
+from ..state_machine import FIRE_PREFIX, Origin, Plan, is_end
+from ..storage.rows import plans_of
+from .records import Change, database, plan_at, recent, under_present_names
+
+SEARCHED_PLANS: Final = 200
+"""How many temporary values `were_temporary` looks back, among all settings."""
+
+SEARCHED_CHANGES: Final = 100
+"""How many changes of one setting it looks back."""
+
+
+def scheduled_end_times(changes: Iterable[Change]) -> dict[int, float]:
+    """Map the index of each change that started a scheduled temporary value to its end time."""
+    started = {change.index for change in changes if change.origin == Origin.SCHEDULE}
+    end_times = _recorded_end_times(started)
+    schedule_ids = _started_schedule_ids(started - end_times.keys())
+    planned_end_times = _recorded_end_times(schedule_ids.values())
+    for index, schedule_id in schedule_ids.items():
+        if schedule_id in planned_end_times:
+            end_times[index] = planned_end_times[schedule_id]
+    return end_times
+
+
+def _recorded_end_times(indexes: Collection[int]) -> dict[int, float]:
+    rows = PlanRecord.objects.using(database()).filter(index__in=list(indexes))
+    end_times = rows.values_list("index", "expires_at")
+    return {index: end_time for index, end_time in end_times if end_time is not None}
+
+
+def _started_schedule_ids(indexes: Collection[int]) -> dict[int, int]:
+    """Map the index of each entry that applied a scheduled change to the id of that change.
+
+    The id is part of the entry's request id, which a node keeps for `REMEMBERED_ENTRIES` entries.
+    """
+    answers = AnsweredRequest.objects.using(database()).filter(index__in=list(indexes))
+    schedule_ids = {}
+    for index, request_id in answers.values_list("index", "request_id"):
+        # A program can give its own change the origin "schedule".
+        if request_id.startswith(FIRE_PREFIX):
+            number = request_id.removeprefix(FIRE_PREFIX)
+            if number.isdecimal():
+                schedule_ids[index] = int(number)
+    return schedule_ids
+
+
+def find_end_id(change: Change) -> int:
+    """The schedule id of the end that this change gave its value; 0 if it was permanent.
+
+    That is the index of the change, unless it brought back an earlier temporary value.
+    """
+    plan = plan_at(change.index)
+    if plan is None:
+        return change.index if scheduled_end_times([change]) else 0
+    if plan.is_cancelled or plan.expires_at is None:
+        return 0
+    name = present_names().get(change.name, change.name)
+    if name in plan.values:
+        return plan.schedule_id
+    for row in plan.replaced:
+        if is_end(row) and name in row.values:
+            return row.schedule_id
+    return 0
+
+
+def temporary_changes() -> list[Plan]:
+    """The latest records that scheduled a temporary value or made one permanent, newest first."""
+    rows = PlanRecord.objects.using(database()).filter(expires_at__isnull=False)
+    return list(plans_of(rows[:SEARCHED_PLANS]))
+
+
+def were_temporary(texts: Mapping[str, str], plans: Iterable[Plan]) -> set[str]:
+    """The settings whose given value was temporary the last time that they had it.
+
+    `plans` is the result of `temporary_changes`. Settings that have no such value in it need no
+    further query.
+    """
+    made_permanent = set()
+    candidates = set()
+    for plan in plans:
+        if plan.is_cancelled:
+            made_permanent.add(plan.schedule_id)
+            continue
+        for name, text in under_present_names(plan.values).items():
+            if name in texts and state_in(name, text).has_value_of(state_in(name, texts[name])):
+                candidates.add(name)
+
+    found = set()
+    for name in candidates:
+        change = _last_change_to(state_in(name, texts[name]))
+        if change is None:
+            continue
+        end_id = find_end_id(change)
+        if end_id and end_id not in made_permanent:
+            found.add(name)
+    return found
+
+
+def _last_change_to(wanted: SettingState) -> Change | None:
+    """The last change that set this value. Switching off and resuming do not count."""
+    for change in recent(wanted.name, SEARCHED_CHANGES):
+        old, new = before_and_after(change)
+        if new.has_value_of(wanted) and old.is_off == new.is_off:
+            return change
+    return None
