@@ -128,6 +128,14 @@ def forget_failure(connection: BaseDatabaseWrapper) -> None:
     connection.errors_occurred = False
 
 
+def libpq_version(connection: Any) -> int:
+    """The version of PostgreSQL's client library, such as 160002 for 16.2; 0 if unknown."""
+    driver = connection.Database
+    if hasattr(driver, "pq"):  # psycopg 3
+        return int(driver.pq.version())
+    return int(getattr(driver, "__libpq_version__", 0))
+
+
 def driver_of(connection: Any) -> str:
     """The name of the module that speaks to the database, such as "psycopg2" or "pymysql"."""
     return str(connection.Database.__name__)

@@ -15,6 +15,7 @@ from __future__ import annotations
 import logging
 from dataclasses import dataclass
 from datetime import timezone
+from functools import partial
 from http import HTTPStatus
 from typing import Final, TypeVar
 
@@ -34,6 +35,9 @@ logger = logging.getLogger("raft_config")
 
 OVERDUE_SECONDS = 10.0
 """A scheduled change may be this late: the driver ticks once a second, and elections take time."""
+
+QUERY_SECONDS = 2.0
+"""How long `ready` and the metrics wait for a database that hangs."""
 
 AnyResponse = TypeVar("AnyResponse", bound=HttpResponse)
 
@@ -69,12 +73,16 @@ def examine() -> tuple[Freshness, Readiness]:
     """`check`, with the answer that it is based on."""
     found = _freshness()
     try:
-        # A database that is known to fail may hang. Of the other queries on the site's connection,
-        # the inspection comes first, because only it has a lock timeout.
-        has_fault = Reason.DATABASE in found.reasons or bool(get_node().storage.write_fault())
+        # Of the other queries, the inspection comes first, because only it has a lock timeout.
+        has_fault = Reason.DATABASE in found.reasons or _has_write_fault()
     except (DatabaseFailure, RaftConfigError):
         has_fault = True
     return found, _readiness(found.with_reasons(Reason.DATABASE) if has_fault else found)
+
+
+def _has_write_fault() -> bool:
+    node = get_node()
+    return node.time_limits.run("health", node.storage.write_fault, QUERY_SECONDS) is not None
 
 
 def _freshness() -> Freshness:
@@ -90,10 +98,10 @@ def _readiness(found: Freshness) -> Readiness:
         return Readiness(problems)
     try:
         node = get_node()
-        due_at = [apply_at for apply_at, _ in node.storage.due_times(1)]
+        due = node.time_limits.run("health", partial(node.storage.due_times, 1), QUERY_SECONDS)
     except DatabaseFailure:
         return _readiness(found.with_reasons(Reason.DATABASE))
-    is_overdue = any(apply_at < node.clock() - OVERDUE_SECONDS for apply_at in due_at)
+    is_overdue = any(apply_at < node.clock() - OVERDUE_SECONDS for apply_at, _ in due)
     return Readiness(problems, ("overdue change",) if is_overdue else ())
 
 

@@ -75,8 +75,14 @@ class Collector:
     """Reads the node's status at each scrape."""
 
     def collect(self) -> Iterator[Any]:
+        """Raises an error of the database if that fails or hangs."""
+        time_limits = get_node().time_limits
+        yield from time_limits.run("metrics", lambda: list(self._read()), health.QUERY_SECONDS)
+
+    def _read(self) -> Iterator[Any]:
         from prometheus_client.core import GaugeMetricFamily, InfoMetricFamily  # noqa: PLC0415
 
+        require_readable(get_config().database)
         here = status.read()
         info = {"node": here.node_id, "release": __version__, "protocol": str(here.version)}
         yield InfoMetricFamily("raft_config_node", "This node.", value=info)
@@ -202,11 +208,9 @@ def view(_request: HttpRequest) -> HttpResponse:
         return HttpResponse(text, status=HTTPStatus.NOT_IMPLEMENTED, content_type="text/plain")
     from prometheus_client import CONTENT_TYPE_LATEST, generate_latest  # noqa: PLC0415
 
-    # Answer 200 even without the database, because Prometheus ignores the body of an error. Do not
-    # query a database that is known to be failing: the connection may hang.
+    # Answer 200 even without the database, because Prometheus ignores the body of an error.
     if latest().refresher.problem is None:
         with suppress(DatabaseFailure):
-            require_readable(get_config().database)
             return HttpResponse(generate_latest(registry()), content_type=CONTENT_TYPE_LATEST)
     content = generate_latest(_registry_of())
     return HttpResponse(content, content_type=CONTENT_TYPE_LATEST)

@@ -13,6 +13,9 @@ the reply is signed. The sender learns from the status what to do:
     500  a bug here                      501  the entry needs a newer release
     503  busy, or the database fails     504  outcome unknown
 
+The node handles it in another thread, so that a database that hangs cannot take the workers of the
+web server: see `process.time_limits`, and `_time_limit_of` below.
+
 Messages of Raft itself are also accepted from nodes that this one does not know, because a follower
 that lags has not heard of a new leader yet. A node that was removed learns it from PreVoteResponse.
 
@@ -24,15 +27,13 @@ each of them is fixed here.
 from __future__ import annotations
 
 import logging
-import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Mapping
 from dataclasses import asdict
 from typing import Any, Final, TypeVar
 
-from django.db import OperationalError
 from django.http import HttpRequest, HttpResponse
 from django.http.request import HttpHeaders, UnreadablePostError
+from django.utils import translation
 from rest_framework.exceptions import MethodNotAllowed
 from rest_framework.negotiation import BaseContentNegotiation
 from rest_framework.renderers import BaseRenderer, JSONRenderer
@@ -60,6 +61,7 @@ from .exceptions import (
 from .health import log_quietly
 from .node.node import Node, get_node
 from .node.raft import require_raft
+from .process.time_limits import OverdueError
 from .storage import exempt_from_atomic_requests
 from .storage.machines.digests import take_digests
 from .storage.write_faults import is_fault_of_database
@@ -71,10 +73,12 @@ logger = logging.getLogger("raft_config")
 
 READ_BYTES: Final = 1024 * 1024
 MAX_PROBLEM: Final = 500
-HANGING_TIMEOUTS: Final = 4
-"""A request is stuck after this many RPC timeouts. A busy machine's first ones can exceed one."""
-MAX_HANGING: Final = 3
-"""One or two may only be waiting for a slow receiver of a signal."""
+
+ROUTINE_KINDS: Final = frozenset({"raft", "fetch", "ping", "describe"})
+"""The requests that nodes repeat by themselves, and that wait for no other node."""
+OPERATOR_KINDS: Final = frozenset({"operate", "digest"})
+OPERATOR_SECONDS: Final = 60.0
+"""An operation takes several steps, and a digest reads the whole history."""
 
 HEADERS: Final = {
     name: HttpHeaders.to_wsgi_name(name) for name in (*SIGNED_HEADERS, *tracing.HEADERS)
@@ -93,35 +97,6 @@ Handler = Callable[[Node, Caller, bytes], bytes]
 """Makes the reply's body from a request's."""
 
 
-class RunningRequests:
-    """Keeps requests that hang in a locked database from taking all threads of the web server.
-
-    A peer gives up on each after RPC_TIMEOUT_SECONDS and sends the next one, but the thread here
-    keeps waiting. Soon no thread would be left for the site's pages, nor for `health/ready`.
-    """
-
-    def __init__(self, monotonic: Callable[[], float] = time.monotonic) -> None:
-        self._monotonic = monotonic
-        self._begun_at: dict[str, list[float]] = {
-            endpoint: [] for endpoint in ("raft", "fetch", "ping", "describe")
-        }
-        """The kinds that nodes repeat by themselves, and that wait for no other node."""
-
-    @contextmanager
-    def admit(self, kind: str) -> Iterator[None]:
-        """Raise OperationalError if several requests of this kind hang."""
-        running, now = self._begun_at.get(kind, []), self._monotonic()
-        limit = now - HANGING_TIMEOUTS * get_config().rpc_timeout_seconds
-        if sum(at < limit for at in running.copy()) >= MAX_HANGING:
-            raise OperationalError("earlier messages are still waiting; it may be locked")
-        running.append(now)
-        try:
-            yield
-        finally:
-            running.remove(now)
-
-
-running_requests = RunningRequests()
 problems = OngoingProblems()
 
 
@@ -183,9 +158,7 @@ class RpcView(APIView):
 
         self.caller = self.signer.verify_request("POST", http.path, headers, read_body)
         standby_driver.start()
-        node, name = get_node(), self.handle.__name__.removeprefix("handle_")
-        with running_requests.admit(name), tracing.answering(name, node.node_id, headers):
-            body = self.handle(node, self.caller, received[0])
+        body = _handle_in_time(self.handle, self.caller, headers, received[0])
         problems.note_success()
         return self._reply(200, body)
 
@@ -200,7 +173,8 @@ class RpcView(APIView):
             return log_quietly(self.request, self._reply(*refusal))
         if is_fault_of_database(exc):
             # A server that restarts or a lock that is held is not a bug, so there is no traceback.
-            if problems.begins("the database of this node fails"):
+            may_be_busy = isinstance(exc, OverdueError) and not exc.is_lasting
+            if not may_be_busy and problems.begins("the database of this node fails"):
                 logger.warning(
                     "Other nodes get no answers, because the database of this node fails: %s", exc
                 )
@@ -225,6 +199,30 @@ class RpcView(APIView):
         if self.signer is not None and self.caller is not None:
             headers |= self.signer.sign_reply(self.caller, status, body)
         return HttpResponse(body, status=status, content_type="application/json", headers=headers)
+
+
+def _handle_in_time(
+    handle: Handler, caller: Caller, headers: Mapping[str, str], body: bytes
+) -> bytes:
+    """Return the reply's body. Raises OverdueError once the sender has stopped waiting for it."""
+    node = get_node()
+    kind = handle.__name__.removeprefix("handle_")
+    language = translation.get_language()
+
+    def answer() -> bytes:
+        with translation.override(language), tracing.answering(kind, node.node_id, headers):
+            return handle(node, caller, body)
+
+    return node.time_limits.run(kind, answer, _time_limit_of(kind))
+
+
+def _time_limit_of(kind: str) -> float:
+    config = get_config()
+    if kind in ROUTINE_KINDS:
+        return config.rpc_timeout_seconds
+    # The others wait for the cluster. When that times out, their own error says more than ours.
+    seconds = config.write_timeout_seconds + config.rpc_timeout_seconds
+    return seconds + OPERATOR_SECONDS if kind in OPERATOR_KINDS else seconds
 
 
 def _read(request: HttpRequest) -> bytes:

@@ -10,7 +10,7 @@ import pytest
 from hypothesis import settings
 
 from raft_config import compat
-from raft_config.process import poll_connection, refresher
+from raft_config.process import poll_connection, refresher, time_limits
 
 from .support.quick_starts import quick_starts
 
@@ -19,6 +19,7 @@ IS_MISSING = re.compile("not installed|could not import|has no commit|Chromium|C
 gc.set_threshold(20_000)  # the usual 700 costs a twentieth of the time
 compat.notices_tests = False
 poll_connection.is_under_test = lambda: True  # a kept one would outlive the test's database
+time_limits.is_under_test = lambda: True  # so would that of its threads
 refresher.WAIT_SECONDS = 60.0  # a loaded machine is no silent database
 
 # A loaded machine is slow, not wrong; a failure prints the blob that replays it.

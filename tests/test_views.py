@@ -3,7 +3,6 @@
 import base64
 import json
 import logging
-from contextlib import ExitStack
 from dataclasses import dataclass, field
 from types import SimpleNamespace
 
@@ -36,6 +35,7 @@ from raft_config.exceptions import (
     UnknownCommandError,
     UnsupportedCommandError,
 )
+from raft_config.process.time_limits import TimeLimits
 from raft_config.transport import wire
 from raft_config.transport.auth import Signer
 from raft_config.urls import rpc_patterns
@@ -61,6 +61,7 @@ class FakeNode:
     removed: tuple = ()
     calls: list = field(default_factory=list)
     refused: list = field(default_factory=list)
+    time_limits: TimeLimits = field(default_factory=lambda: TimeLimits("default"))
     config: SimpleNamespace = field(
         default_factory=lambda: SimpleNamespace(
             node_id="b", engine="raft", write_timeout_seconds=5.0
@@ -534,20 +535,6 @@ def test_database_that_fails_is_a_signed_503_and_a_line_without_a_traceback(node
     (logged,) = [record for record in caplog.records if record.name == "raft_config"]
     assert (logged.levelname, logged.exc_info) == ("WARNING", None)
     assert "terminating connection" in logged.getMessage()
-
-
-def test_messages_that_hang_do_not_take_all_threads_of_the_web_server(node, monkeypatch):
-    now = [0.0]
-    monkeypatch.setattr(views, "running_requests", views.RunningRequests(lambda: now[0]))
-    with ExitStack() as hanging:
-        for _ in range(views.MAX_HANGING):
-            hanging.enter_context(views.running_requests.admit("raft"))
-        now[0] += 2.0  # only slow
-        assert post("raft", vote()).status_code == 200
-        now[0] += 60.0
-        assert post("raft", vote()).status_code == 503
-        assert post("ping", {}).status_code == 200
-    assert post("raft", vote()).status_code == 200
 
 
 def test_lasting_problem_is_logged_when_it_begins_and_when_it_ends(node, monkeypatch, caplog):

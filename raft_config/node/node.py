@@ -33,6 +33,7 @@ from ..exceptions import (
     UnsupportedCommandError,
 )
 from ..process.refresher import refresher_of
+from ..process.time_limits import TimeLimits
 from ..state_machine import AnyCommand, entry_version
 from ..state_machine.scheduler import ScheduledChanges
 from ..storage import check_command
@@ -52,6 +53,7 @@ class Node(BaseNode):
         super().__init__(config, transport, **options)
         self._scheduled: tuple[tuple[str, str], ScheduledChanges] | None = None
         self.following = Following(self._sources_of, self.monotonic)
+        self.time_limits = TimeLimits(config.database)
 
     def _scheduled_in(self, state: NodeState) -> ScheduledChanges:
         """What this process knows of the scheduled changes. After a restore it knows nothing."""

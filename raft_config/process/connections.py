@@ -6,7 +6,7 @@ for a thread of ours; and a pool that is created in such a thread may not work f
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from typing import Any, Final
 from weakref import WeakSet
@@ -37,7 +37,7 @@ def own_connections(alias: str) -> Iterator[None]:
     with ExitStack() as stack:
         stack.callback(connections.close_all)
         for name, entry in connections.settings.items():
-            if name == alias or entry["OPTIONS"].get("pool") or _is_pool(entry["ENGINE"]):
+            if name == alias or has_pool(entry):
                 stack.enter_context(own_connection(name))
         yield
 
@@ -106,6 +106,11 @@ def new_connection(alias: str) -> BaseDatabaseWrapper:
 def is_stock(backend: type) -> bool:
     """Whether this class of connections is one of Django's own."""
     return backend.__module__.startswith("django.") and issubclass(backend, BaseDatabaseWrapper)
+
+
+def has_pool(entry: Mapping[str, Any]) -> bool:
+    """Whether the site takes the connections of this entry of DATABASES from a pool."""
+    return bool(entry["OPTIONS"].get("pool")) or _is_pool(entry["ENGINE"])
 
 
 def _is_pool(module: str) -> bool:

@@ -5,7 +5,8 @@
     query_in_thread   anything that writes, may take long, or runs the project's code
 
 The first two use the poller's connection. A thread of our own needs none of them: it runs plain
-queries within `own_connections`.
+queries within `own_connections`. `time_limits` has such threads for the requests of peers and of
+monitoring.
 """
 
 from __future__ import annotations

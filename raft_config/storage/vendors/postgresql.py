@@ -9,6 +9,7 @@ from typing import Any, ClassVar, Final
 from django.db import Error as DatabaseFailure
 from django.db import transaction
 
+from ...compat import libpq_version
 from ..database_entry import LOCK_TIMEOUT_SECONDS
 from .base import ABANDONED_SECONDS, CONNECT_SECONDS, Vendor, WriteFault
 
@@ -28,6 +29,7 @@ CAUSED_BY_COMMAND: Final = (
 )
 """SQLSTATEs, or their classes. Not 54001: the depth of the stack is a setting of each server."""
 
+_LIBPQ_WITH_USER_TIMEOUT: Final = 120_000
 _READ_COMMITTED: Final = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED"
 _IMMEDIATE: Final = """
     SELECT connamespace::regnamespace || '.' || quote_ident(conname) FROM pg_constraint
@@ -104,7 +106,11 @@ class PostgreSQL(Vendor):
 
     def options_for_own_connection(self) -> dict[str, Any]:
         keepalives = {"keepalives_idle": 10, "keepalives_interval": 5, "keepalives_count": 3}
-        return {"application_name": "raft_config", "connect_timeout": CONNECT_SECONDS, **keepalives}
+        options = {"application_name": "raft_config", "connect_timeout": CONNECT_SECONDS}
+        # Keepalives do not notice a server that vanishes before it has acknowledged a query.
+        has_user_timeout = libpq_version(self.connection) >= _LIBPQ_WITH_USER_TIMEOUT
+        user_timeout = {"tcp_user_timeout": 25_000} if has_user_timeout else {}
+        return {**options, **keepalives, **user_timeout}
 
     def announce_change(self) -> None:
         self.execute("NOTIFY raft_config")
