@@ -98,6 +98,18 @@ def test_newcomer_is_advised_to_start_its_driver_and_not_to_start_voters(joining
     assert "no-quorum" not in wrong()
 
 
+def test_newcomer_whose_driver_runs_is_not_advised_to_start_it(joining):
+    assert not joining.state.configuration.members
+    joining.journal.sample(joining.storage.load)
+    assert wrong()["not-a-member"].startswith("Wait: its driver asks http://a.test/raft")
+
+
+def test_newcomer_that_the_leader_has_added_is_advised_to_wait_for_its_snapshot(joining):
+    joining.clock.rate = 0.0
+    joining.receive(from_peer(joining, append(1, previous=(900, 1), commit=900)))
+    assert wrong()["not-a-member"].startswith("Wait: the leader is sending it the settings")
+
+
 def test_wiped_member_that_asks_to_join_is_advised_to_be_removed_first(joining, peers):
     """It is refused for ever: the members know it with another database."""
     peers.facts["a"] = {"members": ("a", "d"), "member_incarnations": ("", "lost")}

@@ -54,7 +54,7 @@ def shown(*options):
 def test_status_of_a_leader_shows_how_far_each_member_is(driven, peers):
     last = driven.state.last_log_index
     peers.facts["b"] = {"last_log_index": last, "last_applied": last}
-    peers.facts["c"] = {"last_log_index": last - 1, "last_applied": last - 1}
+    peers.facts["c"] = {"last_log_index": last, "last_applied": last - 1}
     text, code = shown()
     assert (code, text.count("!")) == (0, 0), text
     head, log, *_ = lines = text.splitlines()
@@ -63,7 +63,7 @@ def test_status_of_a_leader_shows_how_far_each_member_is(driven, peers):
     rows = {line.split()[0]: line.split() for line in lines[3:]}
     assert rows["*a"][:3] == ["*a", "leader", str(last)]
     assert rows["b"][1:] == ["voter", str(last), "0", "up", URLS["b"]]
-    assert rows["c"][1:] == ["voter", str(last - 1), "1", "up", URLS["c"]]
+    assert rows["c"][1:] == ["voter", str(last), "1", "up", URLS["c"]]
 
 
 def test_member_that_a_leader_has_not_heard_yet_is_behind_by_nobody_knows_what(node, peers):
@@ -77,6 +77,40 @@ def test_member_that_a_leader_has_not_heard_yet_is_behind_by_nobody_knows_what(n
     found = {member.node_id: member for member in status.read().members}["c"]
     assert (found.match_index, found.lag_entries) == (None, None)
     assert found.last_contact_seconds is not None
+
+
+def test_voter_that_is_still_behind_is_no_spare_one(follower, peers, admin_client):
+    peers.facts["c"] = {"last_log_index": 0, "commit_index": 0, "last_applied": 0}
+    text, code = shown()
+    assert code == 1, text
+    assert "3 of 3 voters up: one more loss stops writes." in text
+    assert "! Node c answers the leader, but lacks the latest changes." in text
+    page = admin_client.get("/admin/raft_config/node/").text
+    assert "3 of 3 nodes are up. If one more fails, no setting can be changed." in page
+
+
+def test_node_that_is_still_behind_does_not_count_itself_as_a_spare_voter(follower):
+    follower.receive(from_peer(follower, append(4, commit=3)))
+    text, code = shown()
+    assert (code, "one more loss stops writes" in text) == (1, True), text
+    assert "! Node a answers the leader, but lacks the latest changes." in text
+
+
+def test_voter_that_only_answered_before_the_latest_write_is_not_behind(
+    follower, peers, monkeypatch
+):
+    call = peers.call
+
+    def catch_up_after_answering(node_id, *more):
+        answer = call(node_id, *more)
+        if node_id == "c":
+            peers.facts["c"] = {}
+        return answer
+
+    peers.facts["c"] = {"last_log_index": 0, "commit_index": 0, "last_applied": 0}
+    monkeypatch.setattr(peers, "call", catch_up_after_answering)
+    text, code = shown()
+    assert (code, "1 more may be lost" in text) == (0, True), text
 
 
 def test_follower_tells_what_the_leader_hears(follower):

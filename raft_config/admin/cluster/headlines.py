@@ -25,7 +25,8 @@ def headline(found: ClusterOverview) -> str:
     if found.summary.code not in HAS_QUORUM:
         return found.summary.plain_text
     count, up = len(found.nodes), sum(member.is_up for member in found.nodes)
-    if up == count and not (found.doubt or any(member.disagrees for member in found.nodes)):
+    differs = found.doubt or found.lagging or any(member.disagrees for member in found.nodes)
+    if up == count and not differs:
         condition = _("All %d nodes agree.") % count
     else:
         condition = _("%(up)d of %(count)d nodes are up.") % {"up": up, "count": count}

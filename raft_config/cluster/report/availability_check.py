@@ -19,7 +19,7 @@ def check_availability(observed: Observation, probes: Probes) -> Finding:
     if observed.own.write_fault:
         return write_fault(observed.own, "node")
     if not observed.voters:
-        return not_a_member(observed, probes)
+        return _waits_for_snapshot(observed) or not_a_member(observed, probes)
     if halted := all_halted(observed):
         names = {
             "node": ", ".join(facts.node_id for facts in halted),
@@ -83,7 +83,7 @@ def not_a_member(observed: Observation, probes: Probes) -> Finding:
     if observed.config.engine == ETCD:
         if isinstance(probes.join, RaftConfigError):
             return findings.ETCD_DOWN("leader", problem=localized_message(probes.join))
-        return findings.NOT_A_MEMBER("node", url=ETCD)
+        return _waits_to_be_added(observed, ETCD)
     peers = [
         url for node_id, url in observed.config.peers.items() if node_id != observed.own.node_id
     ]
@@ -97,10 +97,23 @@ def not_a_member(observed: Observation, probes: Probes) -> Finding:
         return findings.JOIN_FAILS("node", remedy=remedy, problem=problem, **names)
     database = observed.own.node_id, observed.own.incarnation
     if probes.join is None or not probes.join.knows_another_database_of(*database):
-        return findings.NOT_A_MEMBER("node", **names)
+        return _waits_to_be_added(observed, url)
     member_id = probes.join.node_id
     remedy = "" if probes.join.leader_id else findings.LEADER_FIRST
     return findings.NAME_IN_USE("node", remedy=remedy, other=member_id, survivor=member_id, **names)
+
+
+def _waits_for_snapshot(observed: Observation) -> Finding | None:
+    """A node that the leader has added learns the members only from the snapshot or the log."""
+    leader_id = observed.here.leader_id
+    if not observed.here.hears_leader or leader_id == ETCD:
+        return None
+    return findings.NOT_A_MEMBER("node", remedy=findings.WAITS_FOR_SNAPSHOT, leader=leader_id)
+
+
+def _waits_to_be_added(observed: Observation, url: str) -> Finding:
+    remedy = findings.DRIVER_ASKS_TO_JOIN if observed.here.is_driven else ""
+    return findings.NOT_A_MEMBER("node", remedy=remedy, url=url)
 
 
 def write_fault(facts: Facts, subject: str) -> Finding:

@@ -39,10 +39,10 @@ from .facts import Facts
 from .finding_types import Finding, Level, as_sentence
 from .member_check import with_protocol
 from .notify_check import check_notifications
-from .observation import Observation, combine
+from .observation import Observation, combine, with_lagging
 from .overview import may_be_a_copy
 from .probes import Probes, ReverseProbe
-from .survey import members_and_peers, ping, query_all, query_facts, query_others
+from .survey import members_and_peers, ping, query_facts, query_others
 
 STUCK_SECONDS = 3.0
 CERTIFICATE_WARNING_SECONDS = 14 * 24 * 3600
@@ -76,6 +76,7 @@ def _examine(node: Node) -> list[Finding]:
     observed = combine(node, query_others(node, members_and_peers(node)))
     if observed.own.is_rolled_back:
         return diagnose(observed)
+    observed = with_lagging(node, observed, STUCK_SECONDS)
     found = [*diagnose(observed, _probe(node, observed)), *_check_certificates(node, observed)]
     found = _with_project(node, found, compare_declarations(node, observed))
     return [*found, *_check_etcd(node)] if isinstance(node, EtcdNode) else found
@@ -172,25 +173,7 @@ def _probe(node: Node, observed: Observation) -> Probes:
         is_own_url_known=True,
         reverse_probes=reverse_probes,
         join=_query_join_target(node) if not configuration.members else None,
-        stuck=_stuck_members(node, observed),
     )
-
-
-def _stuck_members(node: Node, observed: Observation) -> tuple[str, ...]:
-    """The members that lack committed entries, and receive none within STUCK_SECONDS."""
-    committed = observed.leader.commit_index if observed.leader else 0
-    up = [member.facts for member in observed.nodes if member.is_up and member.facts]
-    behind = {
-        (facts.node_id, facts.last_log_index)
-        for facts in up
-        if facts.last_log_index < committed and not facts.halted_by
-    }
-    deadline = time.monotonic() + STUCK_SECONDS
-    while behind and time.monotonic() < deadline:
-        time.sleep(STUCK_SECONDS / 10)
-        again = [answer.facts for answer in query_all(node).values() if answer.facts]
-        behind &= {(facts.node_id, facts.last_log_index) for facts in again}
-    return tuple(node_id for node_id, _index in behind)
 
 
 def _reverse_probe(node: Node, peer: str, address: str) -> ReverseProbe:

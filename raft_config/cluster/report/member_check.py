@@ -39,7 +39,7 @@ def check_member(observed: Observation, seen: MemberOverview, probes: Probes) ->
             yield _reverse_probe_finding(seen.node_id, subject, probes.reverse_probes[seen.node_id])
     if not seen.is_up and observed.leader_id and not facts.write_fault:
         yield findings.NODE_NOT_HEARD(subject, leader=observed.leader_id, **names)
-    if seen.node_id in probes.stuck:
+    if seen.node_id in observed.lagging:
         yield findings.NODE_STUCK(subject, leader=observed.leader_id, **names)
     yield from check_condition(observed, facts, probes)
 

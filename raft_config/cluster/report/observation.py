@@ -7,7 +7,8 @@ does not count.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import time
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
@@ -25,7 +26,7 @@ from . import status
 from .facts import Facts, has_known_database, own_facts, survivors, with_changes
 from .machine_comparison import Comparison, groups_of
 from .status import ClusterStatus, MemberStatus
-from .survey import PeerAnswer
+from .survey import PAGE_SECONDS, PeerAnswer, begin_survey, collect
 
 NO_ANSWER = PeerAnswer()
 
@@ -80,6 +81,8 @@ class Observation:
     """If this database has the id of another node in PEERS: the answer of that node."""
     strangers: tuple[str, ...] = field(default=(), kw_only=True)
     """While this node has no settings: the nodes that keep calling it, but are not in PEERS."""
+    lagging: frozenset[str] = field(default=frozenset(), kw_only=True)
+    """The members that are up, but lack committed entries: see `with_lagging`."""
 
     @property
     def peers(self) -> list[tuple[str, str, PeerAnswer]]:
@@ -104,7 +107,11 @@ class Observation:
     @property
     def spare_voters(self) -> int:
         """How many more voters may fail before changes stop; below 0 they have stopped."""
-        return self.up_voters - self.configuration.majority
+        spare = self.up_voters - self.configuration.majority
+        if spare <= 0:
+            return spare
+        # A voter that lags can acknowledge no change until it has caught up.
+        return max(0, spare - len(self.lagging & self.configuration.voters))
 
     @property
     def is_alone(self) -> bool:
@@ -184,6 +191,39 @@ def combine(
             found = replace(found, freshness=freshness())
         if with_rollouts:
             found = replace(found, rollouts=tuple(under_way()))
+    return found
+
+
+def with_lagging(node: Node, observed: Observation, seconds: float = 0.0) -> Observation:
+    """Add the members that lack committed entries, and do not get them within `seconds`.
+
+    They are always asked again: the first answers are of different moments, so under steady writes
+    a healthy member may seem to lack the latest entry.
+    """
+    if observed.leader is None or observed.leader_id == ETCD:
+        return observed
+    committed = observed.leader.commit_index
+    up = [member.facts for member in observed.nodes if member.is_up and member.facts]
+    lagging = {
+        facts.node_id for facts in up if facts.last_log_index < committed and not facts.halted_by
+    }
+    deadline = time.monotonic() + seconds
+    while lagging:
+        time.sleep(seconds / 10)
+        lagging -= _members_with_entry(node, lagging, committed)
+        if time.monotonic() >= deadline:
+            break
+    return replace(observed, lagging=frozenset(lagging))
+
+
+def _members_with_entry(node: Node, node_ids: Iterable[str], index: int) -> set[str]:
+    urls = {node_id: node.address_of(node_id) for node_id in node_ids}
+    answers = collect(begin_survey(node, PAGE_SECONDS, urls), PAGE_SECONDS)
+    described = [answer.facts for answer in answers.values() if answer.facts]
+    found = {facts.node_id for facts in described if facts.last_log_index >= index}
+    own = node.state
+    if own.lag is None or own.last_log_index >= index:  # a heartbeat would have shown a lag
+        found.add(own.node_id)
     return found
 
 

@@ -22,7 +22,7 @@ from .diagnosis import diagnose
 from .finding_types import Finding, Level
 from .findings import BEHIND, EXPECTED_DURING_A_DEPLOY, MAY_BE_BEHIND, PEERS_NOT_JOINED
 from .notify_check import check_notifications
-from .observation import Observation, combine
+from .observation import Observation, combine, with_lagging
 from .survey import recent_survey
 
 DOUBTS: Final = {BEHIND.code, MAY_BE_BEHIND.code}
@@ -89,7 +89,7 @@ def read(*, trial: bool = True, may_write: bool = True) -> ClusterOverview:
         if not may_be_a_copy(node, may_write=may_write, trial=trial):
             answers = recent_survey(node)
     observed = combine(node, answers, trial=trial, summary=summary)
-    return overview_of(observed, *check_notifications(node))
+    return overview_of(with_lagging(node, observed), *check_notifications(node))
 
 
 def _summary_if_alone(node: Node, *, may_write: bool) -> NodeSummary | None:

@@ -31,5 +31,3 @@ class Probes:
     reverse_probes: Mapping[str, ReverseProbe] = field(default_factory=dict)
     join: Facts | RaftConfigError | None = None
     """The member at RAFT_CONFIG['JOIN'] or one in PEERS, or why it or etcd does not answer."""
-    stuck: tuple[str, ...] = ()
-    """The members that are up, but whose logs stay behind."""

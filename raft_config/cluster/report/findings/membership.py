@@ -9,7 +9,7 @@ from ..finding_types import error, warning
 
 NOT_A_MEMBER: Final = warning(
     "not-a-member",
-    noop("This node is not a member of the cluster yet. It is waiting for the leader to add it."),
+    noop("This node is not a member of the cluster yet."),
     noop(
         "Start its driver, `raft_node`: it asks %(url)s until it is added. If that takes long, "
         "the log of this node says why."
@@ -36,6 +36,14 @@ leave it out of `PEERS` on all nodes, and add it later. Do not leave out your ol
 run `raft_recover`: the new cluster would serve the defaults. The log says that the node "waits
 for … before it founds a cluster".
 """
+DRIVER_ASKS_TO_JOIN: Final = noop(
+    "Wait: its driver asks %(url)s until it is added. If that takes long, the log of this node "
+    "says why."
+)
+WAITS_FOR_SNAPSHOT: Final = noop(
+    "Wait: the leader is sending it the settings, which takes a while with a long history. If this "
+    "lasts, read the log of node %(leader)s."
+)
 NOTHING_TO_JOIN: Final = noop(
     "Set RAFT_CONFIG['JOIN'] to the URL of a member and start the driver, `raft_node`; or run "
     "`raft_recover --join` with that URL."

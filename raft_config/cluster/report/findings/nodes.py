@@ -57,11 +57,14 @@ the quorum.
 """
 NODE_STUCK: Final = warning(
     "node-stuck",
-    noop("Node %(node)s answers the leader, but does not receive the latest changes."),
-    noop("If this lasts, read the log of node %(leader)s: it says what is refused."),
+    noop("Node %(node)s answers the leader, but lacks the latest changes."),
+    noop(
+        "Wait until it has caught up. If this lasts, read the log of node %(leader)s: it says what "
+        "is refused."
+    ),
 )
-"""Usually a proxy refuses large messages with `status 413`. It is normal while a large snapshot is
-being sent. Only `raft_doctor` waits long enough to see it. Do not stop another node meanwhile.
+"""It is normal while a large snapshot is being sent. Otherwise a proxy may refuse large messages
+with `status 413`. Do not stop another node meanwhile.
 """
 HALTED: Final = error(
     "halted",

@@ -87,8 +87,8 @@ BEHIND: Final = error(
     ),
     noop("It catches up by itself when the other findings are solved."),
 )
-"""`health/values` answers 503, so that a load balancer sends visitors to the other nodes. Do not
-take its values for a backup or a recovery.
+"""`health/values` answers 503 while a node with newer values is there for the visitors. Do not take
+its values for a backup or a recovery.
 """
 RECOVER: Final = noop(
     "The other nodes have lost their databases, or have older copies of them. Node %(survivor)s "
