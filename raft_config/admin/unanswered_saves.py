@@ -8,11 +8,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from typing import Final
 
 from django.contrib import messages
+from django.contrib.sessions.backends.base import UpdateError
+from django.db import Error as DatabaseFailure
 from django.http import HttpRequest
 from django.utils.translation import gettext as _
 
@@ -57,7 +59,8 @@ def saving(request: HttpRequest, names: Iterable[str], request_id: str) -> Itera
         if not was_sent and not isinstance(error, OutcomeUnknownError):
             raise
         request.session[SESSION_KEY] = [request_id, labels_of(names), time.time()]
-        request.session.save()  # Django does not, after a response of 503
+        with suppress(DatabaseFailure, UpdateError):  # it may be in the database that has failed
+            request.session.save()  # Django does not, after a response of 503
         raise OutcomeUnknownError(request_id) from error
 
 
