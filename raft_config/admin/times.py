@@ -5,12 +5,11 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Final
 
-from django.utils.formats import date_format
+from django.utils.formats import date_format, time_format
 from django.utils.timezone import get_current_timezone, get_current_timezone_name
 from django.utils.translation import gettext as _
 
 from .._time import datetime_at
-from ..schema.wording import clock
 
 DAYS_PER_WEEK: Final = 7
 
@@ -45,4 +44,5 @@ def with_date(at: datetime) -> str:
 
 
 def _clock(at: datetime) -> str:
-    return clock(at.time().replace(second=0, microsecond=0))
+    # Django says "midnight", which people take for the end of that day.
+    return time_format(at) if at.hour or at.minute else "00:00"

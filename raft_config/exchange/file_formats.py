@@ -206,7 +206,7 @@ def _read_env(text: str) -> SettingsFile:
                 raise InvalidImportError(_("line %d is not of the form NAME=value") % line)
             if found.key is not None:
                 is_literal = source.partition("=")[2].lstrip().startswith("'")
-                given = GivenValue(found.value, line, is_text=True)
+                given = GivenValue(found.value, line, is_text=True, is_variable=True)
                 yield found.key, variables.define(found.key, given, is_literal=is_literal)
 
     return without_repetition(values())

@@ -20,6 +20,7 @@ from django.utils.translation import gettext as _
 from ..conf.translation import localized_message
 from ..exceptions import InvalidImportError
 from ..schema import SchemaError, Setting, present_names, resolve
+from ..schema.list_input import from_variable
 from ..schema.strict_json import require_json, too_deep
 
 EXPORT_FORMAT: Final = 1
@@ -50,6 +51,8 @@ class GivenValue:
     """The items of a list as they were written, in a format that does not tell "17" from 17."""
     problem: SchemaError | ValidationError | None = None
     """Why it cannot be read. That matters only if its name is a setting."""
+    is_variable: bool = False
+    """Whether it is from a .env file, where commas separate the items of a list."""
 
     @property
     def is_only_switch(self) -> bool:
@@ -69,7 +72,8 @@ class GivenValue:
             return self._decoded_as(setting)
         # In JSON, "[1]" is a text for a setting that may be any JSON, and a list for a list.
         if isinstance(self.value, str) and (self.is_text or setting.kind_name != "json"):
-            return setting.parse(self.value)
+            text = from_variable(setting, self.value) if self.is_variable else self.value
+            return setting.parse(text)
         if setting.kind_name == "list" and isinstance(self.value, list):
             return setting.clean(setting.items.converted(self.value, self.item_texts))
         return setting.clean(self.value)

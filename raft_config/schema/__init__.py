@@ -29,6 +29,8 @@ from ..exceptions import SchemaError as SchemaError
 
 if TYPE_CHECKING:
     from . import enums as enums
+    from . import labels as labels
+    from . import list_input as list_input
     from . import lists as lists
     from . import pictures as pictures
     from . import size as size

@@ -423,14 +423,18 @@ class Codec(Generic[T]):
             )
             try:
                 return self._clean(None if is_none else text, offline=offline)[0]
-            except ValidationError:
-                labelled = schema.enums.values_by_label(self.enum) if self.enum else {}
-                if text not in labelled:
-                    raise
-                return self._clean(labelled[text], offline=offline)[0]
+            except ValidationError as error:
+                try:
+                    value = schema.labels.labelled_value(self, text)
+                except KeyError:
+                    raise error from None
+                return self._clean(value, offline=offline)[0]
 
     def _parsed_json(self, text: str) -> Any:
-        """A list with a declared type of items can also be written as in the admin."""
+        """A simple list can also be written as in the admin."""
+        text = schema.list_input.without_empty_word(self, text)
+        if schema.list_input.takes_items(self) and not schema.lists.is_json(text):
+            return schema.list_input.parse_items(self, text)
         if self.checks_items:
             field: forms.Field = schema.lists.ListField(self.items, nullable=self.nullable)
         else:

@@ -6,7 +6,6 @@ without the Enum reads and writes the same encoded value.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace
 from enum import Enum, EnumMeta
@@ -59,13 +58,6 @@ def label_of_member(member: Enum) -> str:
     if isinstance(label, Enum | None):  # another member may have that name
         label = member.value if isinstance(member.value, str | Promise) else None
     return str(label or member.name or member.value)
-
-
-def values_by_label(enum: type[Enum]) -> dict[str, Any]:
-    """The value of each member whose label no other has."""
-    labels = Counter(label_of_member(member) for member in enum)
-    found = {label_of_member(member): member.value for member in enum}
-    return {label: value for label, value in found.items() if labels[label] == 1}
 
 
 def plain_choices(choices: Any) -> list[tuple[Any, Any]]:

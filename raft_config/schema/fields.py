@@ -32,39 +32,38 @@ from .. import schema  # its modules are loaded when they are used
 from ..exceptions import SchemaError
 from .strict_json import parse_json, plain_value
 from .text import (
-    parse_boolean,
-    parse_date,
-    parse_datetime,
+    empty_word,
+    is_empty_word,
     parse_decimal,
-    parse_duration,
     parse_float,
     parse_integer,
     parse_lines,
-    parse_time,
+    read_boolean,
+    read_date,
+    read_datetime,
+    read_duration,
+    read_time,
     write,
 )
 
 Field = TypeVar("Field", bound=forms.Field)
 
-NOTHING: Final = "\N{EN DASH}"
-"""Stands for None."""
-
 # For each of Django's parsers: the one that replaces it, and its error message.
 _PARSERS: Final[Mapping[Any, tuple[Callable[[str], Any], Promise | None]]] = {
-    forms.BooleanField.to_python: (parse_boolean, _("Enter true or false.")),
-    forms.NullBooleanField.to_python: (parse_boolean, _("Enter true or false.")),
+    forms.BooleanField.to_python: (read_boolean, _("Enter true or false.")),
+    forms.NullBooleanField.to_python: (read_boolean, _("Enter true or false.")),
     forms.IntegerField.to_python: (parse_integer, None),
     forms.FloatField.to_python: (parse_float, None),
     forms.DecimalField.to_python: (parse_decimal, None),
-    forms.DateField.to_python: (parse_date, _("Enter a date like 2030-01-31.")),
-    forms.TimeField.to_python: (parse_time, _("Enter a time like 08:30 or 08:30:15.")),
+    forms.DateField.to_python: (read_date, _("Enter a date like 2030-01-31.")),
+    forms.TimeField.to_python: (read_time, _("Enter a time like 08:30 or 08:30:15.")),
     forms.DateTimeField.to_python: (
-        parse_datetime,
+        read_datetime,
         _("Enter a date and time like 2030-01-31T08:30."),
     ),
     forms.DurationField.to_python: (
-        parse_duration,
-        _("Enter a duration like 00:05:00 (hours:minutes:seconds), or 3 00:00:00 for three days."),
+        read_duration,
+        _("Enter a duration like 5 minutes, 3 days or 1h30m."),
     ),
     forms.CharField.to_python: (parse_lines, None),
 }
@@ -114,6 +113,8 @@ class SettingField(forms.Field):
     """The zone in which it reads and shows a datetime; None for that of the site."""
 
     def to_python(self, value: Any) -> Any:
+        if isinstance(value, str) and is_empty_word(value) and self._reads_empty_word:
+            value = ""
         if self.parser and isinstance(value, str) and not _has_own_formats(self):
             value = self._parse(self.parser, value)
         try:
@@ -121,6 +122,13 @@ class SettingField(forms.Field):
                 return super().to_python(value)
         except (ValueError, RecursionError) as error:  # a project's field lets its parser fail
             raise ValidationError(_("Enter a valid value."), code="invalid") from error
+
+    @property
+    def _reads_empty_word(self) -> bool:
+        """Free text is taken as it is typed, and so is the input of a project's own field."""
+        if isinstance(self, forms.EmailField | forms.URLField | forms.UUIDField):
+            return True
+        return isinstance(self, ColourField | ChoiceField) or self.parser not in (None, parse_lines)
 
     def _parse(self, parser: Callable[[str], Any], value: str) -> Any:
         if not isinstance(self, forms.CharField):
@@ -132,7 +140,7 @@ class SettingField(forms.Field):
             return value
         try:
             return (
-                parse_datetime(value, self.time_zone) if parser is parse_datetime else parser(value)
+                read_datetime(value, self.time_zone) if parser is read_datetime else parser(value)
             )
         except ValueError as error:
             usual = self.default_error_messages.get("invalid")
@@ -401,7 +409,7 @@ def add_missing_choices(field: forms.ChoiceField, values: Iterable[Any]) -> None
     known = {_submitted_text(key) for key in choice_keys(field.choices)}
     others = dict.fromkeys(text for text in map(_submitted_text, values) if text not in known)
     if others:
-        added = [(text, text or NOTHING) for text in others]
+        added = [(text, text or empty_word()) for text in others]
         field.widget.choices = [*added, *field.widget.choices]
 
 

@@ -8,13 +8,11 @@ from __future__ import annotations
 
 import datetime as dt
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from enum import Enum
 from typing import Any, Final, TypeVar
 
-from django.utils import timezone
-from django.utils.formats import date_format
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
@@ -24,18 +22,20 @@ from .conditions import Conditional
 from .conditions.summary import cases_summary, flag_summary
 from .encryption import token_of
 from .enums import label_of_member
-from .fields import NOTHING, are_lazy, choice_pairs
 from .files import StoredFile
-from .form_fields import is_factory, sample_field
 from .kinds import Encoder
+from .labels import Labels, setting_labels
+from .list_input import can_write_items, written_items
 from .lists import in_quotes_if_needed
 from .masking import MASK, reveals_unknown
 from .resolution import own, setting_of
 from .setting import Setting
 from .strict_json import parse_cases, parse_json, plain_value
-from .text import amount_and_unit, write
-from .wording import clock, isolated, shorten
+from .text import amount_and_unit, clock, date_and_time, empty_word, write
+from .wording import isolated, shorten
 
+NOTHING: Final = "\N{EN DASH}"
+"""Stands where no value is stored."""
 MAX_UNREADABLE: Final = 200
 MAX_BRIEF: Final = 32
 """Room for a date with its time and zone."""
@@ -44,19 +44,42 @@ T = TypeVar("T")
 
 
 def display(setting: Setting, value: object) -> str:
-    """A value of the setting, in full."""
+    """A value of the setting, in full. Its input reads this back, except for empty free text."""
     if isinstance(value, Conditional):
         return value.in_words(lambda plain: display(setting, plain))
     if value is None:
-        return NOTHING
+        return empty_word()
     if setting.is_secret:
         return MASK
-    labels = _labels(setting)
-    if not isinstance(value, list | tuple):
-        return labels.get(str(plain_value(value))) or plain_in_words(value)
-    if any(isinstance(item, list | tuple | dict | None) for item in value):
-        return _json(plain_value(value))
-    return ", ".join(_item(setting, item, labels) for item in value) or _("empty")
+    if setting.kind.stored == "json":
+        return _display_json(setting, value)
+    return setting_labels(setting).label_of(plain_value(value)) or plain_in_words(value)
+
+
+def _display_json(setting: Setting, value: object) -> str:
+    """The items of a simple list; any other value as JSON."""
+    is_container = isinstance(value, list | tuple | dict)
+    if is_container and not value and not setting.nullable:  # or the word would stand for None
+        return empty_word()
+    if isinstance(value, list | tuple) and value and can_write_items(setting, value):
+        return _display_items(setting, value)
+    return _json(plain_value(own(value)))
+
+
+def _display_items(setting: Setting, values: Sequence[object]) -> str:
+    labels = setting_labels(setting)
+    texts = [_item(setting, value, labels) for value in values]
+    return written_items(setting, labels).on_one_line(texts)
+
+
+def _item(setting: Setting, item: object, labels: Labels) -> str:
+    """An item of a list, which must never look like several."""
+    plain = plain_value(item)
+    if labels:
+        return in_quotes_if_needed(labels.label_of(plain) or write(plain))
+    if isinstance(plain, bool | dt.timedelta):
+        return plain_in_words(plain)
+    return setting.items.write_one(plain)
 
 
 def brief(setting: Setting, value: object, length: int = MAX_BRIEF) -> str:
@@ -71,34 +94,13 @@ def brief(setting: Setting, value: object, length: int = MAX_BRIEF) -> str:
             return flag_summary(value)
         return cases_summary(value, lambda plain: brief(setting, plain, length))
     text = isolated(shorten(display(setting, value), length))
-    is_text = isinstance(plain_value(value), str) or bool(_labels(setting))
+    is_text = isinstance(plain_value(value), str) or bool(setting_labels(setting))
     return quoted(text) if is_text and not isinstance(value, list | tuple) else text
 
 
 def quoted(text: str) -> str:
     """The text in quotes, unless it is one word."""
     return _("“%s”") % text if " " in text else text
-
-
-def _labels(setting: Setting) -> dict[str, str]:
-    """The label of each choice. Lazy choices are evaluated only where a value is entered."""
-    choices = setting.offered_choices
-    if is_factory(setting.type):  # a form field has its own, if any
-        choices = getattr(sample_field(setting.type), "choices", None)
-    if are_lazy(choices) or not choices:
-        return {}
-    return {str(key): str(label) for key, label in choice_pairs(choices)}
-
-
-def _item(setting: Setting, item: object, labels: dict[str, str]) -> str:
-    """An item of a list, which must never look like several."""
-    plain = plain_value(item)
-    if str(plain) in labels or isinstance(item, Enum):
-        return in_quotes_if_needed(labels.get(str(plain)) or plain_in_words(item))
-    # A date is in figures, as in the input: in words it may have a comma of its own.
-    return (
-        plain_in_words(plain) if isinstance(plain, dt.timedelta) else setting.items.write_one(plain)
-    )
 
 
 def json_value(setting: Setting, value: Any) -> Any:
@@ -177,8 +179,10 @@ def plain_in_words(value: object) -> str:
             text = label_of_member(value)
         case bool():
             text = _("on") if value else _("off")
-        case dt.date() | dt.time():
-            text = _moment(value)
+        case dt.datetime():
+            text = date_and_time(value)
+        case dt.time():
+            text = clock(value)
         case dt.timedelta():
             text = duration_in_words(value)
         case StoredFile():
@@ -187,17 +191,7 @@ def plain_in_words(value: object) -> str:
             text = _json(plain_value(own(value)))
         case _:
             text = write(plain_value(value))
-    return text or "“”"
-
-
-def _moment(value: dt.date | dt.time) -> str:
-    if isinstance(value, dt.time):
-        return clock(value)
-    if not isinstance(value, dt.datetime):
-        return date_format(value)
-    with suppress(OverflowError, ValueError):  # datetime.max for "never"; a naive one
-        value = timezone.localtime(value)
-    return f"{date_format(value.date())} {clock(value.time())} {value.tzname() or ''}".strip()
+    return text or empty_word()
 
 
 def duration_in_words(value: dt.timedelta) -> str:

@@ -165,6 +165,13 @@ def _plain(field: type[forms.Field], **fixed: Any) -> Callable[..., forms.Field]
     return build
 
 
+def _none_if_empty(field: type[forms.CharField], **fixed: Any) -> Callable[..., forms.Field]:
+    def build(*, nullable: bool, **options: Any) -> forms.Field:
+        return field(**{"empty_value": None if nullable else "", **fixed, **options})
+
+    return build
+
+
 _TEXT: Final = {"text": require_text}
 _FILE: Final = Kind(
     stored="file",
@@ -214,12 +221,12 @@ BUILTIN: Final[Mapping[str, Kind]] = {
     "email": Kind(
         stored="text",
         reads={"text": _validating_reader(validate_email)},
-        field=_plain(forms.EmailField),
+        field=_none_if_empty(forms.EmailField),
     ),
     "url": Kind(
         stored="text",
         reads={"text": _validating_reader(HostURLValidator())},
-        field=_plain(URLField, assume_scheme="https"),
+        field=_none_if_empty(URLField, assume_scheme="https"),
     ),
     "colour": Kind(
         stored="text",
@@ -318,7 +325,9 @@ def has_typed_items(value: Any) -> bool:
 def with_typed_items(kind: Kind) -> Kind:
     """The same kind of list or dict, but its items may have types."""
     load = kind.reads["json"]
-    return replace(kind, dump=_dumped, reads={**kind.reads, "json": lambda raw: _loaded(load(raw))})
+    return replace(
+        kind, dump=_dumped, reads={**kind.reads, "json": lambda raw: loaded_items(load(raw))}
+    )
 
 
 class Encoder(json.JSONEncoder):
@@ -342,11 +351,11 @@ def _dumped(value: Any, depth: int = 0) -> Any:
     return value if name is None else {TYPE: name, VALUE: BUILTIN[name].dump(value)}
 
 
-def _loaded(raw: Any) -> Any:
+def loaded_items(raw: Any) -> Any:
     if isinstance(raw, list):
-        return [_loaded(inner) for inner in raw]
+        return [loaded_items(inner) for inner in raw]
     if not isinstance(raw, dict):
         return raw
     if raw.keys() == {TYPE, VALUE} and raw[TYPE] in ITEM_KINDS:
         return BUILTIN[raw[TYPE]].reads[raw[TYPE]](raw[VALUE])
-    return {key: _loaded(inner) for key, inner in raw.items()}
+    return {key: loaded_items(inner) for key, inner in raw.items()}

@@ -4,8 +4,9 @@
     Setting([10])                   any JSON is accepted, but what people type is read as numbers
     Setting([])                     any JSON is accepted, and nothing says what `17` is
 
-People write one item on each line. A comma or a semicolon also separates items, unless it could be
-a part of one: then the line is refused, and quotes, as a spreadsheet writes them, make it clear.
+People write one item on each line, as they would write a single value. A comma or a semicolon also
+separates items, unless it could be a part of one: then the line is refused, and quotes, as a
+spreadsheet writes them, make it clear.
 """
 
 from __future__ import annotations
@@ -13,28 +14,52 @@ from __future__ import annotations
 import datetime as dt
 import json
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from enum import Enum
-from itertools import islice
+from itertools import islice, pairwise
 from typing import Any, Final
 
 from django import forms
 from django.core.exceptions import ValidationError
-from django.utils import timezone
 from django.utils.translation import gettext as _
+from django.utils.translation import override
 
 from ..exceptions import SchemaError, noop
-from .enums import kind_of_enum, label_of_member, values_by_label
+from .enums import kind_of_enum, label_of_member
 from .fields import JSONField, setting_field
-from .kinds import BUILTIN, ITEM_KINDS, PYTHON_TYPES, TYPE, VALUE, Encoder, Kind, with_typed_items
+from .kinds import (
+    BUILTIN,
+    ITEM_KINDS,
+    PYTHON_TYPES,
+    TYPE,
+    VALUE,
+    Encoder,
+    Kind,
+    loaded_items,
+    with_typed_items,
+)
+from .labels import member_labels
 from .masking import REPEATS_A_PART
 from .registry import kind_of_value, type_of_kind
 from .size import most_items, require_room_for_items, require_room_for_json
 from .strict_json import plain_value
-from .text import amount_and_unit, parse_float, write
+from .text import (
+    amount_and_unit,
+    clock,
+    date_and_time,
+    duration_parts,
+    is_empty_word,
+    parse_decimal,
+    parse_float,
+    read_datetime,
+    read_duration,
+    read_time,
+    write,
+)
 
+CHOICE: Final = "choice"
 NUMBERS: Final = ("int", "float", "decimal")
 SIMPLE_KINDS: Final = ("bool", "int", "float", "str", "email", "url", "colour", *ITEM_KINDS)
 """The kinds that the items of a list can be declared as."""
@@ -51,7 +76,22 @@ _EXAMPLES: Final = {
     "timedelta": "90s|30m|12h|14d",
     "uuid": "123e4567-e89b-12d3-a456-426614174000",
 }
-_MAY_HAVE_COMMAS: Final = (None, "str", "url", "timedelta")  # 1 day, 2:00:00
+_FREE_TEXT: Final = (None, "str")
+_PARSERS_WITH_COMMAS: Final[Mapping[str, Callable[[str], object]]] = {
+    "float": parse_float,
+    "decimal": parse_decimal,
+    "time": read_time,
+    "datetime": read_datetime,
+    "timedelta": read_duration,
+}
+_UNREADABLE: Final = (
+    ArithmeticError,
+    KeyError,
+    SchemaError,
+    TypeError,
+    ValidationError,
+    ValueError,
+)
 
 _SEPARATORS: Final = ",;\t\N{FULLWIDTH COMMA}\N{FULLWIDTH SEMICOLON}\N{IDEOGRAPHIC COMMA}،؛"
 _QUOTES: Final = "\"'“”„«»\N{LEFT SINGLE QUOTATION MARK}\N{RIGHT SINGLE QUOTATION MARK}"
@@ -59,13 +99,14 @@ _CELL: Final = (
     rf'[^\S\t]*(?:(?:"(?P<doubled>(?:[^"]|"")*)"|[{_QUOTES}](?P<quoted>[^{_QUOTES}]*)[{_QUOTES}])'
     rf"[^\S\t]*|(?P<bare>(?:[^{_SEPARATORS}]|(?<=\d),(?=\d))*))(?P<end>[{_SEPARATORS}]|\Z)"
 )
+_QUOTED_ITEM_OR_COMMA: Final = r"""(?<![^,\s])(?P<item>"(?:[^"]|"")*"|'[^']*')(?![^,\s])|,"""
 _HAS_MARKS: Final = f"[{_SEPARATORS}{_QUOTES}]"
 _INVISIBLE: Final = "\N{ZERO WIDTH NO-BREAK SPACE}\N{ZERO WIDTH SPACE}"
 _NEEDS_QUOTES: Final = rf"\A\Z|\A[\s{_QUOTES}{_INVISIBLE}]|[\s{_INVISIBLE}]\Z|[{_SEPARATORS}\n]"
 _NOT_ONLY_TEXT: Final = r"-?(0|[1-9][0-9]*)(\.[0-9]+)?|true|false|null"
 _WITH_THOUSANDS: Final = r"[+-]?\d{1,3}(,\d{2,3})*,\d{3}(\.\d+)?"
 _WITH_DECIMAL_COMMA: Final = r"[+-]?(\d+|\d{1,3}(\.\d{3})+),\d+"
-_BETWEEN_DURATIONS: Final = r"(?<=[a-z])\s+(?=[\d.]+\s*[a-z])"
+_BETWEEN_DURATIONS: Final = r"(?<=[^\W\d])\s+(?=[\d.,]+\s*[^\W\d])"
 # Also JSON with a mistake, which must not become items. `[draft]` and `[2024] Sale` are items.
 _BEGINS_LIKE_JSON: Final = rf"\s*(\[\s*[{_QUOTES}\[{{]|\[[^\]\n]*(\n|\Z|, *\])|\{{\s*[{_QUOTES}}}])"
 
@@ -75,7 +116,7 @@ class Items:
     """What is known of the items of a list. All methods give the values of members, not members."""
 
     kind: str | None = None
-    """One of SIMPLE_KINDS; None if nothing says it."""
+    """One of SIMPLE_KINDS, or CHOICE; None if nothing says it."""
     enum: type[Enum] | None = None
     is_declared: bool = False
     """False if only the default has this type. The list then accepts other items too."""
@@ -89,21 +130,40 @@ class Items:
         def field(*, nullable: bool, **options: Any) -> forms.Field:
             return ListField(self, nullable=nullable, **options)
 
-        reads = {"json": lambda raw: [self._read(item) for item in load(raw)]}
+        reads = {"json": lambda raw: self._read_all(load(raw))}
         checked = replace(with_typed_items(kind), reads=reads)
         return replace(checked, field=field) if kind is BUILTIN["list"] else checked
 
+    def _read_all(self, stored: Sequence[Any]) -> list[Any]:
+        """Before its type was declared, a list may have got "2.50" for 2.5, or a label.
+
+        So it reads each item that it would accept as input.
+        """
+        with suppress(*_UNREADABLE):
+            return [self._read(item) for item in stored]
+        with override(None):  # every reader must get the same value
+            clean = self._cleaner()
+            return [self._read_as_input(item, clean) for item in stored]
+
     def _read(self, raw: Any) -> Any:
+        """An item as this type stores it. Raises one of _UNREADABLE."""
         is_typed = isinstance(raw, dict) and raw.keys() == {TYPE, VALUE}
         stored = raw[TYPE] if is_typed else _JSON_KINDS.get(type(raw), "")
-        reads = BUILTIN[str(self.kind)].reads
-        if read := reads.get("text" if stored == "str" else stored):
-            return read(raw[VALUE] if is_typed else raw)
-        # Before its type was declared, a list may have got "17" for 17. Nothing is lost by that.
-        with suppress(ValidationError):
-            if stored == "str" and write(item := self._cleaner()(raw)) == raw:
-                return item
-        raise SchemaError(noop("has an item that is not of type %(kind)s"), kind=self.kind)
+        read = BUILTIN[str(self.kind)].reads["text" if stored == "str" else stored]
+        item = read(raw[VALUE] if is_typed else raw)
+        return self.enum(item).value if self.enum else item
+
+    def _read_as_input(self, raw: Any, clean: Callable[[Any], Any]) -> Any:
+        kind = BUILTIN[str(self.kind)]
+        with suppress(*_UNREADABLE):
+            return self._read(raw)
+        try:
+            item = clean(loaded_items(raw))
+            return kind.reads[kind.stored](kind.dump(item))  # input must be storable too
+        except _UNREADABLE as error:
+            name = self.enum.__name__ if self.enum else self.kind
+            problem = noop("has an item that is not of type %(kind)s")
+            raise SchemaError(problem, kind=name) from error
 
     # -- programs
 
@@ -139,7 +199,7 @@ class Items:
         return [item for item in plain_value(list(given)) if type(item) not in usual]
 
     def _cleaner(self, zone: dt.tzinfo | None = None) -> Callable[[Any], Any]:
-        name = self.kind or "str"
+        name = "str" if self.kind in (None, CHOICE) else str(self.kind)
         kind = BUILTIN[name]
         field: Any = setting_field(kind.field(nullable=False, required=not kind.may_be_blank))
         field.time_zone = zone
@@ -148,7 +208,7 @@ class Items:
             if _JSON_KINDS.get(type(item)) == name:  # a form field would take ten times as long
                 return item
             if isinstance(item, dict) and self.kind in ITEM_KINDS:  # as `to_json` writes it
-                with suppress(ArithmeticError, SchemaError, TypeError, ValueError):
+                with suppress(*_UNREADABLE):
                     return self._read(item)
             if name == "timedelta" and isinstance(item, int | float):
                 raise ValidationError(_('A number has no unit. Write a text like "90s" or "2h".'))
@@ -171,7 +231,10 @@ class Items:
 
     def parse(self, text: str, zone: dt.tzinfo | None = None) -> list[Any]:
         """The items on these lines. Raises ValidationError, which names the line."""
-        clean, found = self._cleaner(zone), list[Any]()
+        if is_empty_word(text):
+            return []
+        clean = self._cleaner(zone)
+        found: list[Any] = []
         require_room_for_items(len(list(islice(re.finditer(r"\S.*", text), most_items() + 1))))
         for number, line in enumerate(re.split(r"\r\n?|\n", text), 1):
             try:
@@ -202,14 +265,38 @@ class Items:
         cells = list(re.finditer(_CELL, line))
         if any(cell["end"] == "\t" for cell in cells):
             raise ValidationError(_("This has several columns. Paste only one."))
+        if self._is_one_value(line):
+            return [line]
+        if self._may_be_one_duration(line):
+            parts = [part.strip() for part in line.split(",")]
+            raise _two_meanings(line, " ".join(parts), ", ".join(map(_quoted, parts)))
         found = []
         for cell in cells:
             if cell["bare"] is None:
                 quoted = cell["quoted"]
                 found.append(cell["doubled"].replace('""', '"') if quoted is None else quoted)
             elif bare := cell["bare"].strip():
-                found += self._unquoted(bare, line)
+                # A URL has no spaces, so a separator that is followed by one is not a part of it.
+                is_closed = not cell["end"] or line.startswith(" ", cell.end())
+                stands_alone = self.kind == "url" and is_closed
+                found += self._unquoted(bare, bare if stands_alone else line)
         return found
+
+    def _is_one_value(self, text: str) -> bool:
+        """Whether its comma is part of what a single setting accepts: `2,50`, `1 day, 2:00:00`."""
+        parser = _PARSERS_WITH_COMMAS.get(str(self.kind))
+        if parser is None or self.enum or text.count(",") != 1:
+            return False
+        try:
+            parser(text)
+        except (ValidationError, ValueError):
+            return False
+        return True
+
+    def _may_be_one_duration(self, line: str) -> bool:
+        """Whether it is like `1 hour, 30 minutes`, which people write for one duration too."""
+        parts = line.split(",")
+        return self.kind == "timedelta" and len(parts) > 1 and _is_falling(parts)
 
     def _unquoted(self, text: str, line: str) -> list[str]:
         if text.startswith('"') and line.count('"') == 1:
@@ -222,25 +309,56 @@ class Items:
             raise ValidationError(
                 _('Put the whole item in quotes, and write each quote within it twice: "a ""b""".')
             )
-        if self.kind in _MAY_HAVE_COMMAS and not self.enum:
-            if text != line or "," in text:
-                problem = _(
-                    "A comma or a semicolon may separate items, or be a part of one. Put each item "
-                    "on its own line, without it; or put the item in quotes to keep it."
-                )
-                raise ValidationError(problem)
-            if self.kind is None and re.fullmatch(_NOT_ONLY_TEXT, text):
-                raise _two_meanings(text, _('"%s" for a text') % text, _("JSON, like [%s]") % text)
-            if self.kind == "timedelta" and (parts := re.split(_BETWEEN_DURATIONS, text))[1:]:
-                raise _two_meanings(text, f'"{text}"', ", ".join(f'"{part}"' for part in parts))
-        elif self.kind in NUMBERS:
-            has_fractions = self.kind != "int" or not self.is_declared
-            if re.fullmatch(_WITH_THOUSANDS, text):
-                raise _two_meanings(text, text.replace(",", ""), text.replace(",", ", "))
-            if has_fractions and re.fullmatch(_WITH_DECIMAL_COMMA, text):
-                one = text.replace(".", "").replace(",", ".")
-                raise _two_meanings(text, one, text.replace(",", ", "))
+        if self.enum:
+            return text.split(",")
+        if self.kind in _FREE_TEXT or self.kind == "url":
+            self._require_one_text(text, line)
+        elif self.kind == "timedelta":
+            parts = re.split(_BETWEEN_DURATIONS, text)
+            if len(parts) > 1 and not _is_falling(parts):
+                raise _two_meanings(text, _quoted(text), ", ".join(map(_quoted, parts)))
+        # In `2,50; 3,75` and `1,5h, 2h`, the comma within an item does not look like a separator.
+        if (";" in line or self.kind == "timedelta") and self._is_one_value(text):
+            return [text]
+        if self.kind in NUMBERS:
+            self._require_clear_commas(text)
         return text.split(",")
+
+    def _require_one_text(self, text: str, line: str) -> None:
+        """Raise ValidationError if a separator on the line could be a part of the item."""
+        if text != line or "," in text:
+            problem = _(
+                "A comma or a semicolon may separate items, or be a part of one. Put each item "
+                "on its own line, without it; or put the item in quotes to keep it."
+            )
+            raise ValidationError(problem)
+        if self.kind is None and re.fullmatch(_NOT_ONLY_TEXT, text):
+            raise _two_meanings(text, _('"%s" for a text') % text, _("JSON, like [%s]") % text)
+
+    def _require_clear_commas(self, text: str) -> None:
+        """Raise ValidationError if the string could be one number, or several."""
+        several = text.replace(",", ", ")
+        if re.fullmatch(_WITH_THOUSANDS, text):
+            raise _two_meanings(text, text.replace(",", ""), several)
+        has_fractions = self.kind != "int" or not self.is_declared
+        if has_fractions and re.fullmatch(_WITH_DECIMAL_COMMA, text):
+            raise _two_meanings(text, text.replace(".", "").replace(",", "."), several)
+
+    def with_commas_as_separators(self, text: str) -> str:
+        """Rewrite a variable, in which each comma outside quotes separates items, for `parse`."""
+        if self.kind in _FREE_TEXT or self.kind == "url":
+            separator = "\n"
+        else:
+            separator = " ; " if self.kind == "timedelta" else ", "
+        return re.sub(_QUOTED_ITEM_OR_COMMA, lambda found: found["item"] or separator, text)
+
+    def on_one_line(self, texts: Sequence[str]) -> str:
+        """Join written items. Where `parse` could take that for one item, each is in quotes."""
+        line = ", ".join(texts)
+        is_free_text = self.kind in _FREE_TEXT and not self.enum
+        if len(texts) > 1 and (is_free_text or self._may_be_one_duration(line)):
+            return ", ".join(text if text.startswith('"') else _quoted(text) for text in texts)
+        return line
 
     def write(self, items: Sequence[Any]) -> str:
         """One item on each line. `parse` reads most lists back, but not one with other types."""
@@ -248,7 +366,7 @@ class Items:
 
     def write_one(self, item: object) -> str:
         """An item as it is typed. It is in quotes if it could be taken for several, or for none."""
-        if self.enum and (label := _label_to_type(self.enum, item)):
+        if self.enum and (label := member_labels(self.enum).label_of(item)):
             return in_quotes_if_needed(label)
         if isinstance(item, str):
             is_text = self.kind is not None and BUILTIN[self.kind].stored == "text"
@@ -256,11 +374,9 @@ class Items:
         if isinstance(item, dt.timedelta):
             amount, unit = amount_and_unit(item)
             return f"{amount}{unit}"
-        if not isinstance(item, dt.datetime):
-            return write(item)
-        with suppress(OverflowError, ValueError):  # datetime.max for "never"; a naive one
-            item = timezone.localtime(item)
-        return item.isoformat(" ", "auto" if item.second or item.microsecond else "minutes")
+        if isinstance(item, dt.datetime):
+            return date_and_time(item)
+        return clock(item) if isinstance(item, dt.time) else write(item)
 
 
 def items_of(item_type: Any, default: object, enum: type[Enum] | None) -> Items:
@@ -284,8 +400,10 @@ def items_of(item_type: Any, default: object, enum: type[Enum] | None) -> Items:
 
 def in_quotes_if_needed(text: str, *, is_text: bool = True) -> str:
     """Unless the items are known to be strings, one that looks like a number needs them too."""
-    if re.search(_NEEDS_QUOTES, text) or (not is_text and re.fullmatch(_NOT_ONLY_TEXT, text)):
-        return '"' + text.replace('"', '""') + '"'
+    is_whole_list = is_empty_word(text) or is_json(text)
+    is_other_type = not is_text and re.fullmatch(_NOT_ONLY_TEXT, text)
+    if re.search(_NEEDS_QUOTES, text) or is_whole_list or is_other_type:
+        return _quoted(text)
     return text
 
 
@@ -318,31 +436,32 @@ class ListField(JSONField):
         return self.items.clean(value) if isinstance(value, list | tuple) else value
 
 
-def _spellings(enum: type[Enum]) -> dict[str, Any]:
-    """The values of the members, by label and by how they are written. The latter wins."""
-    return values_by_label(enum) | {write(member.value): member.value for member in enum}
-
-
-def _label_to_type(enum: type[Enum], value: object) -> str:
-    """The label of the member with this value; "" if there is none, or it would mean another."""
-    label = next((label_of_member(member) for member in enum if member.value == value), "")
-    return label if _spellings(enum).get(label) == value else ""
-
-
 def _choosing(enum: type[Enum], clean: Callable[[Any], Any]) -> Callable[[Any], Any]:
     """Like `clean`, but it takes only the values of the members, or their labels."""
-    known = _spellings(enum)
+    labels = member_labels(enum)
 
     def choose(item: Any) -> Any:
-        if isinstance(item, str) and item in known:
-            return known[item]
+        if isinstance(item, str):
+            with suppress(KeyError):
+                return labels.key_of(item)
         with suppress(ValidationError, ValueError):
             return enum(clean(item)).value
-        labels = (in_quotes_if_needed(label_of_member(member)) for member in enum)
-        problem = _("is not one of %(values)s") % {"values": ", ".join(labels)}
+        listed = ", ".join(in_quotes_if_needed(label_of_member(member)) for member in enum)
+        problem = _("is not one of %(values)s") % {"values": listed}
         raise ValidationError(_("The value %(problem)s.") % {"problem": problem})
 
     return choose
+
+
+def _is_falling(durations: Sequence[str]) -> bool:
+    """Whether the strings could be the parts of one duration: each has a smaller unit."""
+    parts = [duration_parts(text.strip()) for text in durations]
+    units = [unit for part in parts for _amount, unit in part]
+    return all(parts) and all(first > second for first, second in pairwise(units))
+
+
+def _quoted(text: str) -> str:
+    return '"' + text.replace('"', '""') + '"'
 
 
 def at_line(number: int, error: ValidationError) -> ValidationError:

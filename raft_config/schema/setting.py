@@ -8,7 +8,7 @@ import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, fields, replace
 from datetime import date, datetime
-from functools import cached_property, partial, wraps
+from functools import cached_property, wraps
 from types import UnionType
 from typing import TYPE_CHECKING, Any, Literal, TypedDict, TypeVar, overload
 
@@ -292,23 +292,29 @@ class Setting(Codec[T]):
 
         Docker passes on the quotes of an env file, and Kubernetes the line end of a secret.
         """
-        parse = partial(self.parse, offline=True)
         text = os.environ[self.env].removesuffix("\n").removesuffix("\r")
         quoted = re.fullmatch(r"""\s*(["'])(.*)\1\s*""", text, re.DOTALL)
         if self.kind.stored == "timedelta":
-            return parse(schema.text.as_earlier_duration(quoted[2] if quoted else text))
+            text = schema.text.as_earlier_duration(quoted[2] if quoted else text)
+            return self._parse_variable(text)
         if quoted is None:
-            return parse(text)
+            return self._parse_variable(text)
         quote, inner = quoted.groups()
         if self.kind.stored != "json":
-            return parse(text if quote in inner else inner)
-        if self.checks_items:  # else the quotes would make one item of it all
-            inner = inner.replace('\\"', '"')
-            return parse(inner if quote not in inner or schema.lists.is_json(inner) else text)
+            return self._parse_variable(text if quote in inner else inner)
+        inner = inner.replace('\\"', '"')
+        if schema.list_input.takes_items(self):  # else the quotes would make one item of it all
+            is_wrapped = quote not in inner or schema.lists.is_json(inner)
+            return self._parse_variable(inner if is_wrapped else text)
         try:
-            return parse(text)
+            return self._parse_variable(text)
         except ValidationError:
-            return parse(inner.replace('\\"', '"'))
+            return self._parse_variable(inner)
+
+    def _parse_variable(self, text: str) -> T:
+        if self.kind.stored == "json":
+            text = schema.list_input.from_variable(self, text)
+        return self.parse(text, offline=True)
 
 
 def _explaining_unknown_options(construct: Callable[..., None]) -> Callable[..., None]:

@@ -4,7 +4,8 @@ All input is parsed here: from the admin, the API, the command line, files, envi
 defaults in code and `config.NAME = "..."`. So it has the same meaning everywhere, and in every
 language. A string with two meanings is refused, and the message gives both ways to write
 it: `1.000` is a thousand in Germany and one in England. Dates are written with the year first,
-because `03/04/2026` is in March or in April. The parser of a type reads what `write` has written.
+because `03/04/2026` is in March or in April. The `parse_` function of a type reads what `write` has
+written. Its `read_` function also reads what pages show, such as `7 Tage`.
 
 A parser raises ValueError for a string of another type; the form field has the message for it.
 """
@@ -14,13 +15,20 @@ from __future__ import annotations
 import datetime as dt
 import re
 from collections.abc import Callable
+from contextlib import suppress
 from decimal import Decimal
+from functools import cache
+from gettext import GNUTranslations, NullTranslations
+from pathlib import Path
 from typing import Any, Final, TypeVar
 
+from django.apps import apps
 from django.core.exceptions import ValidationError
-from django.utils import dateparse, timezone
+from django.utils import dateparse, timezone, translation
 from django.utils.duration import duration_string
 from django.utils.translation import gettext_lazy as _
+
+from ..exceptions import noop
 
 Moment = TypeVar("Moment", dt.date, dt.time, dt.datetime)
 
@@ -56,6 +64,19 @@ _BOOLEANS: Final = {
     **dict.fromkeys(("true", "1", "yes", "on", "y", "t"), True),
     **dict.fromkeys(("false", "0", "no", "off", "n", "f"), False),
 }
+
+_LOCALE: Final = Path(__file__).parent.parent / "locale"
+
+_DAY_FIRST: Final = r"(\d{1,2})\. ?(\d{1,2})\. ?(\d{4})(?!\d)"
+_WITH_SLASHES: Final = r"(\d{1,2})/(\d{1,2})/(\d{4})(?!\d)"
+_YEAR_FIRST: Final = r"(\d{4})[/.年](\d{1,2})[/.月](\d{1,2})(?!\d)日?"
+_UTC: Final = r"(?i)(?<=\d) ?(?:UTC|GMT)([+-]\d\d:\d\d)?\Z"
+_AMOUNT_AND_UNIT: Final = r"(?<![\d.,])(\d{1,20}(?:[.,]\d+)?)\s*([^\W\d_]+)\s*"
+
+_EMPTY: Final = noop("empty")
+_MONTHS: Final = 12
+_WEEK: Final = dt.timedelta(weeks=1)
+_MICROSECOND: Final = dt.timedelta(microseconds=1)
 
 
 def parse_boolean(text: str) -> bool:
@@ -209,6 +230,7 @@ def _matching(pattern: str, text: str, parse: Callable[[str], Moment | None]) ->
 
 
 def _ambiguous(text: str, first: str, second: str) -> ValidationError:
+    """The error for a string with two meanings, which says how to write each."""
     return ValidationError(
         _("“%(text)s” has two meanings. Write %(first)s or %(second)s."),
         code="ambiguous",
@@ -233,6 +255,173 @@ def write(value: Any) -> str:
     if isinstance(value, dt.timedelta):
         return duration_string(value)
     return str(value)
+
+
+# -- as pages write values: the same on every page, and for dates and times in every language
+
+
+def empty_word() -> str:
+    """Stands for None, and for an empty string, list or dict."""
+    return _empty_word_in(translation)
+
+
+def clock(at: dt.time) -> str:
+    """A time of day, such as 19:30; with seconds only if it has any."""
+    has_seconds = at.second or at.microsecond
+    return at.isoformat("auto" if has_seconds else "minutes")
+
+
+def date_and_time(moment: dt.datetime) -> str:
+    """A datetime in the reader's time zone, such as 2030-01-31 08:30 UTC+01:00.
+
+    The zone is an offset, because an abbreviation such as CST stands for several.
+    """
+    if timezone.is_naive(moment):
+        return f"{moment.date()} {clock(moment.time())}"
+    with suppress(OverflowError):  # datetime.max for "never"
+        local = timezone.localtime(moment)
+        offset = local.utcoffset() or dt.timedelta()
+        if not offset % dt.timedelta(minutes=1):  # before time zones, it had seconds
+            moment = local
+    zone = dt.timezone(moment.utcoffset() or dt.timedelta())
+    return f"{moment.date()} {clock(moment.time())} {zone}"
+
+
+# -- A setting's input also takes these forms, with the words of all our languages, whichever is
+# active. Conditions do not: nodes of different releases must evaluate them alike.
+
+
+def is_empty_word(text: str) -> bool:
+    text = text.strip().casefold()
+    if not text.startswith("("):
+        return False
+    return any(text == _empty_word_in(catalog).casefold() for catalog in _catalogs())
+
+
+def read_boolean(text: str) -> bool:
+    """Also `on` and `off` in other languages."""
+    with suppress(ValueError):
+        return parse_boolean(text)
+    word = text.strip().casefold()
+    for catalog in _catalogs():
+        if word == catalog.gettext("on").casefold():
+            return True
+        if word == catalog.gettext("off").casefold():
+            return False
+    raise ValueError(text)
+
+
+def read_date(text: str) -> dt.date:
+    """Also `24.12.2027`, and `24/12/2027` if only one of its numbers can be the month."""
+    return parse_date(_with_iso_date(text.strip()))
+
+
+def read_time(text: str) -> dt.time:
+    """Also `08:30 UTC` on a site in UTC. A time has no zone, so elsewhere it would be lost."""
+    text = text.strip()
+    zone = re.search(_UTC, text)
+    if zone and not zone[1] and timezone.get_default_timezone_name() in ("UTC", "Etc/UTC"):
+        text = text[: zone.start()]
+    return parse_time(text)
+
+
+def read_datetime(text: str, zone: dt.tzinfo | None = None) -> dt.datetime:
+    """Also with a date as in `read_date`, and followed by `UTC` or `UTC+01:00`."""
+    text = _with_iso_date(text.strip())
+    text = re.sub(_UTC, lambda found: found[1] or "Z", text)
+    return parse_datetime(text, zone)
+
+
+def read_duration(text: str) -> dt.timedelta:
+    """Also `2 weeks`, `-90 minutes`, `1,5 hours`, and units in other languages."""
+    text = text.strip()
+    is_negative = text.startswith("-")
+    parts = duration_parts(text.removeprefix("-"))
+    # In `-1 day 2 hours`, the minus may be that of the first part, or of both.
+    if not parts or (is_negative and len(parts) > 1):
+        return parse_duration(text)
+    try:
+        microseconds = sum(amount * (unit // _MICROSECOND) for amount, unit in parts)
+        return round(-microseconds if is_negative else microseconds) * _MICROSECOND
+    except ArithmeticError as error:
+        raise ValueError(text) from error
+
+
+def duration_parts(text: str) -> list[tuple[Decimal, dt.timedelta]]:
+    """Each amount with its unit, if the string is like `1 hour 30 minutes`; otherwise none."""
+    if re.sub(_AMOUNT_AND_UNIT, "", text):
+        return []
+    try:
+        found = re.findall(_AMOUNT_AND_UNIT, text)
+        return [_duration_part(amount, word) for amount, word in found]
+    except ValueError:
+        return []
+
+
+def _duration_part(amount: str, word: str) -> tuple[Decimal, dt.timedelta]:
+    if "," not in amount:
+        with suppress(ValueError):  # before an English unit, a point has always begun a fraction
+            return Decimal(amount), parse_duration(f"1{word}")
+    unit = _unit_named(word)
+    return parse_decimal(amount), unit
+
+
+def _unit_named(word: str) -> dt.timedelta:
+    with suppress(ValueError):
+        return parse_duration(f"1{word}")
+    if word == "w":
+        return _WEEK
+    for catalog in _catalogs():
+        for count in (1, 2, 5):  # one for each plural form
+            for name, unit in _unit_names(catalog.ngettext, count).items():
+                if word.casefold() == name.replace("%d", "").strip().casefold():
+                    return unit
+    raise ValueError(word)
+
+
+def _unit_names(ngettext: Callable[[str, str, int], str], count: int) -> dict[str, dt.timedelta]:
+    return {
+        ngettext("%d second", "%d seconds", count): dt.timedelta(seconds=1),
+        ngettext("%d minute", "%d minutes", count): dt.timedelta(minutes=1),
+        ngettext("%d hour", "%d hours", count): dt.timedelta(hours=1),
+        ngettext("%d day", "%d days", count): dt.timedelta(days=1),
+        ngettext("%d week", "%d weeks", count): _WEEK,
+    }
+
+
+def _with_iso_date(text: str) -> str:
+    """Rewrite the date at the start of the string. Raises ValidationError for `03/04/2030`."""
+    if found := re.match(_YEAR_FIRST, text):
+        year, month, day = found.groups()
+    elif found := re.match(_DAY_FIRST, text):
+        day, month, year = found.groups()
+    elif found := re.match(_WITH_SLASHES, text):
+        first, second, year = found.groups()
+        month, day = sorted([first.zfill(2), second.zfill(2)])
+        if 0 < int(month) < int(day) <= _MONTHS:
+            raise _ambiguous(found[0], f"{year}-{month}-{day}", f"{year}-{day}-{month}")
+    else:
+        return text
+    return f"{year}-{month}-{day}{text[found.end() :]}"
+
+
+def _empty_word_in(catalog: Any) -> str:
+    return f"({catalog.gettext(_EMPTY)})"
+
+
+def _catalogs() -> list[Any]:
+    """Those of our languages, and the active one, which a project may have translated itself."""
+    return [*_own_catalogs(), translation] if apps.ready else [*_own_catalogs()]
+
+
+@cache
+def _own_catalogs() -> tuple[NullTranslations, ...]:
+    """Django would load the catalogs of all apps with each of ours, and keep them."""
+    catalogs = [NullTranslations()]
+    for path in sorted(_LOCALE.glob("*/LC_MESSAGES/django.mo")):
+        with path.open("rb") as file:
+            catalogs.append(GNUTranslations(file))
+    return tuple(catalogs)
 
 
 # -- instants: stored in UTC, and read as aware or naive according to USE_TZ

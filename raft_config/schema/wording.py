@@ -1,11 +1,10 @@
-"""What every sentence for people is made of: a setting's name, a time, a text that is cut short.
+"""What every sentence for people is made of: a setting's name, a text that is cut short.
 
 `formatting` writes values with these.
 """
 
 from __future__ import annotations
 
-import datetime as dt
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable
@@ -13,7 +12,6 @@ from functools import lru_cache
 from typing import Final
 from unicodedata import bidirectional
 
-from django.utils.formats import time_format
 from django.utils.safestring import SafeString
 from django.utils.translation import override
 
@@ -76,11 +74,3 @@ def isolated(text: str) -> str:
 
 def without_isolation(text: str) -> str:
     return re.sub("[\N{FIRST STRONG ISOLATE}\N{POP DIRECTIONAL ISOLATE}]", "", text)
-
-
-def clock(at: dt.time) -> str:
-    """A time of day as the reader's language writes it; with seconds, in figures."""
-    if at.second or at.microsecond:
-        return at.isoformat()
-    # Django says "midnight", which people take for the end of that day.
-    return time_format(at) if at.hour or at.minute else "00:00"

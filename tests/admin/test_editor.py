@@ -91,7 +91,7 @@ def test_one_save_is_one_entry_of_what_was_changed_with_its_author(editor):
     assert {first.name, second.name} == {"SITE_NAME", "NOTE"}
     note = first.note
     assert (note.user, note.origin, note.comment) == ("admin", "admin", "New owner")
-    assert "Saved: NOTE “” → one↵two; SITE_NAME Shop → Bakery." in text_of(response)
+    assert "Saved: NOTE (empty) → one↵two; SITE_NAME Shop → Bakery." in text_of(response)
     assert response.redirect_chain == [(f"{LIST}#row-SITE_NAME", 302)]
     assert (config.SITE_NAME, config.NOTE) == ("Bakery", "one\ntwo")
 
@@ -212,7 +212,7 @@ def test_times_are_those_of_the_place_in_a_project_without_time_zones(editor, se
     editor.send(both, value__SINCE="2026-01-02T09:00:00", apply_at="2099-01-01T10:00:00")
     (planned,) = history.scheduled()
     assert planned.apply_at == datetime(2099, 1, 1, 10, tzinfo=tokyo).timestamp()
-    assert "Jan. 2, 2026 9 a.m." in editor.text(SCHEDULES)
+    assert "2026-01-02 09:00" in editor.text(SCHEDULES)
     assert "10 a.m." in editor.text(f"{SCHEDULES}{planned.schedule_id}/cancel/")
 
 

@@ -413,7 +413,7 @@ def test_restore_brings_everything_back_in_one_entry(editor, elsewhere):
         "LIMIT 30 20",
         "OPEN off on (default)",
         "SITE_NAME Dairy Bakery",
-        "NOTE x “” (default)",
+        "NOTE x (empty) (default)",
     ):
         assert line in text_of(page)
     editor.send_again(page)

@@ -29,13 +29,13 @@ def test_export_is_imported_after_a_look_at_the_changes(editor, elsewhere):
     elsewhere(LIMIT=30, reset=["NOTE"])
     elsewhere(SITE_NAME="Bakery")
     page = upload(editor, file)
-    assert "LIMIT 30 20 NOTE “” (default) Grüße 東京" in text_of(page)
+    assert "LIMIT 30 20 NOTE (empty) (default) Grüße 東京" in text_of(page)
     assert config.LIMIT == 30
     saved = editor.send_again(page)
     assert (config.LIMIT, config.NOTE, config.SITE_NAME) == (20, "Grüße\n東京", "Bakery")
     change = history.changes()[0]
     assert (change.note.origin, change.note.comment) == ("import", "Import of settings.json")
-    assert "Saved: LIMIT 30 → 20; NOTE “” → Grüße↵東京. Undo" in text_of(saved)
+    assert "Saved: LIMIT 30 → 20; NOTE (empty) → Grüße↵東京. Undo" in text_of(saved)
 
 
 @pytest.mark.slow

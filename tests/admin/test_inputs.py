@@ -82,7 +82,7 @@ def test_list_takes_one_item_on_each_line_or_json(editor, declare, setting, type
         (Setting([], type=list[dt.datetime]), "", "08:30 · Time zone: America/Chicago"),
         (Setting([Size.LARGE], type=list[Size]), "Large", "One on each line: Small, Large"),
         (Setting(["a\nb"]), '[\n  "a\\nb"\n]', ""),
-        (Setting(["null"]), '[\n  "null"\n]', ""),
+        (Setting(["null"]), '"null"', "One text on each line."),
         (Setting([], type=list[Any]), "[]", ""),
         (Setting({"ä": [1]}), '{\n  "ä": [\n    1\n  ]\n}', ""),
     ],
@@ -119,7 +119,7 @@ def test_list_of_times_is_typed_in_the_zone_of_the_editor(editor, declare):
     declare(Setting([], type=list[dt.datetime]))
     with timezone.override("Asia/Tokyo"):
         editor.send(LIST, KEY="2030-07-01 09:00")
-        assert editor.form(LIST)["value-KEY"] == "2030-07-01 09:00+09:00"
+        assert editor.form(LIST)["value-KEY"] == "2030-07-01 09:00 UTC+09:00"
     assert [dt.datetime(2030, 7, 1, tzinfo=UTC)] == config.KEY
 
 
@@ -127,7 +127,7 @@ def test_list_of_times_is_typed_in_the_zone_of_the_editor(editor, declare):
 def test_item_of_another_type_than_the_default_is_saved_with_a_warning(editor, declare):
     declare(Setting([1], label="Sizes"))
     page = text_of(editor.send(LIST, KEY='[2.5, "17"]'))
-    assert "Sizes: the default has items of type int, but these are not: &quot;17&quot;." in page
+    assert "Sizes: the default has items of type int, but these are not: [&quot;17&quot;]." in page
     assert config.KEY == [2.5, "17"]
     assert "but these are not" not in text_of(editor.send(LIST, KEY="2"))
 
@@ -267,7 +267,7 @@ def test_datetime_is_in_the_zone_that_its_input_names(editor, enter_time):
     page = enter_time("2030-07-01", "09:00")
     assert dt.datetime(2030, 7, 1, 16, tzinfo=UTC) == config.KEY
     assert "Time zone: America/Los_Angeles" in text_of(page)
-    assert "July 1, 2030 9 a.m. PDT" in text_of(page)
+    assert "2030-07-01 09:00 UTC-07:00" in text_of(page)
     assert any(text.endswith("09:00:00") for text in editor.form(OWN_PAGE).values())
     config.KEY = "2030-07-01T09:00"
     assert config.KEY.astimezone(timezone.get_default_timezone()).hour == 9
@@ -418,9 +418,9 @@ def test_no_widget_makes_the_browser_require_a_value(editor, declare, widget):
         assert "required" not in tag.replace("not required here", "")
 
 
-def test_list_that_is_none_does_not_look_empty(editor, declare):
+def test_list_that_is_none_does_not_look_like_one_without_items(editor, declare):
     declare(Setting(None, type=list[int] | None))
     folded = '<summary class="raft-one-line"><span class="raft-value">%s</span>'
-    assert folded % "\N{EN DASH}" in markup_of(editor.get(LIST))
+    assert folded % "(empty)" in markup_of(editor.get(LIST))
     config.set("KEY", [])
-    assert folded % "empty" in markup_of(editor.get(LIST))
+    assert folded % "[]" in markup_of(editor.get(LIST))

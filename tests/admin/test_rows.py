@@ -115,8 +115,8 @@ def test_limits_are_those_that_can_be_known(declare, validators, limits):
     ("setting", "folded"),
     [
         (Setting("Hello"), "Hello"),
-        (Setting(None, type=str), "empty"),
-        (Setting(None, type=list), "\N{EN DASH}"),
+        (Setting(None, type=str), "(empty)"),
+        (Setting(None, type=list), "(empty)"),
     ],
 )
 def test_folded_input_shows_its_value(declare, setting, folded):

@@ -218,7 +218,7 @@ def test_schedule_shows_what_waits_and_cancel_takes_it_back():
         "    MAX_ITEMS = 30",
         "    NOTE = x",
         f"MAX_ITEMS is 20 until {when}, then 30.",
-        f"NOTE is “” until {when}, then x.",
+        f"NOTE is (empty) until {when}, then x.",
     ]
     assert run("schedule", "--json").json == [
         {

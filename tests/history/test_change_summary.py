@@ -157,7 +157,7 @@ def test_html_escapes_values_and_conditions():
     html = summarize("NOTE", None, new, HtmlStyle())
     assert not any(tag in html for tag in ("<b>", "<i>", "<u>"))
     assert strip_tags(html) == (
-        "Added &lt;i&gt;: %(old)s &lt;u&gt;; for everybody else: “” (default) →to &lt;b&gt;"
+        "Added &lt;i&gt;: %(old)s &lt;u&gt;; for everybody else: (empty) (default) →to &lt;b&gt;"
     )
 
 
@@ -195,30 +195,15 @@ def test_admin_notification_and_command_line_use_the_same_sentence(admin_client)
 
 
 LONG_LIST = [f"customer{number}" for number in range(12)]
+LONG_LIST_IN_FULL = ", ".join(f'"{item}"' for item in LONG_LIST)
 
 
 @pytest.mark.parametrize(
     ("setting", "old", "new", "sentence"),
     [
-        (Setting(["a"]), ["a", "b"], ["a", "c"], "a, b → a, c"),
-        (
-            Setting(None, type=list),
-            None,
-            LONG_LIST,
-            (
-                "\N{EN DASH} → customer0, customer1, customer2, customer3, customer4, customer5, "
-                "customer6, customer7, customer8, customer9, customer10, customer11"
-            ),
-        ),
-        (
-            Setting(None, type=list),
-            LONG_LIST,
-            None,
-            (
-                "customer0, customer1, customer2, customer3, customer4, customer5, customer6, "
-                "customer7, customer8, customer9, customer10, customer11 → \N{EN DASH}"
-            ),
-        ),
+        (Setting(["a"]), ["a", "b"], ["a", "c"], '"a", "b" → "a", "c"'),
+        (Setting(None, type=list), None, LONG_LIST, f"(empty) → {LONG_LIST_IN_FULL}"),
+        (Setting(None, type=list), LONG_LIST, None, f"{LONG_LIST_IN_FULL} → (empty)"),
         (Setting(["a"], secret=True), LONG_LIST, ["a"], "******** → ********"),
     ],
 )

@@ -300,7 +300,7 @@ def test_text_in_slack_mentions_nobody_and_adds_no_line(hook, configure):
     (sent,) = hook.taken
     assert sent["mrkdwn"] is False
     assert sent["text"].splitlines()[1:4] == [
-        "NOTE: “” (default) → &lt;!channel&gt; &amp; @\u200bhere↵Who: bob",
+        "NOTE: (empty) (default) → &lt;!channel&gt; &amp; @\u200bhere↵Who: bob",
         "Who: &lt;@U1&gt;",
         "Why: a b c",
     ]
@@ -319,7 +319,7 @@ def test_mail_arrives_with_the_same_id_after_a_refusal_and_no_forged_header(conf
     assert (mail["Subject"], mail["Bcc"]) == ("[shop] Changed: NOTE", None)
     assert mail["Message-ID"] == refused["Message-ID"]
     assert mail.get_content().splitlines()[1:3] == [
-        "NOTE: “” (default) → Grüße",
+        "NOTE: (empty) (default) → Grüße",
         "Who: ada ↵Bcc: eve@example.com",
     ]
 

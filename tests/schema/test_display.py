@@ -55,23 +55,23 @@ class Speed(enum.Enum):
         (Setting(5), 1234567, "1234567"),
         (Setting(Decimal(1)), Decimal("1.50"), "1.50"),
         (Setting("x"), "a b", "a b"),
-        (Setting("x"), "", "“”"),
-        (Setting(None, type=int), None, NOTHING),
-        (Setting(dt.date(2024, 1, 1)), dt.date(2024, 2, 29), "Feb. 29, 2024"),
+        (Setting("x"), "", "(empty)"),
+        (Setting(None, type=int), None, "(empty)"),
+        (Setting(dt.date(2024, 1, 1)), dt.date(2024, 2, 29), "2024-02-29"),
         (Setting(dt.timedelta(1)), dt.timedelta(14), "14 days"),
         (Setting(dt.timedelta(1)), dt.timedelta(hours=1), "1 hour"),
         (Setting(dt.timedelta(1)), dt.timedelta(minutes=-90), "-90 minutes"),
         (Setting(dt.timedelta(1)), dt.timedelta(seconds=1.5), "1.5 seconds"),
         (Setting(dt.timedelta(1)), dt.timedelta(seconds=1), "1 second"),
         (Setting(dt.timedelta(1)), dt.timedelta(0), "0 seconds"),
-        (Setting(dt.time(1)), dt.time(9, 30), "9:30 a.m."),
-        (Setting(dt.time(1)), dt.time(0, 30), "12:30 a.m."),
+        (Setting(dt.time(1)), dt.time(9, 30), "09:30"),
+        (Setting(dt.time(1)), dt.time(0, 30), "00:30"),
         (Setting(dt.time(1)), dt.time(9, 30, 1), "09:30:01"),
         (Setting(dt.time(1)), dt.time(0), "00:00"),
-        (Setting(["a"]), ["8000", "New York"], "8000, New York"),
+        (Setting(["a"]), ["8000", "New York"], '"8000", "New York"'),
         (Setting(["a"]), ["3000, 3011", "", " a", "a;b"], '"3000, 3011", "", " a", "a;b"'),
-        (Setting(["a"]), [], "empty"),
-        (Setting([]), ["ä", 1, "1", True, "true"], 'ä, 1, "1", true, "true"'),
+        (Setting(["a"]), [], "(empty)"),
+        (Setting([]), ["ä", 1, "1", True, "true"], '["ä", 1, "1", true, "true"]'),
         (Setting([]), [[1], None], "[[1], null]"),
         (Setting([dt.date.min]), [dt.date(2030, 1, 2)], "2030-01-02"),
         (Setting([dt.timedelta(1)]), [dt.timedelta(2)], "2 days"),
@@ -93,15 +93,15 @@ def test_a_value_is_shown_as_its_input_shows_it(setting, value, shown):
 
 def test_an_instant_is_shown_in_the_time_of_the_place_with_its_zone():
     with override_settings(TIME_ZONE="Europe/Berlin"):
-        assert display(Setting(NOON), NOON) == "July 1, 2024 14:00:00.000005 CEST"
+        assert display(Setting(NOON), NOON) == "2024-07-01 14:00:00.000005 UTC+02:00"
 
 
 def test_a_value_is_in_the_language_and_the_zone_of_its_reader():
     at = NOON.replace(microsecond=0)
     with translation.override("de"), timezone.override("Asia/Tokyo"):
-        assert display(Setting(at), at) == "1. Juli 2024 21:00 JST"
-        assert display(Setting([at]), [at]) == "2024-07-01 21:00+09:00"
-        assert display(Setting([at]), [NOON]) == "2024-07-01 21:00:00.000005+09:00"
+        assert display(Setting(at), at) == "2024-07-01 21:00 UTC+09:00"
+        assert display(Setting([at]), [at]) == "2024-07-01 21:00 UTC+09:00"
+        assert display(Setting([at]), [NOON]) == "2024-07-01 21:00:00.000005 UTC+09:00"
         assert display(Setting(dt.timedelta(1)), dt.timedelta(14)) == "14 Tage"
 
 
@@ -113,12 +113,12 @@ def test_a_value_is_in_the_language_and_the_zone_of_its_reader():
         ("", "x" * 33, "x" * 32 + "…"),
         ("", "a\nb\u202ec", "“a↵b c”"),
         ("", "אבג", "\u2068אבג\u2069"),
-        (["a"], ["8000", "8001"], "8000, 8001"),
+        (["a"], ["8000", "8001"], '"8000", "8001"'),
         (["a"], ["8000, 8001"], '"8000, 8001"'),
         (
             NOON,
             NOON.replace(month=9, day=20, minute=30, microsecond=0),
-            "Sept. 20, 2024 7:30 a.m. CDT",
+            "2024-09-20 07:30 UTC-05:00",
         ),
         (dt.timedelta(1), dt.timedelta(14), "14 days"),
         (Carrier.DHL, Carrier.DHL, "“DHL Express”"),
@@ -199,8 +199,8 @@ def test_groups_keep_the_order_of_declaration():
         (Setting(1, choices=[(1, "One star")]), 1, "“One star”"),
         (Setting([1], choices=[(1, "One star"), (2, "Two")]), [1, 2], "One star, Two"),
         (Setting([Level.VERY_LOW]), [Level.VERY_LOW], "VERY_LOW"),
-        (Setting([], type=list[Any]), [Carrier.POST, Speed.FAST], '"Post, letter", Speed 1'),
-        (Setting(NOON), dt.datetime(2024, 7, 1, 12), "July 1, 2024 noon"),  # noqa: DTZ001 - as without USE_TZ
+        (Setting([], type=list[Any]), [Carrier.POST, Speed.FAST], '["Post, letter", 1]'),
+        (Setting(NOON), dt.datetime(2024, 7, 1, 12), "2024-07-01 12:00"),  # noqa: DTZ001 - as without USE_TZ
     ],
 )
 def test_value_in_a_sentence(setting, value, shown):

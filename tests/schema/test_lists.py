@@ -115,6 +115,11 @@ def test_each_simple_type_is_checked_in_every_form(item_type, text, item, wrong)
         ),
         (str, '"C:\\new, old"\n{name}', ["C:\\new, old", "{name}"]),
         (dt.timedelta, '"1h 5m"\n1h5m', [dt.timedelta(minutes=65)] * 2),
+        (Decimal, "2,50\n3,75; 4", [Decimal("2.50"), Decimal("3.75"), Decimal(4)]),
+        (Stars, "GREAT, poor", [Stars.FIVE, Stars.ONE]),
+        ("url", "https://a.example, https://b.example", ["https://a.example", "https://b.example"]),
+        (dt.timedelta, "1 day, 2:00:00\n1 day 2 hours", [dt.timedelta(hours=26)] * 2),
+        (dt.timedelta, "7 days, 1 day, 3 hours", [dt.timedelta(hours=n) for n in (168, 24, 3)]),
         (dt.timedelta, '"1h", "5m"', [dt.timedelta(hours=1), dt.timedelta(minutes=5)]),
     ],
 )
@@ -138,7 +143,8 @@ def test_what_people_type_gives_the_items(item_type, typed, items):
         (int, f"[1, {2**63}, 2]", "Enter JSON"),
         (int, f"[1, -{2**63}, 2]", "Enter JSON"),
         (int, '{"a": 1}', "The value must be a JSON list."),
-        (Decimal, "5,90", "Line 1: “5,90” has two meanings. Write 5.90 or 5, 90."),
+        (Decimal, "5,90, 6", "Line 1: “5,90” has two meanings. Write 5.90 or 5, 90."),
+        (Decimal, "1,500", "Line 1: “1,500” has two meanings. Write 1500 or 1, 500."),
         (float, "1.500,5", "Line 1: “1.500,5” has two meanings. Write 1500.5 or"),
         (str, "3000, 3011", "Line 1: A comma or a semicolon"),
         (str, "3000,3011", "Line 1: A comma or a semicolon"),
@@ -148,8 +154,12 @@ def test_what_people_type_gives_the_items(item_type, typed, items):
         (str, "['a', 'b']", "Enter JSON"),
         (str, "[2024]", "Item 1: The value must be of type str, not int."),
         ("url", "https://example.com/a,b", "Line 1: A comma or a semicolon"),
-        (dt.timedelta, "1 hour, 30 minutes", "Line 1: A comma or a semicolon"),
-        (dt.timedelta, "1h 5m", 'Line 1: “1h 5m” has two meanings. Write "1h 5m" or "1h", "5m".'),
+        (
+            dt.timedelta,
+            "1h, 30m",
+            'Line 1: “1h, 30m” has two meanings. Write 1h 30m or "1h", "30m".',
+        ),
+        (dt.timedelta, "1m 5m", 'Line 1: “1m 5m” has two meanings. Write "1m 5m" or "1m", "5m".'),
         (Stars, "Fine", "Line 1: “Fine”: The value is not one of Poor, Great."),
     ],
 )
@@ -164,7 +174,7 @@ def test_any_texts_are_read_as_they_are_written_and_shown(items):
     setting = list_of(str)
     lines = setting.items.write(items)
     assert setting.items.parse(lines) == items
-    assert display(setting, items) == (lines.replace("\n", ", ") if items else "empty")
+    assert setting.parse(display(setting, items)) == items
 
 
 def test_without_a_declared_type_the_default_says_what_is_typed_and_any_item_is_accepted():
@@ -204,7 +214,7 @@ def test_a_stored_list_is_kept_when_it_gets_a_type_unless_that_loses_something()
     assert list_of(dt.date).encode([EVE]) == Setting([DAY]).encode([EVE])
     assert list_of(int).decode(Setting([]).encode(["17", 42])) == [17, 42]
     assert list_of(dt.date).decode(Setting([]).encode(["2030-12-24"])) == [EVE]
-    for stored in (["017"], ["a"], [1.5], [None], [[1]], [True]):
+    for stored in (["1.000"], [str(2**64)], ["a"], [1.5], [None], [[1]], [True]):
         with pytest.raises(SchemaError, match="has an item that is not of type int"):
             list_of(int).decode(Setting([]).encode(stored))
 
@@ -254,7 +264,7 @@ def test_field_of_a_project_reads_its_own_format_beside_json():
     assert setting.parse("A|b") == setting.parse('["a", "b"]') == ["a", "b"]
     for mistake in ('["a", "b"', "'[1]'"):
         assert "Enter JSON" in problem_of(setting.parse, mistake)
-    for other in (forms.CharField, forms.JSONField, None):
+    for other in (forms.CharField, forms.JSONField):
         assert "Enter JSON" in problem_of(Setting(["a"], type=other).parse, "a|b")
 
 
@@ -364,7 +374,7 @@ def test_items_are_written_as_people_type_them(settings):
     moment = dt.datetime(2030, 1, 31, 8, 30, tzinfo=dt.timezone.utc)
     assert (
         list_of(dt.datetime).items.write([moment, moment.replace(second=5)])
-        == "2030-01-31 08:30+00:00\n2030-01-31 08:30:05+00:00"
+        == "2030-01-31 08:30 UTC\n2030-01-31 08:30:05 UTC"
     )
     assert list_of(dt.timedelta).items.write([dt.timedelta(minutes=90)]) == "90m"
 

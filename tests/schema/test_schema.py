@@ -451,9 +451,9 @@ def test_one_former_name_or_one_listener_need_no_tuple():
         (Setting(dt.date(2024, 1, 1)), "2030-01-31"),
         (Setting(dt.time(8)), "08:30:15"),
         (Setting(dt.datetime(2024, 1, 1, tzinfo=UTC)), "2030-01-31T08:30"),
-        (Setting(dt.timedelta(minutes=5)), "3 00:00:00"),
+        (Setting(dt.timedelta(minutes=5)), "3 days"),
         (Setting("#000000", type="colour"), "#0080ff"),
-        (Setting(["a"]), '["a", "b"]'),
+        (Setting([["a"]]), '["a", "b"]'),
         (Setting({"a": 2}), '{"a": 1}'),
     ],
 )

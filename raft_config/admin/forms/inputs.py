@@ -19,7 +19,7 @@ from django.utils.timezone import is_aware, now
 from ...schema import Setting
 from ...schema.fields import add_missing_choices
 from ...schema.kinds import BUILTIN
-from ...schema.text import parse_duration
+from ...schema.text import read_duration
 from .datetime_field import LocalDateTimeField
 from .media import is_editor, stand_in
 from .own_widgets import is_back_as_shown, is_of_project, read_under, reads_in_its_own_way
@@ -107,7 +107,7 @@ def _wrapped(field: forms.Field, setting: Setting[Any], key: str) -> forms.Field
         return field
     if isinstance(field, forms.JSONField):
         return JSONTextField(field, setting)
-    if getattr(field, "parser", None) is parse_duration:
+    if getattr(field, "parser", None) is read_duration:
         return DurationField(field, setting)
     is_own_text = setting.kind is BUILTIN["str"] and isinstance(field, forms.CharField)
     if is_own_text and len(field.initial or "") > MAX_IN_TEXT_INPUT:

@@ -20,6 +20,7 @@ from django.utils.translation import gettext_lazy
 from ...conf.translation import localized_message
 from ...schema import SchemaError, Setting, shorten
 from ...schema.kinds import Encoder
+from ...schema.list_input import without_empty_word
 from ...schema.lists import NUMBERS, Items, at_line, is_json
 from ...schema.size import require_room_for_json
 from ...schema.strict_json import parse_json, plain_value
@@ -81,7 +82,8 @@ class JSONTextField(WrappedField):
     def __init__(self, inner: forms.Field, setting: Setting[Any]) -> None:
         value = plain_value(inner.initial)
         super().__init__(inner, forms.Textarea(inner.widget.attrs))
-        self.items, self.nullable = setting.items, setting.nullable
+        self.setting = setting
+        self.items = setting.items
         is_simple = bool(self.items.kind) or setting.lacks_item_type
         self.takes_lines = setting.kind_name == "list" and is_simple
         lines = self._lines(value)
@@ -107,13 +109,13 @@ class JSONTextField(WrappedField):
             return None
 
     def translate(self, data: Any) -> Any:
-        text = data or ""
+        text = without_empty_word(self.setting, data or "")
         if not self.takes_lines or is_json(text):
             found = _parsed_json(text)
             is_list = self.takes_lines and isinstance(found, list)
             return _indented(self.items.converted(found)) if is_list else text
         items = self.items.parse(text, get_current_timezone())
-        return "" if self.nullable and not items else json.dumps(items, cls=Encoder)
+        return "" if self.setting.nullable and not items else json.dumps(items, cls=Encoder)
 
     def has_changed(self, initial: Any, data: Any) -> bool:
         try:  # as JSON, because True == 1 in Python, and the order of a dict counts

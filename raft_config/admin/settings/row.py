@@ -11,8 +11,8 @@ from django.core.validators import BaseValidator, MaxValueValidator, MinValueVal
 from django.utils.translation import gettext as _
 
 from ...schema import shorten
-from ...schema.fields import NOTHING
 from ...schema.formatting import plain_in_words
+from ...schema.text import empty_word
 from ..forms.inputs import STANDS_IN
 from ..forms.media import is_editor
 from ..forms.settings import CHOICE, RESET, VALUE, SettingsForm
@@ -60,10 +60,7 @@ class Row:
     @property
     def folded(self) -> str:
         """The text that the list shows in place of an input that is folded away."""
-        text = self.details.value
-        # A list that may be None can be empty too, which is another value.
-        is_empty = text == NOTHING and self.details.setting.kind_name not in ("list", "choices")
-        return _("empty") if is_empty else shorten(text, MAX_SUMMARY)
+        return shorten(self.details.value, MAX_SUMMARY)
 
     @property
     def is_edited_elsewhere(self) -> bool:
@@ -123,6 +120,6 @@ class Row:
             return is_text and length <= MAX_ON_ONE_LINE and "\n" not in self.details.value
         is_one_line = isinstance(widget, (forms.widgets.Input, forms.Select, DurationInput))
         if isinstance(widget, forms.FileInput):
-            return self.details.value == NOTHING
+            return self.details.value == empty_word()
         is_shown = not isinstance(widget, (forms.PasswordInput, forms.SelectMultiple))
         return is_one_line and is_shown and length <= MAX_ON_ONE_LINE
