@@ -176,8 +176,8 @@ def _is_unknown(attribute: str, visitor: Visitor) -> bool:
 
 
 def _unavailable(attributes: Iterable[str]) -> _Check:
-    names = ", ".join(sorted(attributes))
-    return _Check(None, _("unknown, because they could not be asked: %s") % names)
+    missing = ", ".join(f"{name}=…" for name in sorted(attributes))
+    return _Check(None, _("add %s to find out") % missing)
 
 
 def _who(visitor: Visitor) -> str:

@@ -385,10 +385,10 @@ def test_review_and_history_have_the_label(editor, declare):
 
 
 @pytest.mark.slow
-def test_label_is_shown_and_found_beside_the_name_in_the_code(editor, declare):
+def test_label_is_translated_and_found_like_the_name_in_the_code(editor, declare):
     declare(Setting(1, label=gettext_lazy("Password")))
     with translation.override("de"):
-        assert "Passwort KEY" in editor.text(LIST)
+        assert "Passwort" in editor.text(LIST)
     for word in ("passw", "key"):
         assert "1 of 2" in editor.text(f"{LIST}?q={word}")
     assert "<h1>Password</h1>" in markup_of(editor.get(OWN_PAGE))

@@ -100,16 +100,34 @@ def test_group_that_is_declared_in_parts_comes_together(editor, settings):
     assert names(editor) == ["A", "C", "B"]
 
 
-@pytest.mark.slow
-def test_row_tells_value_default_and_who_changed_it_last(editor, elsewhere):
+def test_row_tells_the_value_and_who_changed_it_last(editor, elsewhere):
     elsewhere(LIMIT=20)
     row = rows(editor.get(LIST))["LIMIT"]
     assert 'value="20"' in row
-    assert "Back to the default:" in row
-    assert ">10<" in row
     assert "bob" in row
     assert "<time datetime=" in row
-    assert "Back to the default:" not in rows(editor.get(LIST))["OPEN"]
+
+
+def test_reset_and_undo_are_on_the_settings_page_and_not_in_its_row(editor, elsewhere):
+    elsewhere(LIMIT=20)
+    row = rows(editor.get(LIST))["LIMIT"]
+    assert re.findall(r'<(a|button|input) (?!type="hidden")', row) == ["a", "input"]
+    page = editor.text(f"{EDIT}?name=LIMIT")
+    assert "Default: 10 Back to the default" in page
+    assert "Undo" in page
+
+
+def test_label_replaces_the_name_in_code_which_the_search_still_finds(editor, settings):
+    declared = {
+        "MAX_QTY": Setting(1, label="Basket size"),
+        "CHAT": Setting(default=True, label="Enabled"),
+        "MAIL": Setting(default=True, label="Enabled"),
+    }
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    assert names(editor) == ["Basket size", "Enabled (CHAT)", "Enabled (MAIL)"]
+    assert "MAX_QTY" not in editor.text(LIST)
+    assert names(editor, "?q=max_qty") == ["Basket size"]
+    assert "config.MAX_QTY" in editor.text(f"{EDIT}?name=MAX_QTY")
 
 
 @pytest.mark.slow
@@ -182,7 +200,7 @@ def test_conflict_in_the_list_asks_about_that_setting(editor, elsewhere):
 def test_undo_beside_a_setting_leaves_the_others_of_its_entry(editor, elsewhere):
     index = elsewhere(LIMIT=20, OPEN=False)
     undo = f"{HISTORY}{index}/revert/?name=LIMIT"
-    assert f'href="{undo}"' in rows(editor.get(LIST))["LIMIT"]
+    assert f'href="{undo}"' in markup_of(editor.get(f"{EDIT}?name=LIMIT"))
     editor.send(undo)
     assert (config.LIMIT, config.OPEN) == (10, False)
 
@@ -308,7 +326,7 @@ def test_project_without_settings_sees_how_to_declare_them(editor, settings):
 
 def test_default_keeps_its_lines(editor, elsewhere):
     elsewhere(LIMIT=20)
-    assert '<span class="raft-value">10</span>' in markup_of(editor.get(LIST))
+    assert '<span class="raft-value">10</span>' in markup_of(editor.get(f"{EDIT}?name=LIMIT"))
 
 
 @pytest.mark.slow

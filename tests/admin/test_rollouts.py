@@ -187,7 +187,7 @@ def taken_back_by_the_guard():
 @pytest.mark.slow
 def test_take_back_is_dismissed_for_every_editor_and_stays_on_the_page(editor, staff):
     url, changes = taken_back_by_the_guard(), history.changes()
-    assert url.replace("&", "&amp;") in markup_of(editor.get(LIST))
+    assert url.replace("&", "&amp;") in markup_of(editor.get(LIMIT))
     page = text_of(editor.post(url, {"nonce": "x"}, follow=True))
     assert "The take-back of LIMIT is dismissed." in page
     colleague = staff("change_storedvalue")
@@ -201,7 +201,7 @@ def test_dismissal_needs_a_press_by_an_editor_who_has_seen_that_take_back(editor
     earlier = taken_back_by_the_guard()
     editor.post(earlier, {"nonce": "x"})
     url, viewer = taken_back_by_the_guard(), staff("view_storedvalue")
-    assert "Dismiss" not in viewer.text(LIST)
+    assert "Dismiss" not in viewer.text(LIMIT)
     viewer.post(url, {"nonce": "x"}, status=403)
     editor.get(url, status=302)
     editor.post(url, {"_edit": "1"})

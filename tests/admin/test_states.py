@@ -35,7 +35,7 @@ def test_each_state_is_one_line_with_one_action_and_has_its_filter(editor, setti
     found = rows(editor)
     busy = {name: cell for name, cell in found.items() if "raft-state" in cell}
     assert {name: words(cell) for name, cell in busy.items()} == {
-        "RECOMMENDATIONS": "Taken back by the guard · Off for everybody See why Dismiss",
+        "RECOMMENDATIONS": "Taken back by the guard · Off for everybody See why",
         "VAT": "19 · ada requests 21 Approve or decline",
         "NEW_CHECKOUT": "On for Beta testers and 25 % Switch off",
         "NEW_SEARCH": "Rolling out: 10 %, step 2 of 3 Switch off",
@@ -48,7 +48,7 @@ def test_each_state_is_one_line_with_one_action_and_has_its_filter(editor, setti
         "OPENS_AT": "8 a.m. · 7 a.m. from THEN Change",
     }
     controls = {name: len(re.findall("<(a|button|input) ", cell)) for name, cell in busy.items()}
-    assert controls == dict.fromkeys(busy, 1) | {"RECOMMENDATIONS": 2}  # it can be dismissed
+    assert controls == dict.fromkeys(busy, 1)
     assert list(found)[:3] == ["RECOMMENDATIONS", "VAT", "GIFT_CARDS"]
     assert editor.text(LIST).count("Needs approval") == 2
 

@@ -81,7 +81,7 @@ def test_usual_jobs_cost_what_the_docs_say(person):
 
     ada.press("link", "Undo")
     ada.press("button", "Undo")
-    measured["Undo the last change"] = ada.cost()
+    measured["Undo what you just saved"] = ada.cost()
     assert ada.page.get_by_label("GOODS_SHOWN").input_value() == str(goods)
 
     assert "admin" in ada.page.locator("[data-raft-row=GOODS_SHOWN] .raft-last").inner_text()

@@ -145,7 +145,7 @@ def test_share_of_an_attribute_is_explained_with_that_attribute(site):
     site(CONTEXT=lambda _request: {"team": None})
     assert reasons({"50 % of team": 1}) == [
         "Cannot tell: 1 if “50 % of team” holds for this visitor; else 0",
-        "unknown, because they could not be asked: team",
+        "add team=… to find out",
     ]
     assert reasons({"100 % of team": 1}, "team=sales") == [
         "condition “100 % of team”",

@@ -288,7 +288,7 @@ def test_attribute_that_could_not_be_asked_is_named(ada, caplog):
         assert config.context(user=ada).FLAG is True
     (message,) = caplog.messages
     assert "FLAG need plan, which could not be asked" in message
-    assert "could not be asked: plan" in run("explain", "FLAG", "--user", "ada", "-v2").out
+    assert "add plan=… to find out" in run("explain", "FLAG", "--user", "ada", "-v2").out
 
 
 @pytest.mark.parametrize(

@@ -22,7 +22,6 @@ from ...rollouts.dismissals import TAKE_BACK_SECONDS, is_dismissed
 from ...rollouts.progress import RolloutStatus, status
 from ...schema import Conditional, Setting, display, display_text, for_everybody, label_of, shorten
 from ...schema.conditions.localized import phrase
-from ...schema.formatting import MAX_BRIEF
 from ...state_machine import ChangeRequest, Value
 from ...writing.missing_names import missing_names
 from ..changes import Author, author_of, value_display
@@ -110,10 +109,6 @@ class SettingDetails:
     @property
     def default(self) -> str:
         return value_display(self.setting, self.setting.default)
-
-    @property
-    def short_default(self) -> str:
-        return shorten(self.default, MAX_BRIEF)
 
     @property
     def length(self) -> int:

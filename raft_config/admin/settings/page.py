@@ -13,10 +13,8 @@ from django.http import HttpRequest, HttpResponseBase
 from django.utils.translation import gettext as _
 
 from ... import permissions
-from ...conf import get_config
 from ...models import StoredValue
 from ...schema import groups
-from ...storage import stored_version
 from ..base import PageAdmin
 from ..changes import stored_values
 from ..csrf import accepts_continuation
@@ -49,7 +47,7 @@ class SettingsPages(PageAdmin):
         settings = permissions.viewable(request.user)
         if request.POST:
             return Editor(self, request, Target(_("Settings"), settings, is_list=True)).respond()
-        config, stored = get_config(), stored_values()
+        stored = stored_values()
         in_groups = [name for names in groups().values() for name in names if name in settings]
         details = details_of({name: settings[name] for name in in_groups}, stored, request.user)
         to_approve = {filed.number for row in details.values() for filed in row.to_answer}
@@ -90,8 +88,6 @@ class SettingsPages(PageAdmin):
             found=len(found),
             elsewhere=0 if found or not filters.is_valid() else len(filters.search()),
             total=len(settings),
-            node=config.node_id,
-            index=stored_version(config.database),
         )
 
     @accepts_continuation
