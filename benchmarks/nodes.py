@@ -71,6 +71,13 @@ def stock_celery(cluster: MeasuredCluster, node: Node) -> processes.Child:
     )
 
 
+def stock_gunicorn(cluster: MeasuredCluster, node: Node) -> processes.Child:
+    """With gunicorn's default workers, each of which serves one request at a time."""
+    node.log_folder.mkdir(parents=True, exist_ok=True)
+    options = ["--bind", f"{clusters.HOST}:{node.port}", "--no-control-socket"]
+    return _module(cluster, node, processes.WEB, "gunicorn", "demo_site.wsgi", *options)
+
+
 def granian(cluster: MeasuredCluster, node: Node) -> processes.Child:
     """The web server whose HTTP is written in Rust, with as many threads as the demo's."""
     return _module(

@@ -12,14 +12,13 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, fields, replace
 from email.utils import parsedate_to_datetime
-from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
 import requests
 
-from benchmarks.nodes import free_ports, stock_celery, wait_for
+from benchmarks.nodes import free_ports, stock_celery, stock_gunicorn, wait_for
 from demo_site import cluster as clusters
 from demo_site import processes
 from demo_site.cluster import Node
@@ -105,10 +104,15 @@ class FaultyCluster:
         living = [child for child in self.children.get(node_id, []) if child.running]
         for kind in kinds or (WEB, RAFT):
             if kind not in {child.kind for child in living}:
-                is_stock = kind == RAFT and self.cluster.broker_url
-                begin = stock_celery if is_stock else partial(processes.start, kind=kind)
-                living.append(begin(self.cluster, node))
+                living.append(self._start_process(node, kind))
         self.children[node_id] = living
+
+    def _start_process(self, node: Node, kind: str) -> Child:
+        if kind == RAFT and self.cluster.broker_url:
+            return stock_celery(self.cluster, node)
+        if kind == WEB and self.cluster.sync_workers:
+            return stock_gunicorn(self.cluster, node)
+        return processes.start(self.cluster, node, kind)
 
     def kill(self, node_id: str, *kinds: str) -> None:
         """Do kill -9 of its processes and their workers, of all kinds or of these."""

@@ -98,15 +98,15 @@ def database_down(cluster: FaultyCluster) -> Iterator[Proof]:
 def server_restarted(cluster: FaultyCluster) -> Iterator[Proof]:
     """The server of all nodes dies as in a crash, and recovers from its WAL."""
     data = Path(os.environ["PGHOST"]) / "data"
-    before = _server(data)
+    before = server_pid(data)
     os.kill(before, signal.SIGQUIT)
     wait_for(lambda: not (data / "postmaster.pid").exists() or not _is_alive(before))
     _begin_server(data)
     wait_for(lambda: len(cluster.states()) == len(cluster.node_ids))
-    yield lambda: f"server {before} ended, and {_server(data)} has recovered"
+    yield lambda: f"server {before} ended, and {server_pid(data)} has recovered"
 
 
-def _server(data: Path) -> int:
+def server_pid(data: Path) -> int:
     return int((data / "postmaster.pid").read_text().split()[0])
 
 

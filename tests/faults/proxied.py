@@ -29,6 +29,8 @@ class ProxiedCluster(MeasuredCluster):
 
     settings_module: str = SQLITE
     web_workers: int = 2
+    sync_workers: bool = False
+    """Whether each of them has one thread, instead of a hundred."""
     proxies: dict[str, int] = field(default_factory=dict)
     secrets: dict[str, str] = field(default_factory=dict)
     """By node: what stands in its SECRETS, first to sign with; else the secret of all."""

@@ -2,35 +2,47 @@
 
 from __future__ import annotations
 
+import os
 import secrets
+import signal
+import threading
 import time
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import AbstractContextManager, ExitStack, closing, contextmanager
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, suppress
 from dataclasses import dataclass, replace
+from functools import partial
+from itertools import product
+from pathlib import Path
 from statistics import median
 
 import requests
 
 from benchmarks.nodes import wait_for
 from demo_site.processes import RAFT, WEB
-from tests.e2e.databases import on_postgres
+from tests.e2e.databases import on_postgres, postgres
 
 from .cluster import USER, FaultyCluster
-from .databases import connect
+from .databases import connect, server_pid
 from .networks import CUT
-from .registry import ruled
-from .visitors import COLOUR, HOME, NAME, SHEET, Visitors, ninety_fifth
+from .registry import FAULTS, again_and_again, ruled
+from .visitors import COLOUR, HOME, NAME, SHEET, SHOWN, TIMEOUT_SECONDS, Visitors, ninety_fifth
 
 VISIT_SECONDS = 6.0
 PAUSE_SECONDS = 0.01
 
 
-def visit(cluster: FaultyCluster, node_ids: list[str], pages: tuple[str, ...]) -> Visitors:
+def visit(
+    cluster: FaultyCluster,
+    node_ids: list[str],
+    pages: tuple[str, ...],
+    seconds: float = VISIT_SECONDS,
+    shown: Mapping[str, Sequence[str]] = SHOWN,
+) -> Visitors:
     """A visitor for each of these nodes, who looks at these pages for some seconds."""
     urls = {node_id: cluster.cluster.node(node_id).site_url for node_id in node_ids}
-    found = Visitors(urls, pages, pause_seconds=PAUSE_SECONDS)
+    found = Visitors(urls, pages, shown=shown, pause_seconds=PAUSE_SECONDS)
     with found.at_work():
-        time.sleep(VISIT_SECONDS)
+        time.sleep(seconds)
     return found
 
 
@@ -127,6 +139,62 @@ def locked(cluster: FaultyCluster) -> Iterator[list[str]]:
         yield cluster.node_ids
 
 
+@contextmanager
+def one_locked(cluster: FaultyCluster) -> Iterator[list[str]]:
+    """The leader keeps sending heartbeats to a follower that cannot store them."""
+    with FAULTS["database of a follower locked for 10 s"].hold(cluster):
+        yield cluster.node_ids
+
+
+@contextmanager
+def stopped(pids: Iterable[int]) -> Iterator[None]:
+    with ExitStack() as stack:
+        for pid in pids:
+            stack.callback(_signal, pid, signal.SIGCONT)
+            _signal(pid, signal.SIGSTOP)
+        yield
+
+
+def _signal(pid: int, number: int) -> None:
+    with suppress(ProcessLookupError):  # its connection was closed just now
+        os.kill(pid, number)
+
+
+@contextmanager
+def machines_frozen(cluster: FaultyCluster) -> Iterator[list[str]]:
+    """The leader's and another one: both accept connections, and never answer."""
+    survivor = cluster.followers()[0]
+    others = [node_id for node_id in cluster.node_ids if node_id != survivor]
+    with ExitStack() as stack:
+        for node_id in others:
+            for child in cluster.of(node_id):
+                stack.callback(child.signal_group, signal.SIGCONT)
+                child.signal_group(signal.SIGSTOP)
+        yield [survivor]
+
+
+@contextmanager
+def server_hangs(cluster: FaultyCluster) -> Iterator[list[str]]:
+    """The PostgreSQL of all nodes accepts connections and queries, and answers none."""
+    server = server_pid(Path(os.environ["PGHOST"]) / "data")
+    with stopped([server]):
+        children = Path(f"/proc/{server}/task/{server}/children").read_text().split()
+        with stopped(map(int, children)):
+            yield cluster.node_ids
+
+
+@contextmanager
+def connections_hang(cluster: FaultyCluster) -> Iterator[list[str]]:
+    """Those that one follower has to PostgreSQL. The other nodes go on."""
+    name = f"raft_e2e_{cluster.cluster.node(cluster.followers()[0]).port}"
+    with closing(postgres("postgres")) as connection:
+        found = connection.execute("select pid from pg_stat_activity where datname = %s", [name])
+        pids = [pid for (pid,) in found]
+    assert pids
+    with stopped(pids):
+        yield cluster.node_ids
+
+
 ILLNESSES: Mapping[str, Illness] = {
     "peers hang": Illness(peers_hang),
     "databases locked": Illness(locked),
@@ -134,7 +202,36 @@ ILLNESSES: Mapping[str, Illness] = {
     "wrong secret": Illness(wrong_secret),
     "tables missing": Illness(tables_missing, pages=(SHEET,)),
     "no quorum": Illness(no_quorum),
+    "database of a follower locked": Illness(one_locked),
+    "machines frozen": Illness(machines_frozen),
 }
+ON_POSTGRES: Mapping[str, Illness] = {
+    "database server hangs": Illness(server_hangs, pages=(SHEET,)),
+    "connections of a follower hang": Illness(connections_hang, pages=(SHEET,)),
+}
+
+WATCHED_PATHS = ("health/live", "health/values", "health/ready", "metrics/")
+
+
+@contextmanager
+def watched(cluster: FaultyCluster, node_ids: list[str]) -> Iterator[list[str]]:
+    """Poll each URL for monitoring once a second; yield the calls that got no answer, or a 500."""
+    failures: list[str] = []
+
+    def poll(url: str, ends: threading.Event) -> None:
+        try:
+            status = requests.get(url, timeout=TIMEOUT_SECONDS).status_code
+            if status not in (200, 503):
+                failures.append(f"{url}: {status}")
+        except requests.RequestException as error:
+            failures.append(f"{url}: {error!r}")
+        ends.wait(1.0)
+
+    with ExitStack() as stack:
+        for node_id, path in product(node_ids, WATCHED_PATHS):
+            url = f"{cluster.cluster.node(node_id).raft_url}/{path}"
+            stack.enter_context(again_and_again(partial(poll, url)))
+        yield failures
 
 
 def visit_ill(cluster: FaultyCluster, name: str) -> Visitors:
