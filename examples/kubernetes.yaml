@@ -37,11 +37,9 @@ metadata:
 spec:
   serviceName: shop-nodes
   replicas: 3
-  # No pod of a new cluster is ready before all of them run. Updates still go one by one.
+  # No pod of a new cluster is ready before all of them run. An update goes one by one, but begins
+  # even while a pod is not ready: deploy only while `manage.py raft_status` exits with 0.
   podManagementPolicy: Parallel
-  # A replaced pod has a new address, and the others may get its old one from the cluster's DNS cache
-  # for 30 s. If the next pod were stopped meanwhile, there would be no majority.
-  minReadySeconds: 40
   selector:
     matchLabels: {app: shop}
   template:
@@ -64,6 +62,10 @@ spec:
             - name: RAFT_NODE_ID
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            # Prometheus scrapes a pod by its address, which has to be in ALLOWED_HOSTS.
+            - name: POD_IP
+              valueFrom:
+                fieldRef: {fieldPath: status.podIP}
             - name: RAFT_PEERS
               value: >-
                 shop-0=http://shop-0.shop-nodes:8000/raft,
@@ -87,6 +89,10 @@ spec:
           # Not health/ready: it needs a leader, so a lost majority would stop the whole site.
           readinessProbe:
             httpGet: {path: /raft/health/values, port: http}
+            # A replaced pod has a new address, and the others may get its old one from the DNS cache
+            # for 30 s. If the next pod were stopped meanwhile, there would be no majority. Not
+            # minReadySeconds: `kubectl drain` ignores that, and with Parallel an update may too.
+            initialDelaySeconds: 40
             periodSeconds: 2
             timeoutSeconds: 5
           livenessProbe:

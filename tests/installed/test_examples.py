@@ -91,8 +91,23 @@ def test_compose_gives_each_node_a_volume_of_its_own():
 
 def test_pods_may_write_their_volume_and_an_update_outlasts_the_dns_cache():
     *_, stateful_set = yaml.safe_load_all(MANIFEST.read_text())
-    assert stateful_set["spec"]["template"]["spec"]["securityContext"]["fsGroup"] > 0
-    assert stateful_set["spec"]["minReadySeconds"] > DNS_CACHE_SECONDS
+    pod = stateful_set["spec"]["template"]["spec"]
+    assert pod["securityContext"]["fsGroup"] > 0
+    assert pod["containers"][0]["readinessProbe"]["initialDelaySeconds"] > DNS_CACHE_SECONDS
+
+
+def test_prometheus_may_scrape_a_pod_by_its_address(settings, client, monkeypatch, db):
+    *_, stateful_set = yaml.safe_load_all(MANIFEST.read_text())
+    for variable in stateful_set["spec"]["template"]["spec"]["containers"][0]["env"]:
+        if variable.get("valueFrom") == {"fieldRef": {"fieldPath": "status.podIP"}}:
+            monkeypatch.setenv(variable["name"], "127.0.0.2")
+    project = {"ALLOWED_HOSTS": ["shop.example.com"], "os": os}
+    (line,) = [line for line in SETTINGS.splitlines() if line.startswith("ALLOWED_HOSTS")]
+    exec(line, project)  # noqa: S102 - the manual's own line
+    settings.ALLOWED_HOSTS = project["ALLOWED_HOSTS"]
+    settings.MIDDLEWARE = ["django.middleware.common.CommonMiddleware"]
+    assert client.get("/raft/metrics/", HTTP_HOST="127.0.0.2:8000").status_code == 200
+    assert client.get("/raft/metrics/", HTTP_HOST="127.0.0.3:8000").status_code == 400
 
 
 class Engine:
@@ -228,7 +243,7 @@ def test_stateful_set_starts_is_updated_and_survives_a_lost_volume(site: Site) -
             kubelet.wait_until_out_of_service(name)  # the change cannot reach its new address
             kubelet.cached.clear()  # without waiting for it
             kubelet.wait_for(name)
-            time.sleep(kubelet.set["minReadySeconds"] - DNS_CACHE_SECONDS)
+            time.sleep(kubelet.web["readinessProbe"]["initialDelaySeconds"] - DNS_CACHE_SECONDS)
 
         kubelet.delete("shop-1")
         kubelet.delete("shop-2")
