@@ -32,12 +32,13 @@ and a warning for a single node, which has no votes to lose. An id always means 
                     E042 not utf8mb4   E043 READ UNCOMMITTED   E/W044 max_allowed_packet
                     E049 a binary log of statements   W056 settings left in the default database
     deployment      W035 a SQLite with the WAL-reset fault
+                    W061 a wrong flag name   I062 an unreadable source file
     celery          W023 a queue that is not this node's own
 
 The online checks, in `database_online`, query the database: with `manage.py check --database
-default`, or `migrate`. Since Django 6.1 `check --tag raft_config` does so too. The deployment check
-runs with `check --deploy`. The one about Celery is in `queues`, and `base` has what all of them
-share.
+default`, or `migrate`. Since Django 6.1 `check --tag raft_config` does so too. The deployment
+checks run with `check --deploy`, and only they read the project's files. The one about Celery is in
+`queues`, and `base` has what all of them share.
 """
 
 from collections.abc import Sequence
@@ -86,7 +87,9 @@ def check_databases(databases: Sequence[str] | None = None, **_: Any) -> list[Ch
 
 @register(TAG, deploy=True)
 def check_deployment(**_: Any) -> list[CheckMessage]:
-    from . import base, database  # noqa: PLC0415
+    from . import base, database, declarations  # noqa: PLC0415
 
     config = base.valid_config()
-    return [] if config is None else list(database.deployment_checks.run(config))
+    if config is None:
+        return []
+    return [*database.deployment_checks.run(config), *declarations.deployment_checks.run(config)]

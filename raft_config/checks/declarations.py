@@ -19,6 +19,7 @@ from ..schema.declarative import place_of, plain_attributes, registry
 from .base import Checks
 
 checks: Final = Checks()
+deployment_checks: Final = Checks()
 
 
 @checks.add
@@ -170,6 +171,26 @@ def check_admin_site(_config: RaftConfig) -> Iterator[CheckMessage]:
             "edit them in the admin, silence this with SILENCED_SYSTEM_CHECKS.",
             id="raft_config.W050",
         )
+
+
+@deployment_checks.add
+def check_flags_in_code(_config: RaftConfig) -> Iterator[CheckMessage]:
+    """Whether each flag that the project's files name can be read.
+
+    W061: the page that reads it would fail.
+    I062: its flags were not checked.
+    """
+    from . import project_files, project_names  # noqa: PLC0415 - only `check --deploy` needs them
+
+    if schema.problems():
+        return
+    files = project_files.ProjectFiles(project_files.project_folders())
+    for file in files.read(*project_names.FLAG_WORDS):
+        for use, problem in project_names.wrong_flags(project_names.flags_read_in(file)):
+            yield Warning(problem, obj=use.place, id="raft_config.W061")
+    for path in files.unreadable:
+        text = "This cannot be read, so it was not searched for flags."
+        yield Info(text, obj=path, id="raft_config.I062")
 
 
 def _has_url_for_files() -> bool:

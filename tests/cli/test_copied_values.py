@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from constance import settings as constance
 from constance.backends.memory import MemoryBackend
 
@@ -44,3 +45,18 @@ def test_value_of_constance_keeps_the_rules_that_were_added_here(monkeypatch):
     run("--overwrite", command="import_constance")
 
     assert (config.MAX_ITEMS, config.context(staff=True).MAX_ITEMS) == (40, 50)
+
+
+@pytest.mark.parametrize("name", ["MAX_ITEMS", "NOT_DECLARED_YET"])
+def test_dry_run_lists_the_code_that_needs_constance(monkeypatch, tmp_path, name):
+    monkeypatch.setattr(constance, "CONFIG", {name: (30, "")})
+    monkeypatch.setattr(constance, "BACKEND", "constance.backends.memory.MemoryBackend")
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "manage.py").write_text("from constance import config\nconfig.MAX_ITEMS")
+    (tmp_path / "report.py").write_text("from constance import models\nmodels.Constance.objects")
+    (tmp_path / "migrations").mkdir()
+    (tmp_path / "migrations/0001.py").write_text("from constance import config")
+
+    notes = run("--dry-run", "--json", command="import_constance").json["notes"]
+
+    assert [note.partition(": ")[0] for note in notes] == ["report.py:2", "migrations/0001.py:1"]

@@ -67,6 +67,10 @@ def write(folder, name, text):
         ("settings.py", "RAFT_CONFIG['FIELDSETS'] = {'Shop': ['LIMIT']}", False),
         ("settings.py", "CONSTANCE_CONFIG: dict = OrderedDict([('LIMIT', (1, ''))])", False),
         ("settings.py", "MINE = {**OTHERS, 'LIMIT': raft_config.Setting(1)}", False),
+        ("settings.py", "RAFT_CONFIG['SETTINGS']['LIMIT'] = Setting(1)", False),
+        ("settings.py", "RAFT_CONFIG['SETTINGS'] |= {'LIMIT': (1, 'help')}", False),
+        ("shop/views.py", "request.GET['limit']", False),
+        ("templates/a.html", "{% setting 'limit' %}", True),
         ("shop/tests/views.py", "config.LIMIT", False),
         ("shop/test_views.py", "config.LIMIT", False),
         ("shop/migrations/0001.py", "config.LIMIT", False),
@@ -81,6 +85,28 @@ def test_setting_is_used_where_code_or_a_template_names_it(declare, tmp_path, na
     write(tmp_path, name, text)
     ended = run("unused", tmp_path, "--json")
     assert (ended.code, ended.json["unnamed"]) == ((0, []) if is_used else (6, ["LIMIT"]))
+
+
+def test_flag_is_used_in_each_spelling_that_the_app_accepts(declare, tmp_path):
+    code = {
+        "NEW_CHECKOUT": "flag_required('!new-checkout')",
+        "OUTBOUND_PHONE": "is_on_in_task('outbound_phone', user)",
+        "DARK_MODE": "THEME_FLAG = 'Dark.Mode'",
+        "FLAG_2FA": "flag_is_active(request, '2fa')",
+        "RENAMED": "flag_is_active(request, 'former-name')",
+        "INLINE": "Template('{% flag \"inline\" %}')",
+    }
+    templates = {
+        "HOLIDAY": "It's {% flag 'holiday' %}",
+        "BARE_WORD": "{% flag bare_word %}",
+        "IN_SCRIPT": "<script>isActive(`in_script`)</script>",
+    }
+    flags = {name: Setting(default=False) for name in (*code, *templates, "FORGOTTEN")}
+    declare(**flags | {"RENAMED": Setting(default=False, renamed_from="FORMER_NAME")})
+    write(tmp_path, "views.py", "\n".join(code.values()))
+    write(tmp_path, "page.html", "\n".join([*templates.values(), "Have you forgotten it?"]))
+    write(tmp_path, "raft_settings.py", "FORGOTTEN = Setting(False, 'Forgotten')")
+    assert run("unused", tmp_path, "--json").json["unnamed"] == ["FORGOTTEN"]
 
 
 def test_project_is_found_and_the_answer_says_what_was_not_seen(declare, tmp_path, monkeypatch):

@@ -12,6 +12,7 @@ from django.test import Client, override_settings
 from django.utils import translation
 
 from raft_config import Conditional, Setting, config
+from raft_config.flags import flag_is_active
 from raft_config.live.cache import latest
 
 from .conftest import run
@@ -22,8 +23,9 @@ TENANTS = ("--relation", "customers=customer")
 
 
 @pytest.fixture
-def site(settings):
+def site(settings, monkeypatch, tmp_path):
     """The models of the site. The admin is left out, because waffle would register with it."""
+    monkeypatch.chdir(tmp_path)  # a dry run searches the project's code
     contrib = [f"django.contrib.{name}" for name in ("contenttypes", "auth", "sessions")]
     settings.WAFFLE_FLAG_MODEL = "waffle_site.Flag"
     settings.RAFT_CONFIG = settings.RAFT_CONFIG | {
@@ -235,7 +237,9 @@ def test_task_gets_what_waffle_gave_for_each_user_and_tenant(pages, site):
 
 
 def notes(*words):
-    return run("import_waffle", "--dry-run", "--json", *words).json["notes"]
+    """Those about the stored flags, without those about the code of the site."""
+    found = run("import_waffle", "--dry-run", "--json", *words).json["notes"]
+    return [note for note in found if ".py:" not in note]
 
 
 def test_switch_and_flag_of_one_name_are_not_guessed(site):
@@ -274,3 +278,88 @@ def test_retry_of_an_import_says_what_the_first_attempt_has_copied(site):
     first, again = (run("import_waffle", "--request-id", "one") for _ in range(2))
     assert again.lines[0].startswith("FOR_ALL: false")
     assert again.lines[1:] == first.lines[1:]
+
+
+# -- the project's code
+
+VIEWS = """\
+import waffle
+from waffle import flag_is_active as is_on
+from waffle.decorators import waffle_switch
+from waffle.models import Flag as Toggle
+
+@waffle_switch("!read-only")
+def page(request):
+    is_on(request, "for-all"), is_on(request, "plan"), flag_is_active_for_user(user, "free_phones")
+    is_on(None, "for-all")
+    waffle.flag_is_active(request, flag_name="for-all")
+    Toggle.objects.get(name="for-all").users.all()
+    waffle.get_waffle_flag_model().get_all()
+    apps.get_model("waffle", "Switch")
+    Flag.objects.count(), Order.objects.count()
+    waffle.models.logger.info("Not a model")
+"""
+
+
+@pytest.fixture
+def code(site, tmp_path):
+    site.Flag.objects.create(name="for-all", everyone=True)
+    files = {
+        "manage.py": "",
+        "shop/views.py": VIEWS,
+        "shop/templates/mail.html": "{% load waffle_tags %}\n{% flag 'holiday_promo' %}",
+        "shop/migrations/0001.py": "import django\nimport waffle.models\nwaffle.models.Flag",
+        "shop/migrations/0002.py": "dependencies = [('waffle', '0004')]",
+        "shop/migrations/0003.py": "dependencies = [('shop', '0002_waffle')]",
+    }
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+
+
+def pasted(settings, lines):
+    """The defaults that these lines add to the declarations."""
+    module = {"RAFT_CONFIG": settings.RAFT_CONFIG}
+    exec("\n".join(lines), module)  # noqa: S102 - as the project's settings would
+    declared = module["RAFT_CONFIG"]["SETTINGS"]
+    return {name: declared[name][0] for name in declared.keys() - settings.RAFT_CONFIG["SETTINGS"]}
+
+
+@pytest.mark.usefixtures("code")
+def test_dry_run_declares_the_flags_that_only_the_code_names(site, settings):
+    settings.WAFFLE_SWITCH_DEFAULT = True
+    without_row = {"READ_ONLY": True, "FREE_PHONES": False, "HOLIDAY_PROMO": False}
+    lines = run("import_waffle", "--dry-run").lines
+    assert lines[0].startswith("FOR_ALL: false")
+    assert pasted(settings, lines[lines.index("RAFT_CONFIG = {") : -1]) == without_row
+    assert '        "HOLIDAY_PROMO": (False, ""),  # shop/templates/mail.html:2' in lines
+    assert (run("import_waffle").code, config.FOR_ALL) == (0, True)
+
+    site.Flag.objects.create(name="free_phones")
+    site.Flag.objects.create(name="unread")
+    _title, *lines = run("import_waffle", "--dry-run").lines
+    assert pasted(settings, lines) == {**without_row, "UNREAD": False}
+    assert any(line.startswith("# shop/views.py:9: ") for line in lines)
+
+
+@pytest.mark.usefixtures("code")
+def test_dry_run_lists_the_code_that_needs_a_person():
+    found = run("import_waffle", "--dry-run", "--json").json["notes"]
+    by_place = dict(note.split(": ", 1) for note in found if note.startswith("shop/"))
+    expected = {
+        "shop/views.py:9": "config.context().NAME",
+        "shop/views.py:10": "flag_name=",
+        **{f"shop/views.py:{line}": "uses a model of waffle" for line in (11, 12, 13, 14)},
+        "shop/migrations/0001.py:2": "migration needs waffle",
+        "shop/migrations/0002.py:1": "migration needs waffle",
+    }
+    assert by_place.keys() == expected.keys()
+    for place, words in expected.items():
+        assert words in by_place[place]
+
+
+def test_replacement_for_a_call_without_a_request_ignores_the_visitor(site):
+    site.Flag.objects.create(name="plan")  # by default, it is on for superusers
+    run("import_waffle")
+    with config.context(user=User(username="root", is_superuser=True)):
+        assert (flag_is_active(None, "plan"), config.context().PLAN) == (True, False)

@@ -21,7 +21,7 @@ from ...writing.differences import Difference
 from ...writing.outcomes import Outcome
 from ...writing.plan import ChangePlan
 from .diffs import difference_data, difference_lines, skipped_lines
-from .terminal import Exit, Terminal
+from .terminal import Exit, Terminal, one_line
 from .write_options import catch_up, consequence_lines, plan_options, write
 
 
@@ -108,12 +108,20 @@ def declarations_to_paste(sources: Mapping[str, str]) -> list[str]:
 
 
 def declare_first(
-    terminal: Terminal, undeclared: Iterable[str], snippet: list[str], *, is_dry: bool
+    terminal: Terminal,
+    undeclared: Iterable[str],
+    snippet: list[str],
+    *,
+    is_dry: bool,
+    notes: Sequence[str] = (),
 ) -> Exit:
     """Nothing can be copied before the settings are declared: say how."""
     names = list(undeclared)
     title = _("Not declared yet: %s. Add this to the Django settings:") % ", ".join(names)
-    terminal.answer({"undeclared": names, "paste": "\n".join(snippet)}, [title, "", *snippet])
+    # As comments, so that everything below the title can be pasted.
+    comments = [f"# {one_line(note)}" for note in notes]
+    data = {"undeclared": names, "paste": "\n".join(snippet), "notes": list(notes)}
+    terminal.answer(data, [title, "", *snippet, *comments])
     return Exit.DONE if is_dry else Exit.REFUSED
 
 

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import re
 from argparse import ArgumentParser, Namespace
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from django.apps import apps
@@ -23,13 +23,14 @@ from django.core.management.base import CommandError
 from django.db import DatabaseError, models
 from django.utils.translation import gettext as _
 
+from ...checks.project_names import FlagUse
 from ...conf.loader import has_locale_middleware, site_languages
 from ...exceptions import noop
-from ...flags import setting_name
 from ...schema import Conditional, SchemaError, declared
 from ...schema.conditions import Clause, Condition
 from ...schema.conditions.comparisons import text_of
 from ...schema.conditions.conditional import ALL, EXACT, WAFFLE_COOKIE
+from ...schema.flag_names import setting_name
 from .command import Subcommand
 from .copied_values import (
     copy_options,
@@ -38,7 +39,8 @@ from .copied_values import (
     declare_first,
     not_declared,
 )
-from .terminal import Exit, Terminal
+from .old_app import CodeReview, review_code
+from .terminal import Exit, Terminal, one_line
 
 
 class Relation(NamedTuple):
@@ -72,26 +74,65 @@ def _copy(terminal: Terminal, options: Namespace) -> Exit:
     found = _stored()
     relations = [_relation(text) for text in options.relation]
     undeclared = [name for name in found if name not in declared()]
-    if undeclared and not options.partial:
-        lines = [
-            f'        "{name}": (False, {getattr(found[name][0], "note", "")!r}),'
-            for name in undeclared
-        ]
-        snippet = declarations_to_paste({"SETTINGS": "\n".join(["{", *lines, "    }"])})
-        return declare_first(terminal, undeclared, snippet, is_dry=options.dry_run)
+    must_declare = bool(undeclared) and not options.partial
+    review = _review_code() if options.dry_run or must_declare else CodeReview()
+    without_row = _flags_without_row(review.flags, found)
+    if must_declare:
+        lines = [_declaration_of_row(name, found[name][0]) for name in undeclared]
+        snippet = _snippet([*lines, *map(_declaration_of_use, without_row.values())])
+        names = [*undeclared, *without_row]
+        return declare_first(terminal, names, snippet, is_dry=options.dry_run, notes=review.notes)
     values: dict[str, Any] = {}
     notes: list[str] = []
     for name, stored in found.items():
         several = noop("waffle has more than one of this name: %(names)s")
-        names = ", ".join(f"{type(toggle).__name__} {toggle}" for toggle in stored)
-        values[name] = (
-            SchemaError(several, names=names) if stored[1:] else _value_of(stored[0], relations)
-        )
+        toggles = ", ".join(f"{type(toggle).__name__} {toggle}" for toggle in stored)
+        if len(stored) > 1:
+            values[name] = SchemaError(several, names=toggles)
+        else:
+            values[name] = _value_of(stored[0], relations)
         if not isinstance(values[name], SchemaError):
             notes += [f"{name}: {note}" for note in _notes(name, stored[0], relations)]
     notes += _general_notes(values, {type(stored[0]) for stored in found.values()})
+    notes += review.notes
+    if without_row:
+        title = _(
+            "Your code also reads %s, without a row in waffle. Add this to the Django settings:"
+        )
+        notes.append(title % ", ".join(without_row))
+        notes += _snippet([_declaration_of_use(use) for use in without_row.values()])
     values |= not_declared(undeclared)
     return copy_values(terminal, options, values, app="waffle", notes=notes, has_rules=True)
+
+
+def _review_code() -> CodeReview:
+    own_models = [model.__name__ for model in _models() if model.__module__ != "waffle.models"]
+    return review_code("waffle", own_models)
+
+
+def _flags_without_row(uses: Sequence[FlagUse], stored: Container[str]) -> dict[str, FlagUse]:
+    """The first use of each undeclared flag that waffle has no row for, by its setting's name."""
+    found: dict[str, FlagUse] = {}
+    for use in uses:
+        if use.name not in stored and use.name not in declared():
+            found.setdefault(use.name, use)
+    return found
+
+
+def _declaration_of_row(name: str, stored: models.Model) -> str:
+    return f'"{name}": (False, {getattr(stored, "note", "")!r}),'
+
+
+def _declaration_of_use(use: FlagUse) -> str:
+    """Its default is what waffle answers without a row."""
+    kind = next((kind for kind in ("switch", "sample") if kind in use.reader), "flag")
+    default = bool(_waffle_setting(f"{kind.upper()}_DEFAULT"))
+    return f'"{use.name}": ({default}, ""),  # {one_line(use.place)}'
+
+
+def _snippet(declarations: Sequence[str]) -> list[str]:
+    lines = [f"        {declaration}" for declaration in declarations]
+    return declarations_to_paste({"SETTINGS": "\n".join(["{", *lines, "    }"])})
 
 
 def _relation(text: str) -> Relation:
@@ -113,21 +154,24 @@ def _stored() -> dict[str, list[models.Model]]:
         raise CommandError(
             _("django-waffle is not in INSTALLED_APPS. Its flags can only be read while it is.")
         )
-    import waffle  # noqa: PLC0415 - an app that few projects have
-
-    kinds = (
-        waffle.get_waffle_flag_model(),
-        waffle.get_waffle_switch_model(),
-        waffle.get_waffle_sample_model(),
-    )
     found: dict[str, list[models.Model]] = {}
     try:
-        for kind in kinds:
+        for kind in _models():
             for toggle in kind._default_manager.order_by("name"):  # noqa: SLF001 - Django's own API
                 found.setdefault(setting_name(toggle.name), []).append(toggle)
     except DatabaseError as error:
         raise CommandError(_("The tables of waffle cannot be read: %s") % error) from error
     return found
+
+
+def _models() -> tuple[Any, ...]:
+    import waffle  # noqa: PLC0415 - an app that few projects have
+
+    return (
+        waffle.get_waffle_flag_model(),
+        waffle.get_waffle_switch_model(),
+        waffle.get_waffle_sample_model(),
+    )
 
 
 def _waffle_setting(key: str) -> Any:

@@ -36,6 +36,7 @@ from ..cli.copied_values import (
     declare_first,
     not_declared,
 )
+from ..cli.old_app import review_code
 from ..cli.terminal import Exit, Terminal
 
 PASTED = {"SETTINGS": "CONFIG", "FIELDS": "ADDITIONAL_FIELDS", "FIELDSETS": "CONFIG_FIELDSETS"}
@@ -52,10 +53,11 @@ class Command(TerminalCommand):
         constance = _constance()
         uploads = _uploads(constance)
         undeclared = [name for name in constance.CONFIG if name not in declared()]
+        notes = review_code("constance").notes if options.dry_run else []
         if undeclared and not options.partial:
             snippet = _snippet(constance, uploads)
-            return declare_first(terminal, undeclared, snippet, is_dry=options.dry_run)
-        stored, notes = _stored(constance) | not_declared(undeclared), []
+            return declare_first(terminal, undeclared, snippet, is_dry=options.dry_run, notes=notes)
+        stored = _stored(constance) | not_declared(undeclared)
         for name, line in uploads.items():
             if name in undeclared:
                 continue

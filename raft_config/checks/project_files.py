@@ -1,0 +1,186 @@
+"""Finds and reads the project's own source files, for `unused`, `check --deploy` and the imports.
+
+`project_names` finds the names of settings and flags in them.
+"""
+
+from __future__ import annotations
+
+import ast
+import os
+import sys
+import warnings
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from fnmatch import fnmatch
+from functools import cached_property
+from pathlib import Path
+from stat import S_ISREG
+from typing import Final
+
+from django.apps import apps
+from django.template import engines
+from django.template.autoreload import get_template_directories
+
+OWN_FOLDER: Final = Path(__file__).resolve().parents[1]
+
+TEXTS: Final = frozenset(
+    {".html", ".htm", ".txt", ".xml", ".jinja", ".jinja2", ".j2", ".mjml", ".css"}
+    | {".js", ".jsx", ".cjs", ".mjs", ".ts", ".tsx", ".vue", ".svelte", ".astro"}
+)
+"""The file types searched outside template folders. A README may name every setting."""
+FOREIGN: Final = (".*", "__pycache__", "node_modules", "site-packages", "dist-packages")
+TESTS: Final = ("tests", "tests.py", "test_*.py", "conftest.py")
+TEMPLATE_FOLDERS: Final = frozenset({"templates", "jinja2"})
+SNIFFED_BYTES: Final = 8192
+
+
+@dataclass
+class SourceFile:
+    """A module of Python, which has a `tree`, or a template or script, which has a `text`."""
+
+    path: Path
+    text: str = ""
+    tree: ast.Module | None = None
+    is_migration: bool = False
+
+    def place(self, line: int) -> str:
+        """Such as `shop/views.py:12`, relative to the current folder if the file is below it."""
+        path = self.path
+        if path.is_relative_to(Path.cwd()):
+            path = path.relative_to(Path.cwd())
+        return f"{path}:{line}"
+
+    @cached_property
+    def nodes(self) -> list[ast.AST]:
+        return [] if self.tree is None else list(ast.walk(self.tree))
+
+    @cached_property
+    def imports(self) -> dict[str, str]:
+        """Map each imported name to its dotted path. `from a import *` has the key "a.*"."""
+        found = {}
+        for node in self.nodes:
+            if isinstance(node, ast.Import):
+                for alias in node.names:
+                    path = alias.name if alias.asname else alias.name.partition(".")[0]
+                    found[alias.asname or path] = path
+            elif isinstance(node, ast.ImportFrom):
+                module = "." * node.level + (node.module or "")
+                for alias in node.names:
+                    path = f"{module}.{alias.name}"
+                    found[path if alias.name == "*" else alias.asname or alias.name] = path
+        return found
+
+    def dotted_path(self, node: ast.AST) -> str:
+        """The path of a name or attribute: `Flag.objects` may be "waffle.models.Flag.objects"."""
+        if isinstance(node, ast.Name):
+            return self.imports.get(node.id, node.id)
+        if isinstance(node, ast.Attribute):
+            return f"{self.dotted_path(node.value)}.{node.attr}"
+        return ""
+
+
+class ProjectFiles:
+    """The files below some folders, without tests and installed packages."""
+
+    def __init__(self, folders: Iterable[Path]) -> None:
+        resolved = {folder.resolve() for folder in folders}
+        self.folders = sorted(folder for folder in resolved if resolved.isdisjoint(folder.parents))
+        self.unreadable: list[str] = []
+        """The files and folders that `read` had to skip."""
+
+    def read(self, *words: str, with_migrations: bool = False) -> Iterator[SourceFile]:
+        """All files, or only those that contain one of these lower-case words, in any case."""
+        left_out = TESTS if with_migrations else (*TESTS, "migrations")
+        template_folders = _template_folders()
+        for top in self.folders:
+            for path, is_template in self._paths_in(top, template_folders, left_out):
+                if not (is_template or path.suffix == ".py" or path.suffix in TEXTS):
+                    continue
+                try:
+                    file = _read(path, words)
+                except (OSError, SyntaxError, ValueError, RecursionError):
+                    self.unreadable.append(str(path))
+                    continue
+                if file is not None:
+                    yield file
+
+    def _paths_in(
+        self, top: Path, template_folders: set[Path], not_in_code: tuple[str, ...]
+    ) -> Iterator[tuple[Path, bool]]:
+        """Each file, with whether it is in a folder of templates."""
+        seen = {OWN_FOLDER}
+        walk = os.walk(
+            top, onerror=lambda error: self.unreadable.append(error.filename), followlinks=True
+        )
+        for name, below, files in walk:
+            folder = Path(name)
+            if "pyvenv.cfg" in files or folder.resolve() in seen:
+                below.clear()
+                continue
+            seen.add(folder.resolve())
+            has_templates = not (
+                template_folders.isdisjoint([folder, *folder.parents])
+                and TEMPLATE_FOLDERS.isdisjoint(folder.relative_to(top.parent).parts)
+            )
+            # The templates of an app may be in templates/tests. Tests have Python beside them.
+            is_code = not has_templates or any(name.endswith(".py") for name in files)
+            left_out = FOREIGN + not_in_code if is_code else FOREIGN
+            # Links are followed among templates only: others may lead anywhere, such as to uploads.
+            below[:] = [
+                name
+                for name in _without(below, left_out)
+                if has_templates or name in TEMPLATE_FOLDERS or not (folder / name).is_symlink()
+            ]
+            for file in _without(files, left_out):
+                yield folder / file, has_templates
+
+
+def project_folders(*, or_current_folder: bool = False) -> list[Path]:
+    """The folders of manage.py, the apps and the templates, except for installed packages.
+
+    Without a manage.py, the current folder counts only on request: it may be the whole disk.
+    """
+    found = [Path(app.path) for app in apps.get_app_configs()]
+    found += _template_folders()
+    main = Path(getattr(sys.modules["__main__"], "__file__", None) or "")
+    if main.name == "manage.py":
+        found.append(main.parent)
+    elif or_current_folder or Path("manage.py").is_file():
+        found.append(Path.cwd())
+    return [folder for folder in found if not _is_installed(folder)]
+
+
+def _is_installed(folder: Path) -> bool:
+    if folder.resolve().is_relative_to(OWN_FOLDER):
+        return True
+    return "site-packages" in folder.parts or "dist-packages" in folder.parts
+
+
+def _template_folders() -> set[Path]:
+    """All template folders, including those that are named only in a loader's arguments."""
+    given = (Path(folder) for engine in engines.all() for folder in engine.template_dirs)
+    return {folder.resolve() for folder in (*given, *get_template_directories()) if folder.is_dir()}
+
+
+def _without(names: Iterable[str], patterns: Iterable[str]) -> list[str]:
+    return sorted(name for name in names if not any(fnmatch(name, pattern) for pattern in patterns))
+
+
+def _read(path: Path, words: tuple[str, ...]) -> SourceFile | None:
+    """None if it is not a text, or has none of the words."""
+    if not S_ISREG(path.stat().st_mode):  # reading a pipe would wait for ever
+        return None
+    with path.open("rb") as file:
+        start = file.read(SNIFFED_BYTES)
+        if b"\0" in start and path.suffix != ".py":
+            return None
+        content = start + file.read()
+    lower_case = content.lower()
+    if words and not any(word.encode() in lower_case for word in words):
+        return None
+    if path.suffix != ".py":
+        return SourceFile(path, text=content.decode("utf-8", "replace"))
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")  # such as those about the project's escape sequences
+        tree = ast.parse(content)
+    return SourceFile(path, tree=tree, is_migration=path.parent.name == "migrations")

@@ -1,0 +1,261 @@
+"""Finds the names of settings and flags in the project's files, without running them.
+
+There are two questions, and the safe answers differ. `settings_named_in` counts every doubtful
+mention, because a setting that it misses may be deleted. `flags_read_in` counts only a literal name
+in a place that takes a flag, because each one that is not declared is reported.
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Iterable, Iterator
+from typing import Final, NamedTuple
+
+from django.apps import apps
+
+from ..exceptions import ConfigurationError
+from ..schema import declared, present_names
+from ..schema.declarative import attributes, registry
+from ..schema.flag_names import declared_name, readable_name, setting_name
+from .project_files import SourceFile
+
+OURS: Final = "raft_config"
+WAFFLE: Final = "waffle"
+PROJECT: Final = "project"
+
+FLAG_WORDS: Final = ("flag", WAFFLE)
+"""A file that reads a flag contains one of these."""
+
+_OUR_FUNCTIONS: Final = {
+    "flag_is_active": 1,
+    "flag_required": 0,
+    "add_to_flag": 0,
+    "remove_from_flag": 0,
+}
+"""The position of the flag's name among the arguments."""
+_WAFFLE_FUNCTIONS: Final = {
+    "flag_is_active": 1,
+    "switch_is_active": 0,
+    "sample_is_active": 0,
+    "waffle_flag": 0,
+    "waffle_switch": 0,
+}
+_NAME_KEYWORDS: Final = frozenset({"flag", "flag_name", "switch_name", "sample_name"})
+_MIXIN_ATTRIBUTES: Final = {
+    "flag_required": OURS,
+    "waffle_flag": WAFFLE,
+    "waffle_switch": WAFFLE,
+    "waffle_sample": WAFFLE,
+}
+
+_DECLARING: Final = re.compile(r"SETTINGS|FIELDSETS|CONSTANCE_CONFIG\w*")
+_WORD: Final = re.compile(r"\w+")
+_QUOTED: Final = re.compile(r"""(?=(["'`])([^"'`\n]{1,200})\1)""")
+_TAG_ARGUMENT: Final = re.compile(r"""\{%\s*(?:flag|setting)\s+("[^"\n]+"|'[^'\n]+'|\w+)""")
+_NOT_RENDERED: Final = re.compile(
+    r"\{#[^\n]*?#\}|\{%\s*(comment|verbatim)\b(?s:.*?)\{%\s*end\1\b",
+)
+_LOAD_OR_FLAG: Final = re.compile(
+    r"""\{%\s*load\s(?P<libraries>[^%\n]*)%\}"""
+    r"""|\{%\s*(?P<tag>flag|switch|sample)\s+(?P<name>"[^"\n]+"|'[^'\n]+')\s*%\}"""
+    r"""|\bwaffle\.(?P<function>flag|switch|sample)\(\s*(?P<argument>"[^"\n]+"|'[^'\n]+')\s*\)"""
+)
+
+
+# -- which flags does the code read?
+
+
+class FlagUse(NamedTuple):
+    """A literal name in a place that takes a flag."""
+
+    flag: str
+    file: SourceFile
+    line: int
+    app: str
+    """OURS or WAFFLE; PROJECT for a function of the project, which may call either."""
+    reader: str
+    """The name of the function, tag or attribute, such as "switch_is_active"."""
+
+    @property
+    def place(self) -> str:
+        return self.file.place(self.line)
+
+    @property
+    def name(self) -> str:
+        """The name of its setting."""
+        return setting_name(self.flag.removeprefix("!"))
+
+
+def wrong_flags(uses: Iterable[FlagUse]) -> Iterator[tuple[FlagUse, str]]:
+    """The uses that would raise an error, each with its message.
+
+    A project may use waffle beside this app, and waffle's flags need no declaration.
+    """
+    has_waffle = apps.is_installed(WAFFLE)
+    for use in uses:
+        if use.app == WAFFLE or (use.app == PROJECT and has_waffle):
+            continue
+        find_name = declared_name if use.app == PROJECT else readable_name
+        try:
+            find_name(use.flag.removeprefix("!"))
+        except ConfigurationError as error:
+            yield use, str(error)
+
+
+def flags_read_in(file: SourceFile) -> list[FlagUse]:
+    """In the order of their lines."""
+    uses = list(_flags_in_template(file, file.text, first_line=1))
+    for node in file.nodes:
+        if isinstance(node, ast.Call):
+            uses += _flags_in_call(file, node)
+        elif isinstance(node, ast.ClassDef):
+            uses += _flags_in_class(file, node)
+    return sorted(uses, key=lambda use: use.line)
+
+
+def _flags_in_call(file: SourceFile, call: ast.Call) -> Iterator[FlagUse]:
+    path = file.dotted_path(call.func)
+    if f"{OURS}.flags.*" in file.imports and path in _OUR_FUNCTIONS:
+        path = f"{OURS}.flags.{path}"
+    app = path.partition(".")[0]
+    function = path.rpartition(".")[2]
+    positions = {OURS: _OUR_FUNCTIONS, WAFFLE: _WAFFLE_FUNCTIONS}.get(app, {})
+    named = [keyword.value for keyword in call.keywords if keyword.arg in _NAME_KEYWORDS]
+
+    arguments: list[ast.expr] = []
+    if function in positions:
+        position = positions[function]
+        arguments = named or call.args[position : position + 1]
+    elif "flag_is_active" in function:  # a wrapper, such as flag_is_active_for_user(user, "beta")
+        app = PROJECT
+        arguments = named or call.args
+    literals = [argument for argument in arguments if _string_of(argument)]
+    if len(literals) == 1:
+        yield FlagUse(_string_of(literals[0]), file, literals[0].lineno, app, function)
+
+    if function in {"as_view", "action"}:  # their keywords become attributes of the view
+        for keyword in call.keywords:
+            yield from _flag_in_attribute(file, keyword.arg, keyword.value)
+    if function in {"Template", "from_string"} and call.args:
+        yield from _flags_in_template(file, _string_of(call.args[0]), call.args[0].lineno)
+
+
+def _flags_in_class(file: SourceFile, node: ast.ClassDef) -> Iterator[FlagUse]:
+    for statement in node.body:
+        match statement:
+            case ast.Assign(targets=[ast.Name(id=name)], value=value):
+                yield from _flag_in_attribute(file, name, value)
+            case ast.AnnAssign(target=ast.Name(id=name), value=ast.expr() as value):
+                yield from _flag_in_attribute(file, name, value)
+
+
+def _flag_in_attribute(file: SourceFile, name: str | None, value: ast.expr) -> Iterator[FlagUse]:
+    if name in _MIXIN_ATTRIBUTES and (flag := _string_of(value)):
+        yield FlagUse(flag, file, value.lineno, _MIXIN_ATTRIBUTES[name], name)
+
+
+def _flags_in_template(file: SourceFile, text: str, first_line: int) -> Iterator[FlagUse]:
+    rendered = _NOT_RENDERED.sub(lambda found: "\n" * found[0].count("\n"), text)
+    tag_owners: dict[str, str] = {}  # both apps have a tag "flag", and the later `load` wins
+    for found in _LOAD_OR_FLAG.finditer(rendered):
+        if found["libraries"]:
+            for library in found["libraries"].split():
+                if library == OURS:
+                    tag_owners["flag"] = OURS
+                elif library == "waffle_tags":
+                    tag_owners = dict.fromkeys(("flag", "switch", "sample"), WAFFLE)
+            continue
+        line = first_line + rendered.count("\n", 0, found.start())
+        if found["function"]:  # in Jinja
+            yield FlagUse(found["argument"][1:-1], file, line, WAFFLE, found["function"])
+        elif app := tag_owners.get(found["tag"]):
+            yield FlagUse(found["name"][1:-1], file, line, app, found["tag"])
+        elif found["tag"] == "flag":  # the library may be among the engine's builtins
+            yield FlagUse(found["name"][1:-1], file, line, PROJECT, "flag")
+
+
+def _string_of(node: ast.AST) -> str:
+    """The value of a string literal; "" for anything else."""
+    return node.value if isinstance(node, ast.Constant) and isinstance(node.value, str) else ""
+
+
+# -- which settings does the code mention?
+
+
+def settings_named_in(file: SourceFile) -> set[str]:
+    """The declared settings that the file may read, in any spelling that the app accepts."""
+    words: set[str] = set()
+    strings: set[str] = set()
+    if file.tree is not None:
+        _collect(file.tree, words, strings)
+    text = "\n".join([file.text, *strings])
+    words.update(_WORD.findall(text))
+    strings.update(quoted for _quote, quoted in _QUOTED.findall(text))
+
+    settings = declared()
+    named = {present_names().get(word, word) for word in words & {*settings, *present_names()}}
+    # A class's own setting SHOP_LIMIT is also read as Shop.LIMIT.
+    for owner in registry.classes:
+        named.update(found.name for short, found in attributes(owner).items() if short in words)
+    named.update(use.name for use in flags_read_in(file))
+    for argument in _TAG_ARGUMENT.findall(text):
+        named.add(setting_name(argument.strip("\"'").removeprefix("!")))
+    # A flag's name may be passed on in a variable. But "limit" is too common to count for LIMIT.
+    for string in strings:
+        name = setting_name(string.removeprefix("!"))
+        if name in settings and settings[name].kind.stored == "bool":
+            named.add(name)
+    return named & settings.keys()
+
+
+def _collect(node: ast.AST, words: set[str], strings: set[str], *, declares: bool = False) -> None:
+    """Add the names that the code reads, and its strings, except docstrings and declarations."""
+    match node:
+        case ast.Expr(value=ast.Constant()):
+            return
+        case ast.Constant(value=str(text)) if not declares:
+            strings.add(text)
+        case (
+            ast.Attribute(attr=word)
+            | ast.Name(id=word, ctx=ast.Load())
+            | ast.keyword(arg=str(word))
+        ):
+            words.add(word)
+        case (
+            ast.Assign(targets=[target])
+            | ast.AnnAssign(target=target)
+            | ast.AugAssign(target=target)
+        ):
+            declares = declares or _is_declaring(target)
+        case ast.Call() if _is_setting(node):
+            declares = True
+        case ast.Lambda():  # such as a validator, which may read another setting
+            declares = False
+        case ast.Dict(keys=keys, values=values):
+            for key, value in zip(keys, values, strict=True):
+                if key:
+                    _collect(key, words, strings, declares=declares or _is_setting(value))
+                has_declarations = key is not None and _is_declaring(key)
+                _collect(value, words, strings, declares=declares or has_declarations)
+            return
+    for child in ast.iter_child_nodes(node):
+        _collect(child, words, strings, declares=declares)
+
+
+def _is_setting(node: ast.AST) -> bool:
+    return isinstance(node, ast.Call) and _last_word(node.func) == "Setting"
+
+
+def _is_declaring(node: ast.AST) -> bool:
+    if isinstance(node, ast.Subscript):  # RAFT_CONFIG["SETTINGS"], perhaps with ["NAME"] after it
+        return _is_declaring(node.slice) or _is_declaring(node.value)
+    return bool(_DECLARING.fullmatch(_last_word(node)))
+
+
+def _last_word(node: ast.AST) -> str:
+    """The text of a name or a string, or the last part of a dotted name; otherwise empty."""
+    match node:
+        case ast.Name(id=word) | ast.Attribute(attr=word) | ast.Constant(value=str(word)):
+            return word
+    return ""

@@ -1,0 +1,99 @@
+"""What an import from waffle or constance cannot copy: the code that a person must change."""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Collection, Iterator
+from dataclasses import dataclass, field
+
+from django.utils.translation import gettext as _
+
+from ...checks.project_files import ProjectFiles, SourceFile, project_folders
+from ...checks.project_names import FLAG_WORDS, WAFFLE, FlagUse, flags_read_in
+
+
+@dataclass
+class CodeReview:
+    """What the project's code does with the old app."""
+
+    flags: list[FlagUse] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+
+
+def review_code(app: str, own_models: Collection[str] = ()) -> CodeReview:
+    """Search the project. `own_models` names its classes that replace models of the app."""
+    files = ProjectFiles(project_folders())
+    words = [app, *(name.lower() for name in own_models)]
+    if app == WAFFLE:
+        words += FLAG_WORDS
+    review = CodeReview()
+    for file in files.read(*words, with_migrations=True):
+        if file.is_migration:
+            findings = list(_needs_of_migration(file, app))
+        else:
+            findings = list(_uses_of_models(file, app, own_models))
+            if app == WAFFLE:
+                review.flags += flags_read_in(file)
+                findings += _calls_that_differ(file)
+        review.notes += [f"{file.place(line)}: {text}" for line, text in sorted(set(findings))]
+    for path in files.unreadable:
+        review.notes.append(_("Not searched, because it cannot be read: %s") % path)
+    return review
+
+
+def _needs_of_migration(file: SourceFile, app: str) -> Iterator[tuple[int, str]]:
+    """The first line that imports the app, or names it in a dependency, relation or lookup."""
+    lines = []
+    for node in file.nodes:
+        match node:
+            case (
+                ast.alias(name=name)
+                | ast.ImportFrom(module=str(name), level=0)
+                | ast.Constant(value=str(name))
+            ) if _is_within(name, app):
+                lines.append(node.lineno)
+    if lines:
+        yield min(lines), _("this migration needs %s. Edit it before you remove that app.") % app
+
+
+def _uses_of_models(
+    file: SourceFile, app: str, own_models: Collection[str]
+) -> Iterator[tuple[int, str]]:
+    text = _("this uses a model of %s, which no longer has the values after the move.") % app
+    for node in file.nodes:
+        if isinstance(node, ast.expr) and _is_model(file, node, app, own_models):
+            yield node.lineno, text
+
+
+def _is_model(file: SourceFile, node: ast.expr, app: str, own_models: Collection[str]) -> bool:
+    match node:
+        case ast.Call(func=ast.Attribute(attr="get_model"), args=[ast.Constant(str(label)), *_]):
+            return _is_within(label, app)
+        case ast.Attribute(attr="objects" | "get" | "get_all"):
+            if file.dotted_path(node.value).rpartition(".")[2] in own_models:
+                return True
+    is_from_app = re.match(rf"{app}\.(models\.[A-Z]|get_{app}_\w+_model)", file.dotted_path(node))
+    return bool(is_from_app)
+
+
+def _calls_that_differ(file: SourceFile) -> Iterator[tuple[int, str]]:
+    for call in file.nodes:
+        if not isinstance(call, ast.Call):
+            continue
+        if file.dotted_path(call.func).rpartition(".")[2] != "flag_is_active":
+            continue
+        keywords = {keyword.arg: keyword.value for keyword in call.keywords}
+        request = call.args[0] if call.args else keywords.get("request")
+        if isinstance(request, ast.Constant) and request.value is None:
+            text = _(
+                "in raft_config, flag_is_active(None, ...) is for the current visitor. To ignore "
+                "the user, as waffle does, write config.context().NAME."
+            )
+            yield call.lineno, text
+        if "flag_name" in keywords or "read_only" in keywords:
+            yield call.lineno, _("in raft_config, write flag= for flag_name=, and drop read_only=.")
+
+
+def _is_within(path: str, app: str) -> bool:
+    return path.partition(".")[0] == app

@@ -1,0 +1,120 @@
+"""`unused` and `check --deploy` find a wrong flag name before a visitor does."""
+
+import os
+from pathlib import Path
+
+import pytest
+from django.core.checks import run_checks
+from django.test import modify_settings
+
+from raft_config.schema import Setting
+
+from .conftest import run
+
+IMPORTS = (
+    "from raft_config.flags import *; from raft_config import flags as f; import raft_config\n"
+)
+LOAD = "{% load i18n raft_config %}\n"
+
+
+@pytest.fixture(autouse=True)
+def _project(node, settings, monkeypatch, tmp_path):
+    settings.RAFT_CONFIG = {
+        **settings.RAFT_CONFIG,
+        "SETTINGS": {
+            "NEW_CHECKOUT": Setting(default=False, renamed_from="PAY", permanent=True),
+            "STAGE": Setting("off", choices=[("off", "Off"), ("on", "On")], permanent=True),
+        },
+    }
+    monkeypatch.chdir(tmp_path)
+    Path("manage.py").touch()
+
+
+def deployment_messages():
+    messages = run_checks(tags=["raft_config"], databases=[], include_deployment_checks=True)
+    return [found for found in messages if found.id in {"raft_config.W061", "raft_config.I062"}]
+
+
+def reported():
+    """The places, on which both commands must agree."""
+    ended = run("unused", "--json")
+    places = [found["place"] for found in ended.json["undeclared"]]
+    assert [message.obj for message in deployment_messages()] == places
+    assert ended.code == (6 if places else 0)
+    return places
+
+
+def test_each_literal_name_that_is_not_declared_is_reported_with_its_line():
+    code = [
+        "flag_is_active(request, 'NAME')",
+        "f.flag_is_active(request, flag='!NAME')",
+        "raft_config.flags.flag_required('NAME', '/cart/')",
+        "add_to_flag('NAME', 'customer', 7)",
+        "flag_is_active_for_user(user, 'NAME')",
+        "class Page(Base): flag_required = 'NAME'",
+        "class Typed(Base): flag_required: str = 'NAME'",
+        "Page.as_view(flag_required='NAME')",
+        "Template('{% load raft_config %}{% flag \"NAME\" %}')",
+    ]
+    page = LOAD + "{% comment %}\n{% endcomment %}{% flag 'NAME' %}\n{%flag \"!NAME\"%}"
+    for name in ("new-checkout", "pay", "new-chekout"):
+        Path("views.py").write_text(IMPORTS + "\n".join(code).replace("NAME", name))
+        Path("page.html").write_text(page.replace("NAME", name))
+        if name != "new-chekout":
+            assert reported() == []
+    lines_of_code = [f"views.py:{line}" for line in range(2, len(code) + 2)]
+    assert reported() == ["page.html:3", "page.html:4", *lines_of_code]
+    line = run("unused").lines[1]
+    assert line.startswith('page.html:3: The flag "new-chekout" is not declared: add "NEW_CHEKOUT"')
+    assert "mean 'NEW_CHECKOUT'" in line
+
+
+def test_choice_that_is_read_as_a_flag_is_reported():
+    Path("views.py").write_text(IMPORTS + "flag_required('stage')")
+    assert reported() == ["views.py:2"]
+    assert "is a choice" in deployment_messages()[0].msg
+
+
+def test_computed_names_comments_tests_and_flags_of_other_apps_are_not_reported():
+    files = {
+        "computed.py": IMPORTS + "flag_is_active(request, name); flag_required(f'{area}-beta')",
+        "comment.py": IMPORTS + "'''flag_required(\"gone\")'''  # flag_required('gone')",
+        "base.py": "class Base(FlagRequiredMixin): flag_required = ''",
+        "test_views.py": IMPORTS + "flag_required('gone')",
+        "other.py": "from flags.decorators import flag_required; flag_required('gone')",
+        "old.py": "from waffle import flag_is_active; flag_is_active(request, 'gone')",
+        "computed.html": LOAD + "{% flag name %}{% flag 'beta-'|add:area %}",
+        "comment.html": LOAD + "{# {% flag 'a' %} #}{% verbatim %}{% flag 'b' %}{% endverbatim %}",
+        "old.html": LOAD + "{% load waffle_tags %}{% flag 'gone' %}{% switch 'gone' %}",
+    }
+    for name, text in files.items():
+        Path(name).write_text(text)
+    assert reported() == []
+
+
+def test_function_of_the_project_may_read_waffle_while_that_is_installed():
+    Path("tasks.py").write_text("flag_is_active_in_task('gone', user)")
+    assert reported() == ["tasks.py:1"]
+    with modify_settings(INSTALLED_APPS={"append": "waffle", "remove": "django.contrib.admin"}):
+        assert reported() == []
+
+
+def test_file_that_cannot_be_searched_is_named():
+    Path("views.py").write_text("flag_required(")
+    (message,) = deployment_messages()
+    assert (message.id, Path(message.obj).name) == ("raft_config.I062", "views.py")
+
+
+def test_current_folder_is_not_checked_if_it_is_not_that_of_the_project():
+    Path("views.py").write_text(IMPORTS + "flag_required('gone')")
+    Path("manage.py").unlink()
+    assert deployment_messages() == []
+
+
+def test_ordinary_check_searches_no_folder(monkeypatch):
+    searched = []
+    monkeypatch.setattr(os, "walk", lambda top, **_options: searched.append(top) or [])
+    run_checks(tags=["raft_config"], databases=[])
+    assert searched == []
+    deployment_messages()
+    assert searched == [Path.cwd()]
