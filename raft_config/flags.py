@@ -1,7 +1,7 @@
 """Flags in code: views that need one, and the lists of tenants or users who have one.
 
 A flag is a setting that is true or false. Here it may also be spelled as in django-waffle:
-"new-checkout" is NEW_CHECKOUT. A name that is not declared raises ConfigurationError.
+"new-checkout" is NEW_CHECKOUT. A choice, or an undeclared name, raises ConfigurationError.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ ViewFunction = TypeVar("ViewFunction", bound=Callable[..., Any])
 def flag_is_active(request: HttpRequest | None, flag: str) -> bool:
     """Whether the flag is on for the visitor of this request; with "!NAME", whether it is off.
 
-    For None or the request that is being answered, this is `config.NAME`.
+    None means the current visitor. A choice is refused.
     """
     is_request = request is None or hasattr(request, "META") or hasattr(request, "user")
     if not (is_request and isinstance(flag, str)):
@@ -103,8 +103,7 @@ def flag_required(flag: str, redirect_to: Any = None) -> Callable[[ViewFunction]
     """A decorator for a sync, async or DRF view. Visitors who do not have the flag get a 404.
 
     With `redirect_to`, a URL or the name of one, they are redirected instead. That URL gets the
-    arguments of the view if it takes them. With "!NAME", the flag must be off. Responses are marked
-    `private`, so that no shared cache keeps them.
+    arguments of the view if it takes them. With "!NAME", the flag must be off.
     """
     if not isinstance(flag, str):
         raise TypeError(f'Name the flag, as in @flag_required("NEW_CHECKOUT"), not {flag!r}.')
@@ -228,6 +227,8 @@ def _keep_out_of_shared_caches(response: Any) -> Any:
         response.add_post_render_callback(mark_private)
     elif isinstance(response, HttpResponseBase):
         mark_private(response)
+    elif visitor := served_visitor():  # data, from which django-ninja makes the response later
+        visitor.is_behind_flag = True
     return response
 
 

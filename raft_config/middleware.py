@@ -24,7 +24,7 @@ from django.core.signing import BadSignature
 from django.db import Error as DatabaseFailure
 from django.http import HttpRequest, HttpResponseBase
 from django.urls import resolve
-from django.utils.cache import patch_vary_headers
+from django.utils.cache import patch_cache_control, patch_vary_headers
 from django.utils.decorators import sync_and_async_middleware
 
 from .background.timed_work import timed_work
@@ -124,6 +124,8 @@ def _end_visit(visitor: RequestVisitor, request: HttpRequest, response: HttpResp
     # A shortcut: SessionMiddleware has usually set exactly this header already.
     if visitor.was_identified and response.get("Vary") != "Cookie":
         patch_vary_headers(response, ["Cookie"])
+    if visitor.is_behind_flag:
+        patch_cache_control(response, private=True)
     if visitor.new_id:
         options = cookie_options(is_secure=request.is_secure())
         response.set_cookie(VISITOR_COOKIE, visitor.new_id, max_age=VISITOR_SECONDS, **options)

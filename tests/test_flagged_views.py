@@ -4,14 +4,16 @@ The table has each kind of view, with the flag in each place, inside and outside
 requests pass Django's middleware, and DRF has its default renderers.
 """
 
+import re
 from functools import wraps
+from pathlib import Path
 
 import pytest
 from django.contrib.auth.decorators import login_required
 from django.contrib.auth.mixins import LoginRequiredMixin
 from django.contrib.auth.models import User
 from django.core.cache import cache
-from django.http import HttpResponse
+from django.http import HttpResponse, JsonResponse
 from django.template import engines
 from django.template.response import SimpleTemplateResponse
 from django.test import Client
@@ -35,6 +37,7 @@ from raft_config import Conditional, Setting, config
 from raft_config.flags import FlagRequiredMixin, flag_is_active, flag_required
 from raft_config.testing import override_config
 
+RECIPES = Path(__file__).parent.parent / "docs" / "recipes.md"
 USERS = {"ada": User(username="ada", is_staff=True), "bob": User(username="bob")}
 urlpatterns = []
 events = []
@@ -282,6 +285,20 @@ def test_cache_of_the_whole_site_does_not_open_the_view(settings, view, place):
     serve(place(view, unchanged, unchanged))
     assert visit(Session="ada").status_code == 200
     assert_closed()
+
+
+def test_response_that_is_made_from_the_views_data_is_private_too():
+    operation = flag_required("beta")(lambda _request: {"price": 1})
+    serve(lambda request: JsonResponse(operation(request)))
+    assert visit(Session="ada")["Cache-Control"] == "private"
+
+
+def test_cached_fragment_with_the_key_of_the_manual_follows_the_flag():
+    (opening,) = re.findall(r"`(\{% setting .*\{% cache .*?)`", RECIPES.read_text())
+    text = "{% load cache raft_config %}" + opening.replace("NEW_CHECKOUT", "BETA")
+    text += '{% flag "beta" %}new{% else %}old{% endflag %}{% endcache %}'
+    serve(lambda _request: HttpResponse(engines["django"].from_string(text).render()))
+    assert [visit(Session=name).text for name in ("ada", "bob", "ada")] == ["new", "old", "new"]
 
 
 def test_first_of_the_flag_and_the_login_mixin_answers():

@@ -85,7 +85,7 @@ class ApiCall:
         if has_flag(self.request):
             return True
         attributes = vars(self.request)
-        before = {name: attributes[name] for name in ("user", "auth") if name in attributes}
+        before = {name: value for name, value in attributes.items() if name in {"user", "auth"}}
         try:
             return self._ask_stand_in(has_flag)
         except Exception as error:  # noqa: BLE001 - the visitor gets the refusal, not an error page

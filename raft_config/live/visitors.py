@@ -269,6 +269,8 @@ class RequestVisitor(Visitor):
     visit: CountedRequest | None = None
     """Set once the request has read a setting whose roll-out is watched."""
     reports_failure = False
+    is_behind_flag = False
+    """Whether the middleware must mark the response as private, because the view could not."""
     is_answered = False
     """Set once the response is ready. Later reads, as by a task of the request, are not counted."""
 
