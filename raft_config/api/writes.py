@@ -158,8 +158,8 @@ class WritingView(SettingsView):
         if outcome.waiting:
             outcome = Outcome(index, requests.consequences_of(index, self.request.user))
             later = {"change_request": index}
-        elif outcome.apply_at:
-            later = {"schedule_id": index}
+        elif outcome.schedule_id:
+            later = {"schedule_id": outcome.schedule_id}
         data = {"index": index, "request_id": self.author.request_id, **outcome.as_data()}
         for name, texts in (warnings or {}).items():
             data.setdefault("warnings", {}).setdefault(name, []).extend(texts)

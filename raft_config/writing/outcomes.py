@@ -27,9 +27,10 @@ from ..history import records
 from ..history.forecast import timeline_of
 from ..history.states import current_states, pending
 from ..history.timeline_text import PLAIN, Wording
+from ..live.setting_state import SettingState
 from ..live.tracebacks import hides_secrets
 from ..node.node import get_node
-from ..state_machine import Answer, ChangeRequest, Plan, is_end
+from ..state_machine import Answer, ChangeRequest, Plan, Scheduled, is_end
 from . import delivery, gate
 from .command_builder import Author
 from .consequences import Consequence, Effects
@@ -70,8 +71,24 @@ class Outcome:
 
     @property
     def apply_at(self) -> float | None:
-        """The start, if it is scheduled."""
-        return self.planned.apply_at if self.planned and not self.planned.is_cancelled else None
+        """When its values take effect, if not at once: at its start, or after a temporary value."""
+        if self.planned is None or self.planned.is_cancelled:
+            return None
+        return self.planned.apply_at
+
+    @property
+    def schedule_id(self) -> int | None:
+        """The id for editing or cancelling it, if its values take effect later.
+
+        A permanent value that follows a temporary one has none: it is stored in that value's end.
+        """
+        plan = self.planned
+        if plan is None or self.apply_at is None:
+            return None
+        follows_temporary_value = any(is_end(row) for row in plan.replaced)
+        if follows_temporary_value and plan.expires_at is None:
+            return None
+        return plan.schedule_id
 
     @property
     def expires_at(self) -> float | None:
@@ -226,18 +243,34 @@ def earlier_outcome(
 
 
 def _coming_differences(plan: Plan) -> list[Difference]:
-    found = []
-    for name, state in current_states(sorted(plan.values)).items():
-        spans = timeline_of(state, get_node().clock()).changes
-        # If it has no span of its own: it is no longer pending, or follows a temporary value.
-        ends = (row for row in plan.replaced if is_end(row) and row.apply_at == plan.apply_at)
-        old = next((row.values[name] for row in ends if name in row.values), state.text)
-        difference = Difference(name, old, plan.values[name])
-        for before, span in pairwise(spans):
-            if span.schedule_id == plan.schedule_id:
-                difference = Difference(name, before.state.text, span.state.text)
-        edited = (
-            row.values[name] for row in plan.replaced if name in row.values and not is_end(row)
-        )
-        found.append(difference._replace(old=next(edited, difference.old)))
-    return found
+    states = current_states(sorted(plan.values))
+    return [_coming_difference(plan, state) for state in states.values()]
+
+
+def _coming_difference(plan: Plan, state: SettingState) -> Difference:
+    """The value that the plan will set, and the one that it replaces or was edited from."""
+    name = state.name
+    old = state.text
+    new = plan.values[name]
+    if end := _awaited_end(plan, name):
+        old = end.values[name]
+    spans = timeline_of(state, get_node().clock()).changes
+    for before, span in pairwise(spans):
+        if span.schedule_id == plan.schedule_id:
+            old = before.state.text
+            new = span.state.text
+    for row in plan.replaced:
+        if name in row.values and not is_end(row):
+            return Difference(name, row.values[name], new)
+    return Difference(name, old, new)
+
+
+def _awaited_end(plan: Plan, name: str) -> Scheduled | None:
+    """The end after which the new value takes effect, as it was before the change."""
+    ends = [row for row in plan.replaced if is_end(row) and name in row.values]
+    # An edit of an interrupted value also replaces the end of that value, which comes later.
+    later_ids = {end.interrupts.get(name) for end in ends}
+    for end in ends:
+        if end.schedule_id not in later_ids:
+            return end
+    return None

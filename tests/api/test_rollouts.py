@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
 from unittest.mock import ANY
 
 import pytest
+from django.utils import timezone
 
-from raft_config import config
+from raft_config import Conditional, config
 
 PATH = "MAX_ITEMS/rollout/"
 STEPS = [{"if": "staff", "duration": "1h"}, {"if": "10 %", "duration": "1d"}]
@@ -88,3 +90,14 @@ def test_mistake_is_a_400(api):
     ]:
         assert api.post(PATH, body).status_code == 400, body
     assert api.patch(PATH, {"action": "pause"}).status_code == 400
+
+
+def test_take_back_during_a_temporary_value_is_not_answered_as_a_scheduled_change(api):
+    api.post(PATH, START)
+    config.set("MAX_ITEMS", Conditional(50), expires_at=timezone.now() + timedelta(days=1))
+
+    answer = api.patch(PATH, {"action": "take-back"})
+
+    assert answer.status_code == 200
+    assert "schedule_id" not in answer.data
+    assert api.get(PATH).data["state"] == "taken back"

@@ -8,7 +8,7 @@ from django.apps import apps
 from django.contrib.auth.models import Permission, User
 from django.db import OperationalError
 
-from raft_config import Conditional, config, proposals
+from raft_config import Conditional, config, history, proposals
 from raft_config.permissions import create_group_permissions, group_codename
 from raft_config.schema import Setting
 from raft_config.writing.command_builder import Author
@@ -71,6 +71,18 @@ def test_outcome_of_an_edit_of_an_interrupted_sale_compares_its_values():
     save(50, None, 3)
     outcome = outcome_of(plan_edit(long, {"FEE": 31}))
     assert from_to(outcome.differences) == ["FEE: 30 → 31"]
+    assert outcome.schedule_id in [row.schedule_id for row in history.scheduled()]
+
+
+def test_values_that_follow_different_temporary_values_are_each_compared_with_their_own():
+    config.update({"FEE": 6, "BANNER": "usual"})
+    config.set("FEE", 20, expires_at=at(3))
+    config.set("BANNER", "short", expires_at=at(9))
+
+    outcome = outcome_of(ChangePlan({"FEE": 7, "BANNER": "new"}, nests=True))
+
+    assert from_to(outcome.differences) == ["BANNER: usual → new", "FEE: 6 → 7"]
+    assert outcome.schedule_id is None
 
 
 def test_retry_is_told_the_same_until_the_setting_is_changed_again():
