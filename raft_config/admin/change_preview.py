@@ -23,6 +23,7 @@ from ..state_machine import Value
 from ..writing.consequences import OF_OVERLAPS, Consequence, ConsequenceKind
 from ..writing.differences import Difference
 from ..writing.plan import ChangePlan
+from ..writing.schedule_changes import Replacement
 from ..writing.trial import Clash, Present
 from .changes import Step, coming_step
 from .forms.why_and_when import Period
@@ -129,6 +130,13 @@ class ChangePreview(EffectsInWords):
     ) -> None:
         self.plan, self.period = replace(plan, **period._asdict()), period
         super().__init__(*self.plan.effects(user, WORDING, Present(stored)), period)
+
+    @property
+    def is_scheduled_already(self) -> bool:
+        """Whether saving it would only put a copy of a scheduled change into the schedule."""
+        kind = ConsequenceKind.STILL_SCHEDULED
+        repeated = {one.name for one in self.consequences if one.kind is kind}
+        return not isinstance(self.plan, Replacement) and repeated == set(self.plan.names)
 
     def steps(self) -> list[Step]:
         steps = (

@@ -39,6 +39,7 @@ from ..schema.formatting import written_text
 from ..state_machine import ChangeRequest, Note, Origin, State, Value
 from ..state_machine.state import Plan
 from ..writing.gate import WITHOUT_APPROVAL
+from ..writing.undo import can_come_back, is_too_late_to_undo
 from .differences import HtmlStyle
 from .times import in_words, moment, with_zone
 
@@ -198,7 +199,7 @@ class ChangeRow:
     is_edit: bool = False
     """Whether it has taken the place of another plan."""
     can_undo: bool = False
-    """Whether it has edited or cancelled a plan that the user can bring back."""
+    """Whether the user can set its values back, or bring back the plan that it has replaced."""
 
     def until(self, end: datetime | None) -> ChangeRow:
         """The row of a change that has this end, if any."""
@@ -252,24 +253,34 @@ def request_rows(
             )
 
 
-def made_rows(found: Iterable[records.Change], user: Any) -> Iterator[ChangeRow]:
-    """One row for each entry among these changes."""
+def made_rows(
+    found: Iterable[records.Change], user: Any, plans: Iterable[Plan] = ()
+) -> Iterator[ChangeRow]:
+    """One row for each entry among these changes. `plans` has what those entries have planned."""
     changeable = permissions.changeable(user)
+    too_late = {plan.index for plan in plans if is_too_late_to_undo(plan)}
     for index, group in groupby(found, key=lambda change: change.index):
         changes = list(group)
+        may_change = any(change.name in changeable for change in changes)
         yield ChangeRow(
             "made",
             index,
             author_of(changes[0].note),
             [step_of(change.name, change.old, change.new) for change in changes[:MAX_STEPS]],
-            any(change.name in changeable for change in changes),
+            may_change,
             more=len(changes[MAX_STEPS:]),
+            can_undo=may_change and index not in too_late,
         )
 
 
 def planning_rows(plans: Iterable[Plan], user: Any) -> Iterator[ChangeRow]:
     """One row for each entry that scheduled a change or cancelled one."""
-    pending = {schedule.schedule_id: schedule.values for schedule in records.scheduled()}
+    present = records.whole_state()
+    pending = {
+        schedule_id: values
+        for schedule_id, row in present.scheduled.items()
+        if (values := present.still_wanted(row))
+    }
     for plan in plans:
         yield ChangeRow(
             "cancelled" if plan.is_cancelled else "planned",
@@ -281,15 +292,15 @@ def planning_rows(plans: Iterable[Plan], user: Any) -> Iterator[ChangeRow]:
             moment(plan.expires_at),
             is_pending=plan.index in pending,
             is_edit=bool(plan.replaced),
-            can_undo=_is_undoable(plan, pending, user),
+            can_undo=_is_undoable(plan, present, user),
         )
 
 
-def _is_undoable(plan: Plan, pending: Collection[int], user: Any) -> bool:
-    is_current = plan.is_cancelled or plan.index in pending or not plan.expires_at
-    is_over = (plan.expires_at or plan.apply_at or 0) <= get_node().clock()
+def _is_undoable(plan: Plan, present: State, user: Any) -> bool:
     names = records.under_present_names({n: None for row in plan.replaced for n in row.values})
-    return bool(names and is_current and not is_over and permissions.may_change_all(user, names))
+    if not names or is_too_late_to_undo(plan):
+        return False
+    return permissions.may_change_all(user, names) and can_come_back(plan, present)
 
 
 def scheduled_rows(stored: Mapping[str, Value], user: Any) -> list[ChangeRow]:

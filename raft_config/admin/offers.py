@@ -1,20 +1,30 @@
-"""What the review offers if a value would not hold for the whole requested period."""
+"""What the review asks if a change has two readings, or would not hold for its whole period."""
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
+from django.http import QueryDict
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
 from .. import history
+from ..state_machine import Value
+from ..writing.consequences import Consequence
+from ..writing.overlaps import as_correction
 from ..writing.plan import ChangePlan
 from ..writing.schedule_changes import Replacement, datetime_of
-from .change_preview import WORDING, ChangePreview
+from ..writing.trial import Present
+from .change_preview import WORDING, ChangePreview, said_once, without_replaced
+from .saving import WITHOUT_APPROVAL
 
 CHOSEN_OFFER: Final = "_offer"
 """The name of the buttons. Each sends the key of its offer."""
+
+CORRECT: Final = "correct"
+INTERRUPT: Final = "interrupt"
 
 
 class Offer(NamedTuple):
@@ -24,6 +34,42 @@ class Offer(NamedTuple):
     """It differs if the offer does, so a page that is out of date chooses none."""
     label: str
     plan: ChangePlan
+    explanation: str = ""
+    consequences: Sequence[Consequence] = ()
+    """These two are for an offer that is shown with its own timeline."""
+
+
+def chosen_key(posted: QueryDict) -> str:
+    """The key of the offer whose button was pressed, or "". A reading has one for emergencies."""
+    if posted.get(WITHOUT_APPROVAL) in (CORRECT, INTERRUPT):
+        return str(posted[WITHOUT_APPROVAL])
+    return posted.get(CHOSEN_OFFER, "")
+
+
+def readings_of(preview: ChangePreview, stored: Mapping[str, Value], user: object) -> list[Offer]:
+    """The two meanings of a change that may correct a temporary value or interrupt it; or none."""
+    if not preview.plan.nests:
+        return []
+    correction = as_correction(preview.plan, Present(stored))
+    if correction is None:
+        return []
+    corrected = ChangePreview(correction, preview.period, stored, user)
+    return [
+        Offer(
+            CORRECT,
+            _("Correct it"),
+            correction,
+            _("The present value ends now, and does not come back."),
+            said_once(without_replaced(corrected.consequences)),
+        ),
+        Offer(
+            INTERRUPT,
+            _("Interrupt it"),
+            preview.plan,
+            _("The present value comes back afterwards, until its own end."),
+            said_once(without_replaced(preview.consequences)),
+        ),
+    ]
 
 
 def offers_for(preview: ChangePreview) -> list[Offer]:

@@ -19,6 +19,7 @@ from django.utils.translation import gettext as _
 from .. import permissions
 from ..conf.translation import localized_message
 from ..exceptions import ConflictError, RaftConfigError
+from ..history.timeline_text import asked_period_in_words
 from ..live.cache import latest
 from ..schema import label_of
 from ..state_machine import Origin
@@ -26,7 +27,7 @@ from ..writing.delivery import catch_up_to_plan
 from ..writing.plan import ChangePlan
 from .base import PageAdmin
 from .carried_input import sealed
-from .change_preview import ChangePreview, without_replaced
+from .change_preview import WORDING, ChangePreview, without_replaced
 from .changes import stored_values
 from .forms.why_and_when import CommentForm, Period
 from .problems import CHANGED_MEANWHILE, PageError, PageProblem, error_page_if_forgotten, message_of
@@ -134,13 +135,24 @@ class PlanReview(SavingView):
     def _expected(self) -> str:
         return json.dumps(self.plan.expected, sort_keys=True)
 
+    def _when_in_words(self) -> str:
+        """The table of old and new values would suggest that a scheduled change is made now."""
+        start, end = self.preview.period
+        if start is None:
+            return ""
+        period = asked_period_in_words(start.timestamp(), end.timestamp() if end else None, WORDING)
+        return f"{_('No value changes now.')} {period}"
+
     def show(self, problem: PageProblem | None = None) -> HttpResponseBase:
+        start = self.plan.apply_at
         return self.render(
             "plan",
             self.title,
             problem,
             typed=list(sealed([*self.carries.items(), ("expected", self._expected())])),
             button=self.button,
+            when=self._when_in_words(),
+            after=_("From %s") % WORDING.time(start.timestamp()) if start else "",
             review=self.review_of(self.plan.names),
             steps=self.preview.steps(),
             consequences=without_replaced(self.preview.consequences),

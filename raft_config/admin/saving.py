@@ -24,9 +24,10 @@ from ..schema import label_of, labels_of, setting_of
 from ..state_machine import Origin
 from ..writing import gate
 from ..writing.command_builder import Author, username_of
-from ..writing.consequences import Effects, if_muted
+from ..writing.consequences import ConsequenceKind, Effects, if_muted
 from ..writing.outcomes import Outcome, Writable, earlier_outcome, write
 from ..writing.replay import Replay
+from ..writing.undo import can_undo
 from .base import PageAdmin
 from .change_preview import WORDING, EffectsInWords, said_once
 from .csrf import is_confirmation
@@ -184,8 +185,12 @@ class SavingView:
         if not outcome.names:
             messages.info(self.request, _("The settings already have these values."))
             return
-        url, undo = self.page.link(Change, "revert", index=outcome.index), _("Undo")
+        undo = _("Undo")
         if cancelled := outcome.cancelled:
+            for consequence in outcome.consequences:
+                if consequence.kind is ConsequenceKind.STILL_SCHEDULED:
+                    messages.warning(self.request, consequence.text)
+            url = self._undo_url(outcome)
             text = _("The value of %s is no longer temporary.")
             text = _("Cancelled the scheduled change of %s.") if cancelled.apply_at else text
             messages.success(
@@ -196,13 +201,20 @@ class SavingView:
         if outcome.apply_at and not (outcome.planned and outcome.planned.replaced):
             text, undo = _("Scheduled: %s."), _("Cancel")
             url = self.page.link(ScheduledChange, "cancel", schedule_id=outcome.index)
-        elif outcome.apply_at:
-            text = _("Scheduled in place of the earlier plan: %s.")
+        else:
+            url = self._undo_url(outcome)
+            if outcome.apply_at:
+                text = _("Scheduled in place of the earlier plan: %s.")
         if url and (query := self.page.list_query(self.request)):
             url += f"?{urlencode({'list': query})}"
         # A value may end with a full stop of its own.
         saved = f"{text % '; '.join(effects.lines()).removesuffix('.')} {self.effect(effects)}"
         messages.success(self.request, _with_link(saved.strip(), url, undo, is_undo=True))
+
+    def _undo_url(self, outcome: Outcome) -> str | None:
+        """None unless an undo would bring back the timeline from before the change."""
+        url = self.page.link(Change, "revert", index=outcome.index)
+        return url if url and can_undo(outcome.index, self.request.user) else None
 
     def warn(self, outcome: Outcome) -> EffectsInWords:
         times = outcome.apply_at, outcome.expires_at
@@ -217,6 +229,6 @@ class SavingView:
 
 
 def _with_link(text: str, url: str | None, label: str, *, is_undo: bool = False) -> str:
-    """There is no URL if the project has hidden that page."""
+    """There is no URL if the project has hidden that page, or if it would not help."""
     markup = '{} <a class="raft-undo" href="{}">{}</a>' if is_undo else '{} <a href="{}">{}</a>'
     return format_html(markup, text, url, label) if url else text

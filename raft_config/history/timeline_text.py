@@ -10,6 +10,7 @@ from typing import Any, Final, NamedTuple
 
 from django.utils.timezone import get_current_timezone
 from django.utils.translation import gettext as _
+from django.utils.translation import ngettext
 
 from .._time import datetime_at
 from ..live.setting_state import SettingState, state_in
@@ -70,16 +71,52 @@ class Wording(NamedTuple):
 PLAIN: Final = Wording()
 
 
-def timeline_in_words(timeline: Timeline, wording: Wording = PLAIN) -> str:
-    """Such as "FEE is 5 until Friday, then 0 until Monday, then 5."."""
-    parts = [
-        _("%(value)s until %(end)s") % {"value": value, "end": wording.time(span.end)}
-        if span.end
-        else value
-        for span in timeline.spans[:MAX_SPANS]
-        for value in [wording.served(span.state)]
-    ]
-    parts += ["…"] if timeline.spans[MAX_SPANS:] else []
+class _Omission(NamedTuple):
+    """Consecutive spans that a long timeline leaves out."""
+
+    spans: Sequence[Span]
+
+    @property
+    def text(self) -> str:
+        count = len(self.spans)
+        return ngettext("%d more change", "%d more changes", count) % count
+
+
+def _excerpt(timeline: Timeline, focus: float | None) -> list[Span | _Omission]:
+    """At most MAX_SPANS spans: the present one, and the next ones or those around `focus`."""
+    present, *coming = timeline.spans
+    room = MAX_SPANS - 1
+    begun = sum((span.start or 0) <= (focus or 0) for span in coming)
+    first = 0
+    if begun >= room:  # the span at `focus`, or the one after it, would be left out
+        first = max(0, min(begun - room // 2, len(coming) - room))
+    before = coming[:first]
+    after = coming[first + room :]
+    parts: list[Span | _Omission] = [present]
+    if before:
+        parts.append(_Omission(before))
+    parts += coming[first : first + room]
+    if after:
+        parts.append(_Omission(after))
+    return parts
+
+
+def timeline_in_words(
+    timeline: Timeline, wording: Wording = PLAIN, focus: float | None = None
+) -> str:
+    """Such as "FEE is 5 until Friday, then 0 until Monday, then 5.".
+
+    Of a long timeline, it has the part around the time `focus`.
+    """
+    parts = []
+    for part in _excerpt(timeline, focus):
+        if isinstance(part, _Omission):
+            parts.append(part.text)
+        elif part.end:
+            facts = {"value": wording.served(part.state), "end": wording.time(part.end)}
+            parts.append(_("%(value)s until %(end)s") % facts)
+        else:
+            parts.append(wording.served(part.state))
     is_changing = parts[1:] or timeline.spans[0].state.rollout
     text = _("%(name)s is %(spans)s.") if is_changing else _("%(name)s stays %(spans)s.")
     return text % {"name": wording.name(timeline.name), "spans": _(", then ").join(parts)}
@@ -113,20 +150,33 @@ class Segment(NamedTuple):
     is_planned: bool
 
 
-def bar_of(timeline: Timeline, wording: Wording) -> list[Segment]:
-    """The segments of a bar; none if visitors get the same all the time."""
-    spans, short = timeline.spans[:MAX_SPANS], wording._replace(lists_conditions=False)
-    lengths = [span.end - (span.start or time.time()) if span.end else 0 for span in spans]
-    return [
-        Segment(
-            short.served(span.state),
-            _("from %s") % wording.time(span.start) if span.start else _("now"),
-            1 + round(2 * max(length, 0) / max(*lengths, 1)),
-            bool(span.schedule_id) or span.is_resumed,
-        )
-        for span, length in zip(spans, lengths, strict=True)
-        if spans[1:]
-    ]
+def bar_of(timeline: Timeline, wording: Wording, focus: float | None = None) -> list[Segment]:
+    """The segments of a bar; none if visitors get the same all the time. `focus` is as above."""
+    if len(timeline.spans) == 1:
+        return []
+    parts = _excerpt(timeline, focus)
+    longest = max(1, *(_seconds_of(part) for part in parts if isinstance(part, Span)))
+    short = wording._replace(lists_conditions=False)
+
+    def start_of(span: Span) -> str:
+        return _("from %s") % wording.time(span.start) if span.start else _("now")
+
+    segments = []
+    for part in parts:
+        if isinstance(part, _Omission):
+            segments.append(Segment(f"… {part.text}", start_of(part.spans[0]), 1, is_planned=False))
+            continue
+        width = 1 + round(2 * _seconds_of(part) / longest)
+        is_planned = bool(part.schedule_id) or part.is_resumed
+        segments.append(Segment(short.served(part.state), start_of(part), width, is_planned))
+    return segments
+
+
+def _seconds_of(span: Span) -> float:
+    """How long a span lasts from now on; 0 if it has no end."""
+    if span.end is None:
+        return 0
+    return max(0, span.end - (span.start or time.time()))
 
 
 def gaps_in_words(plan: Span, gaps: Sequence[Span], wording: Wording) -> str:

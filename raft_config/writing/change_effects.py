@@ -15,7 +15,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
 from .._hooks import hook
-from ..history.forecast import Span
+from ..history.forecast import Span, Timeline
 from ..history.temporary_values import were_temporary
 from ..history.timeline_text import (
     PLAIN,
@@ -86,8 +86,9 @@ def effects_of(
         if name in was_temporary and not any(change.dropped_end()):
             found += change.was_temporary()
         found += change.ends_hidden_rollout()
+        found += change.scheduled_already()
         if change.trial.timeline.plans or change.trial.without.plans:
-            found.append(of_timeline(change.trial.timeline, wording))
+            found.append(of_timeline(change.trial.timeline, wording, command.apply_at))
     differences = [Difference(one.name, one.replaced.text, one.after.text) for one in changes]
     return Effects(differences, found + if_muted(present))
 
@@ -113,9 +114,28 @@ def effects_of_cancelling(
             change = _Change(Command(""), trial, wording)
             found += islice(chain(change.not_resumed(schedule_id), change.dropped_end()), 1)
             found += change.ends_hidden_rollout()
-        found.append(of_timeline(trial.timeline, wording))
+        cancelled = next((it for it in trial.without.plans if it.schedule_id == schedule_id), None)
+        start = cancelled.start if cancelled else None
+        if cancelled and start:
+            found += _still_scheduled(cancelled, trial.timeline, wording)
+        found.append(of_timeline(trial.timeline, wording, start))
     whole = Consequence(ConsequenceKind.CANCELS, "", cancellation_in_words(keeps=is_end))
     return Effects(differences, [whole, *found, *if_muted(present)])
+
+
+def _still_scheduled(cancelled: Span, timeline: Timeline, wording: Wording) -> list[Consequence]:
+    """A warning if another scheduled change sets the cancelled value at the same time."""
+    if not any(
+        plan.start == cancelled.start and plan.state.has_value_of(cancelled.state)
+        for plan in timeline.plans
+    ):
+        return []
+    text = _("Another scheduled change still sets %(name)s to %(value)s (%(at)s).") % {
+        "name": wording.name(timeline.name),
+        "value": wording.quoted(cancelled.state),
+        "at": wording.time(cancelled.start or 0),
+    }
+    return [Consequence(ConsequenceKind.STILL_SCHEDULED, timeline.name, text)]
 
 
 def _replaced(plan: Span, wording: Wording) -> str:
@@ -340,6 +360,22 @@ class _Change:
             )
             text += " " + others % more
         yield Consequence(ConsequenceKind.CUT_SHORT, self.name, text, clashes=clashes)
+
+    def scheduled_already(self) -> Iterator[Consequence]:
+        """A scheduled change with the same value and times, which nothing has overridden."""
+        times = self.command.apply_at, self.command.expires_at
+        if self.command.apply_at is None or self.after.rollout:
+            return
+        same_times = [
+            plan
+            for plan in self.trial.without.plans
+            if (plan.start, plan.until) == times and plan.schedule_id not in self.command.replaces
+        ]
+        # Of two changes with the same times, the later one wins.
+        is_copy = same_times and same_times[-1].state.has_value_of(self.after)
+        if is_copy and self.trial.timeline.has_spans_of(self.trial.without):
+            text = _("The same change of %(name)s is scheduled already.")
+            yield self._consequence(ConsequenceKind.STILL_SCHEDULED, text)
 
     def not_resumed(self, kept_id: int) -> Iterator[Consequence]:
         """The interrupted values that do not go on, because another one is kept for good."""

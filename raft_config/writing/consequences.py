@@ -45,7 +45,7 @@ class ConsequenceKind(StrEnum):
     TIMELINE = "timeline"
     """From when until when visitors get what, for a setting that has a plan."""
     STILL_SCHEDULED = "still_scheduled"
-    """A restore leaves a change in the schedule that was planned after its index."""
+    """A restore leaves a later change in the schedule; or the same change is scheduled twice."""
     NEEDS_APPROVAL = "needs_approval"
     """Only in a dry run: the change would become a request."""
     HIDDEN = "hidden"
@@ -166,6 +166,8 @@ def cancellation_in_words(*, keeps: bool) -> str:
     return _("Cancels a scheduled change: it will not set these values.")
 
 
-def of_timeline(timeline: Timeline, wording: Wording) -> Consequence:
-    text, bar = timeline_in_words(timeline, wording), bar_of(timeline, wording)
+def of_timeline(timeline: Timeline, wording: Wording, focus: float | None = None) -> Consequence:
+    """`focus` is the start of the change in question, which a long timeline must not leave out."""
+    text = timeline_in_words(timeline, wording, focus)
+    bar = bar_of(timeline, wording, focus)
     return Consequence(ConsequenceKind.TIMELINE, timeline.name, text, timeline=timeline, bar=bar)

@@ -29,6 +29,33 @@ def nested(plan: ChangePlan, present: Present) -> ChangePlan:
     return _among(plan, states)
 
 
+def as_correction(interruption: ChangePlan, present: Present) -> ChangePlan | None:
+    """The other reading of a `nested` plan that begins now, and ends before the value in force.
+
+    The value in force may be a mistake, which must not come back. None if it has only one reading.
+    """
+    end = interruption.expires_at
+    is_edit = isinstance(interruption, Replacement)
+    if end is None or interruption.apply_at or is_edit or not interruption.nests:
+        return None
+    states = [present.setting_state_of(name) for name in interruption.names]
+    later_ends = {
+        state.name: state.end for state in states if state.end and state.end.at > end.timestamp()
+    }
+    if not later_ends:
+        return None
+    edit = _as_edit(replace(interruption, nests=False, encloses=()), states, present)
+    if isinstance(edit, Replacement):
+        return edit
+    # The ends stay in the schedule for their other settings. Take over what they would bring back.
+    rows = {row.schedule_id: row for row in present.schedule}
+    returns = {}
+    for name, later_end in later_ends.items():
+        row = rows[later_end.schedule_id]
+        returns[name] = (row.values[name], row.interrupts.get(name, 0))
+    return replace(interruption, returns=returns)
+
+
 def _among(plan: ChangePlan, states: list[SettingState]) -> ChangePlan:
     start = plan.apply_at.timestamp() if plan.apply_at else 0.0
     end = plan.expires_at.timestamp() if plan.expires_at else 0.0

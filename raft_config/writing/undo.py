@@ -22,9 +22,10 @@ from django.utils.translation import gettext as _
 from .._time import datetime_at
 from ..exceptions import HistoryUnavailableError, InvalidCommandError, noop
 from ..history.comments import UNDOES
+from ..history.records import under_present_names
 from ..live.setting_state import state_in
 from ..node.node import get_node
-from ..state_machine import NEST_VERSION, Note, Scheduled, State, is_end
+from ..state_machine import NEST_VERSION, Note, Plan, Scheduled, State, is_end
 from .consequences import ConsequenceKind
 from .earlier_state import Earlier
 from .gate import names_that_wait
@@ -59,6 +60,38 @@ def can_undo(index: int, user: Any = None) -> bool:
         return True
     kinds = {consequence.kind for consequence in undo.effects().consequences}
     return ConsequenceKind.NOT_RESTORED not in kinds
+
+
+class _BeforeScheduleChange(Earlier):
+    """`Earlier` for an entry that changed no value. It takes no query."""
+
+    def __init__(self, planned: Plan, present: State) -> None:
+        rows = (replace(row, values=under_present_names(row.values)) for row in planned.replaced)
+        self.index = planned.index
+        self.now = get_node().clock()
+        self.present = present
+        self.planned = replace(planned, replaced=tuple(rows))
+        self.made = []
+
+
+def can_come_back(planned: Plan, present: State) -> bool:
+    """Like `can_undo`, for a list of entries that edited or cancelled a plan. It takes no query."""
+    own = _pending(present.scheduled.get(planned.index), present)
+    earlier = _BeforeScheduleChange(planned, present)
+    if _replaced_by(earlier, own):
+        return True
+    return own is not None and is_end(own) and _has_only_added_an_end(earlier)
+
+
+def is_too_late_to_undo(planned: Plan) -> bool:
+    """Whether the entry's values have expired, or a permanent change that it replaced is due."""
+    now = get_node().clock()
+    has_expired = planned.expires_at is not None and planned.expires_at <= now
+    return has_expired or any(_is_in_force_for_good(row, now) for row in planned.replaced)
+
+
+def _is_in_force_for_good(row: Scheduled, now: float) -> bool:
+    return not is_end(row) and row.expires_at is None and row.apply_at <= now
 
 
 def undo_in_words(note: Note) -> str:
@@ -108,7 +141,7 @@ def _with_removed_changes(revert: ChangePlan, earlier: Earlier) -> ChangePlan:
     rows = [row for row in replaced if not is_end(row) and not _is_back(row, earlier)]
     if revert.is_empty or not rows:
         return revert
-    if any(row.apply_at <= earlier.now and not row.expires_at for row in rows):
+    if any(_is_in_force_for_good(row, earlier.now) for row in rows):
         problem = noop(
             "That change replaced a scheduled one, which would be in force by now. Set the value "
             "that you want."

@@ -130,12 +130,14 @@ def test_the_other_plan_can_be_replaced_or_left(editor):
     assert len(history.scheduled()) == 2
 
 
-def test_the_undo_of_a_replacement_says_that_two_plans_do_not_come_back(editor):
+def test_an_undo_that_would_lose_two_plans_is_not_offered_and_says_so(editor):
     plan(20, 1, 3)
     plan(30, 4, 6)
     page = review(editor, 35, 2, 5)
     saved = editor.send_again(page, _offer=offers(page)["Save, and replace the other plans"])
-    (url,) = re.findall(r'class="raft-undo" href="(.*?)"', saved.content.decode())
+    assert "raft-undo" not in saved.content.decode()
+    url = f"{HISTORY}{config.meta.index}/revert/"
+    assert url not in editor.get(HISTORY).content.decode()
 
     page = editor.get(editor.get(url, 302).url)
 
@@ -396,7 +398,7 @@ def test_second_click_says_that_the_plan_was_changed(editor, verb, typed):
 
     assert "Saved: LIMIT" in text_of(editor.post(url, form, follow=True))
     assert config.meta.index == index
-    editor.post(url, changed(form, LIMIT="8"), 404)
+    editor.post(url, changed(form, LIMIT="8"), 409 if verb == "edit" else 404)
 
 
 @pytest.mark.slow
@@ -428,8 +430,7 @@ def test_waiting_for_an_end_is_offered_only_to_a_planned_value_that_cuts_a_sale_
 
 def test_only_a_plan_that_is_still_to_come_can_be_undone_from_the_history(admin_user):
     def is_undoable(index):
-        pending = {row.schedule_id for row in history.scheduled()}
-        return _is_undoable(records.plan_at(index), pending, admin_user)
+        return _is_undoable(records.plan_at(index), records.whole_state(), admin_user)
 
     edited_twice = edit_schedule(plan(20, 1, 9), {"LIMIT": 21}).index
     sale = edit_schedule(edited_twice, {"LIMIT": 22}).index

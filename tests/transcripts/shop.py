@@ -158,7 +158,7 @@ class Shop:
         for _page in range(3):
             page = read_page(response).first("#content")
             form = read_form(response.content.decode())
-            if is_editor := any(element.tag == "input" for element in page.all("#id_apply_at")):
+            if is_editor := any(element.tag == "input" for element in page.all("#id_expires_at")):
                 kept = [f"{name}={form[name]}" for name in SHOWN if form.get(name)]
                 errors = [line for error in page.all(".errorlist") for line in error.lines]
                 if errors or (kept and SCHEDULED in url):

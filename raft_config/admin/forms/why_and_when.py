@@ -20,6 +20,7 @@ LATER: Final = "later"
 TEMPORARILY: Final = "temporarily"
 
 PRESET: Final = "preset_"
+TIME_FORMAT: Final = "%Y-%m-%dT%H:%M:%S"
 
 
 class CommentForm(forms.Form):
@@ -57,7 +58,7 @@ def moment_field(label: Any, help_text: Any) -> forms.DateTimeField:
         label=label,
         help_text=help_text,
         widget=forms.DateTimeInput(
-            attrs={"type": "datetime-local", "step": "any"}, format="%Y-%m-%dT%H:%M:%S"
+            attrs={"type": "datetime-local", "step": "any"}, format=TIME_FORMAT
         ),
     )
 
@@ -92,6 +93,32 @@ class WhenForm(CommentForm):
                 self.initial[name] = moment and moment.astimezone(get_current_timezone())
                 self.initial[PRESET + name] = moment and moment.isoformat()
 
+    def remove_start(self) -> None:
+        """For a value that is in force already. The page must leave out the input too."""
+        when = self.fields["when"]
+        when.choices = [choice for choice in when.choices if choice[0] != LATER]  # type: ignore[attr-defined]
+
+    def fields_for(self, period: Period, *, has_started: bool) -> dict[str, str]:
+        """What this sent form would have in its time fields, had its page come with `period`.
+
+        The times that the user has changed stay, except the start of what has started.
+        """
+        fields = {}
+        for name, moment in period._asdict().items():
+            fields[PRESET + name] = moment.isoformat() if moment else ""
+            if name in self._untouched_times or (name == "apply_at" and has_started):
+                local = moment and moment.astimezone(get_current_timezone())
+                fields[name] = local.strftime(TIME_FORMAT) if local else ""
+            elif name in self.errors or self.cleaned_data.get(name):
+                fields[name] = self.data.get(name, "")
+            else:
+                fields[name] = ""
+        if fields["expires_at"]:
+            fields["when"] = TEMPORARILY
+        else:
+            fields["when"] = LATER if fields["apply_at"] else NOW
+        return fields
+
     def carries(self) -> dict[str, str]:
         source = self.data if self.is_bound else self.initial
         presets = {PRESET + name: source.get(PRESET + name) for name in Period._fields}
@@ -118,6 +145,11 @@ class WhenForm(CommentForm):
                 # Without JavaScript, a preset time is sent even if the choice hides it.
                 is_hidden = when == NOW or (when == LATER and name == "expires_at")
                 self.cleaned_data[name] = None if is_hidden else preset
+        self._untouched_times = {
+            name
+            for name, preset in self.preset_period._asdict().items()
+            if name not in self.errors and self.cleaned_data.get(name) == preset
+        }
         apply_at = self.cleaned_data.get("apply_at")
         expires_at = self.cleaned_data.get("expires_at")
         now = datetime.now(timezone.utc)

@@ -26,6 +26,7 @@ from ...models import ScheduledChange
 from ...permissions import visible_names
 from ...schema import present_names
 from ...schema.strict_json import MAX_INTEGER
+from ...state_machine import Plan
 from ...storage import stored_version
 from ...writing import gate
 from ...writing.earlier_state import Earlier
@@ -77,12 +78,14 @@ class HistoryPages(PageAdmin):
             records.changes(names=names, limit=PAGE_SIZE, **form.criteria()) if names != () else []
         )
         last = found[-1].index if len(found) >= PAGE_SIZE else None
+        plans: list[Plan] = []
         planned: list[ChangeRow] = []
         if form.is_valid() and names != ():
             found = form.without_hidden_matches(found)
             after, before = (last or 1) - 1, form.cleaned_data["before"]
-            plans = records.plans(names=names, after_index=after, before_index=before)
-            planned = list(planning_rows(islice(plans, MAX_PLANS), request.user))
+            all_plans = records.plans(names=names, after_index=after, before_index=before)
+            plans = list(islice(all_plans, MAX_PLANS))
+            planned = list(planning_rows(plans, request.user))
             if gate.is_in_use():
                 events = requests.events(
                     MAX_PLANS, index__range=(after + 1, (before or MAX_INTEGER) - 1)
@@ -94,7 +97,7 @@ class HistoryPages(PageAdmin):
         }
         ends |= {index: moment(at) for index, at in scheduled_end_times(found).items()}
         entries = [
-            *(row.until(ends.get(row.index)) for row in made_rows(found, request.user)),
+            *(row.until(ends.get(row.index)) for row in made_rows(found, request.user, plans)),
             *(
                 row
                 for row in planned

@@ -19,12 +19,14 @@ from ...node.node import get_node
 from ...state_machine import Scheduled
 from ...writing.consequences import ConsequenceKind
 from ...writing.schedule_changes import Cancellation, find_scheduled, is_end, plan_end
+from ...writing.successors import find_successor
 from ...writing.undo import plan_undo
 from ..base import PageAdmin
 from ..carried_input import fields_of
 from ..change_preview import WORDING, missing_driver
 from ..changes import coming_step, named, scheduled_rows, stored_values
 from ..csrf import accepts_continuation
+from ..forms.shown import load_shown
 from ..plan_review import PlanReview
 from ..problems import PageError, PageProblem, bad_request, message_of, not_found
 from ..saving import SavingView
@@ -64,9 +66,25 @@ class ScheduledPages(PageAdmin):
     @accepts_continuation
     def edit(self, request: HttpRequest, schedule_id: int) -> HttpResponseBase:
         """The editor, with the values and times of the plan."""
-        return self._once(
-            request, lambda: PlanEditor(self, request, _changeable(request, schedule_id))
-        )
+        return self._once(request, lambda: self._editor(request, schedule_id))
+
+    def _editor(self, request: HttpRequest, schedule_id: int) -> PlanEditor:
+        """If the plan is gone when its form is sent, the editor keeps what was typed."""
+        try:
+            row = _changeable(request, schedule_id)
+        except PageError:
+            shown = load_shown(request.POST.get("shown")) or {}
+            names = shown.keys() & permissions.viewable(request.user).keys()
+            if not names:
+                raise
+        else:
+            return PlanEditor(self, request, schedule_id, row.values, row)
+        successor = find_successor(schedule_id)
+        if successor is not None and successor.values.keys() != names:
+            successor = None  # the form does not fit it
+        if successor is not None:
+            _changeable(request, successor.schedule_id)
+        return PlanEditor(self, request, schedule_id, names, successor)
 
     @accepts_continuation
     def cancel(self, request: HttpRequest, schedule_id: int) -> HttpResponseBase:
@@ -164,5 +182,5 @@ def _changeable(request: HttpRequest, schedule_id: int) -> Scheduled:
 
 def _not_pending() -> PageError:
     return not_found(
-        _("There is no such scheduled change. It may have been applied or cancelled already.")
+        _("There is no such scheduled change. It may have been applied, edited or cancelled.")
     )

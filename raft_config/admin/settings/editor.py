@@ -48,7 +48,7 @@ from ..change_preview import (
 from ..changes import Step, coming_step, named, stored_values
 from ..forms.settings import CHOICE, VALUE, SettingsForm
 from ..forms.why_and_when import Period
-from ..offers import CHOSEN_OFFER, Offer, offers_for
+from ..offers import Offer, chosen_key, offers_for, readings_of
 from ..problems import (
     INVALID,
     OUTDATED,
@@ -161,7 +161,7 @@ class Editor(SavingView):
             return self.show()
         if not form.is_valid():
             return self._conflict() if form.is_undecided else self.show()
-        chosen = self.request.POST.get(CHOSEN_OFFER)
+        chosen = chosen_key(self.request.POST)
         request_id = form.request_id(form.plan_id(), chosen) if chosen else form.plan_id()
         if response := self.repeated(request_id):
             return response
@@ -174,14 +174,34 @@ class Editor(SavingView):
         return self._save_or_ask(preview, request_id)
 
     def _save_or_ask(self, preview: ChangePreview, request_id: str) -> HttpResponseBase:
-        offers, chosen = offers_for(preview), self.request.POST.get(CHOSEN_OFFER)
+        if preview.is_scheduled_already:
+            return self._scheduled_already(preview)
+        readings = readings_of(preview, self.stored, self.request.user)
+        offers = readings or offers_for(preview)
+        chosen = chosen_key(self.request.POST)
         is_reviewed = self._is_reviewed(preview, has_question=bool(offers or preview.clashes))
-        if is_reviewed and not chosen:
+        if is_reviewed and not chosen and not readings:
             return self.save(lambda: preview.plan, preview.plan.names, request_id)
         if is_reviewed and (offer := next((it for it in offers if it.key == chosen), None)):
             return self.save(lambda: offer.plan, preview.plan.names, request_id)
         overtaken = self.form.overtaken(preview.plan.names)
-        return self._conflict(overtaken) if overtaken else self._preview(preview, offers)
+        if overtaken:
+            return self._conflict(overtaken)
+        return self._preview(preview, offers=[] if readings else offers, readings=readings)
+
+    def _scheduled_already(self, preview: ChangePreview) -> HttpResponseBase:
+        """The same form may come again from a new page, as after the browser's Back button."""
+        try:
+            delivery.catch_up_to_plan()
+        except RaftConfigError as error:
+            return self.refused(error)
+        self.stored = stored_values()
+        current = ChangePreview(preview.plan, preview.period, self.stored, self.request.user)
+        if not current.is_scheduled_already:  # it was cancelled on another node
+            return self._preview(current, offers=offers_for(current))
+        text = _("Nothing was changed: this change of %s is scheduled already.")
+        messages.warning(self.request, text % labels_of(preview.plan.names))
+        return HttpResponseRedirect(self.next_url(preview.plan.names))
 
     def _is_reviewed(self, preview: ChangePreview, *, has_question: bool) -> bool:
         """Whether the change may be saved without showing it first."""
@@ -286,7 +306,13 @@ class Editor(SavingView):
             if not form.is_valid():
                 lines += self._build_preview(form.own_plan(), Period()).lines()
             elif (preview := self._build_preview(*self._plan())).texts:
-                lines += [*preview.lines(), self.effect(preview), *preview.warnings]
+                lines += preview.lines()
+                if readings_of(preview, self.stored, self.request.user):
+                    lines.append(
+                        _("Saving asks whether this corrects the present value or interrupts it.")
+                    )
+                else:
+                    lines += [self.effect(preview), *preview.warnings]
         return "\n".join(filter(None, lines))
 
     # -- the pages
@@ -309,7 +335,9 @@ class Editor(SavingView):
             for details in self._details(self.target.settings)
         ]
 
-    def _preview(self, preview: ChangePreview, offers: Sequence[Offer]) -> HttpResponseBase:
+    def _preview(
+        self, preview: ChangePreview, offers: Sequence[Offer], readings: Sequence[Offer] = ()
+    ) -> HttpResponseBase:
         review = self.review_of(preview.plan.names)
         is_request = review and review.needing_approval
         at_once = _("In force as soon as it is approved.") if is_request else _("In force at once.")
@@ -321,6 +349,7 @@ class Editor(SavingView):
             effect=self._present_value_ends(preview) or ("" if any(preview.period) else at_once),
             consequences=without_replaced(preview.consequences),
             offers=offers,
+            readings=readings,
             lacks_upgrade=preview.clashes and not get_node().all_speak(NEST_VERSION),
             typed=self._carried(but=["comment"] if review else []),
             review=review,
@@ -344,7 +373,7 @@ class Editor(SavingView):
             yours = text_to_show(name, value) if name in wanted.values else None
             choice = form[CHOICE + name]
             conflicts.append(Conflict(details, theirs, coming_step(name, before, yours), choice))
-        changed = _("Somebody else has changed %s in the meantime.") % labels_of(among)
+        changed = self._describe_conflict(among)
         return self.render(
             "conflict",
             _("Conflict: %s") % self.target.title,
@@ -354,6 +383,9 @@ class Editor(SavingView):
             typed=self._carried(but=[key for key in form.posted if key.startswith(CHOICE)]),
             asked_before=not newly,
         )
+
+    def _describe_conflict(self, names: Collection[str]) -> str:
+        return _("Somebody else has changed %s in the meantime.") % labels_of(names)
 
     def _details(self, settings: Mapping[str, Setting[Any]]) -> Iterable[SettingDetails]:
         return details_of(settings, self.stored, self.request.user).values()

@@ -2,26 +2,37 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from typing import Any
+import time
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import replace
+from http import HTTPStatus
+from typing import Any, Final
 
 from django.contrib import messages
-from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect
+from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect, QueryDict
 from django.utils.translation import gettext as _
 
+from ... import history
+from ...history.timeline_text import timeline_in_words, without_double_stop
 from ...schema import Setting, declared
-from ...state_machine import Scheduled, Value
+from ...state_machine import Scheduled, Value, is_end
 from ...writing.plan import ChangePlan
 from ...writing.schedule_changes import plan_edit, planned_states, planned_times, reason_of
 from ..base import PageAdmin
-from ..changes import named
+from ..change_preview import WORDING
+from ..changes import MAX_NAMED, named
+from ..forms.condition_field import IF, row_numbers
 from ..forms.conditions import ConditionsForm
 from ..forms.settings import SettingsForm
+from ..forms.shown import Shown, dump_shown
 from ..forms.vocabulary import vocabulary
 from ..forms.why_and_when import Period
-from ..problems import PageProblem
+from ..problems import PageProblem, not_stored
 from .details import SettingDetails, details_of
 from .editor import Editor, Target
+
+SEEN_PLAN: Final = "plan"
+"""The hidden field with the number of the plan that the user has seen; 0 if it is gone."""
 
 
 class ValuesForm(SettingsForm):
@@ -33,29 +44,100 @@ class ValuesForm(SettingsForm):
 class PlanEditor(Editor):
     """The form of a setting's own page, with the plan's values, rules, times and reason."""
 
-    def __init__(self, page: PageAdmin, request: HttpRequest, row: Scheduled) -> None:
-        settings = {name: setting for name, setting in declared().items() if name in row.values}
+    def __init__(
+        self,
+        page: PageAdmin,
+        request: HttpRequest,
+        opened_id: int,
+        names: Collection[str],
+        row: Scheduled | None,
+    ) -> None:
+        """`row` is what the plan `opened_id` is now. Without one, the form makes a new change."""
+        settings = {name: setting for name, setting in declared().items() if name in names}
         super().__init__(page, request, Target(_("Edit the plan: %s") % named(settings), settings))
-        self.schedule_id, self.reason = row.schedule_id, reason_of(row.note)
-        self.planned = {
-            name: Value(state.value_text, row.schedule_id)
-            for name, state in planned_states(row).items()
-            if state.value_text is not None
-        }
+        self.row = row
+        self.current_id = str(row.schedule_id if row else 0)
+        self.seen_id = request.POST.get(SEEN_PLAN, str(opened_id))
+        self.has_started = row is not None and is_end(row)
+        self.reason = reason_of(row.note) if row else ""
+        self.planned = _planned_values(row) if row else self.stored
         has_rules = [setting.is_secret for setting in settings.values()] == [False]
         form_class = ConditionsForm if has_rules else ValuesForm
         self.form = form_class(self.editable, self.planned, request.POST or None)
-        self.form.preset(Period(*planned_times(row)))
-        self.form.initial["comment"] = self.reason
+        if row is not None:
+            self.form.preset(Period(*planned_times(row)))
+            self.form.initial["comment"] = self.reason
+
+    def submit(self) -> HttpResponseBase:
+        if self.seen_id == self.current_id:
+            return super().submit()
+        if self.row is None:
+            return self._show_as_new_change()
+        return self._show_conflict_with(self.row)
+
+    def _show_conflict_with(self, row: Scheduled) -> HttpResponseBase:
+        """Ask about the values that were typed. What the user has not touched follows the plan."""
+        form = self.form
+        touched = form.own_plan().names
+        present = form.present()
+        shown = {name: replace(seen, index=present[name].index) for name, seen in form.seen.items()}
+        self.form = form.with_data(self._data_for(shown, Period(*planned_times(row))))
+        if touched and self.form.is_valid():
+            return self._conflict(touched)
+        self.form.ask_for_choices()
+        advice = _("What you typed is still below. Check it, and save again.")
+        return self.show(not_stored(self._describe_plan(), advice, HTTPStatus.CONFLICT))
+
+    def _show_as_new_change(self) -> HttpResponseBase:
+        """From now on, the form is compared with the values in force."""
+        start, end = self.form.preset_period
+        if start is not None and start.timestamp() <= time.time():
+            start = None
+        data = self._data_for(self.form.present(), Period(start, end))
+        data["conflicts"] = dump_shown({})
+        # An empty rule came with the plan's value, which would now count as typed.
+        for number in row_numbers(data):
+            if self.form.cleaned_data.get(IF + number) == "":
+                del data[IF + number]
+        self.form = self.form.with_data(data)
+        detail = _("This scheduled change was applied, replaced or cancelled in the meantime.")
+        advice = _("What you typed is still below. Save again to make it a new change.")
+        return self.show(not_stored(detail, advice, HTTPStatus.CONFLICT))
+
+    def _data_for(self, shown: Mapping[str, Shown], period: Period) -> QueryDict:
+        """What would have been sent if the page had come with these values and times."""
+        data = self.form.posted.copy()
+        for key, text in self.form.fields_for(period, has_started=self.has_started).items():
+            data[key] = text
+        data["shown"] = dump_shown(shown)
+        data[SEEN_PLAN] = self.current_id
+        return data
+
+    def _describe_plan(self) -> str:
+        """What has happened to the plan, and what visitors will get now."""
+        if self.has_started:
+            sentences = [_("This change has started or was edited since you opened it.")]
+        else:
+            sentences = [_("Somebody else has edited this scheduled change in the meantime.")]
+        start = self.row.apply_at if self.row and not self.has_started else None
+        for name in list(self.target.settings)[:MAX_NAMED]:
+            sentence = timeline_in_words(history.timeline(name), WORDING, start)
+            sentences.append(without_double_stop(sentence))
+        return " ".join(sentences)
+
+    def _describe_conflict(self, names: Collection[str]) -> str:
+        return self._describe_plan() if self.row else super()._describe_conflict(names)
 
     def _plan(self) -> tuple[ChangePlan, Period]:
+        if self.row is None:
+            return super()._plan()
         typed, period = self.form.plan(), self.form.period
-        has_same_reason = self.form.cleaned_data["comment"] in ("", self.reason)
-        if typed.is_empty and period == self.form.preset_period and has_same_reason:
+        keeps_reason = self.form.cleaned_data["comment"] in ("", self.reason)
+        if typed.is_empty and period == self.form.preset_period and keeps_reason:
             return typed, Period()
         start, end = period
         plan = plan_edit(
-            self.schedule_id, typed.values, reset=typed.reset, apply_at=start, expires_at=end
+            self.row.schedule_id, typed.values, reset=typed.reset, apply_at=start, expires_at=end
         )
         return plan, period
 
@@ -64,8 +146,30 @@ class PlanEditor(Editor):
         return HttpResponseRedirect(self.next_url([]))
 
     def _details(self, settings: Mapping[str, Setting[Any]]) -> Iterable[SettingDetails]:
-        return details_of(settings, self.planned, self.request.user).values()
+        found = details_of(settings, self.planned, self.request.user).values()
+        if self.row is None:
+            return found
+        # The author of the value in force is not the author of the plan.
+        return [replace(details, last=None) for details in found]
 
     def show(self, problem: PageProblem | None = None) -> HttpResponseBase:
+        if self.has_started:
+            self.form.remove_start()
         builder = vocabulary(self.request) if isinstance(self.form, ConditionsForm) else {}
-        return self.render("plan_editor", self.target.title, problem, rows=self.rows(), **builder)
+        return self.render(
+            "plan_editor",
+            self.target.title,
+            problem,
+            rows=self.rows(),
+            has_started=self.has_started,
+            typed=[(SEEN_PLAN, self.form.posted.get(SEEN_PLAN, self.seen_id))],
+            **builder,
+        )
+
+
+def _planned_values(row: Scheduled) -> dict[str, Value]:
+    return {
+        name: Value(state.value_text, row.schedule_id)
+        for name, state in planned_states(row).items()
+        if state.value_text is not None
+    }
