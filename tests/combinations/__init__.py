@@ -8,6 +8,7 @@
     interfaces     changes and reads through Python, the API, commands and the admin
     short_stories  no random steps, but each pair of states with each action; on a `local` node
     consequences   what an interface says of a change must come true
+    offers         each link, button and id in an answer leads somewhere, and its Undo works
 
 A new feature adds its meaning to `model`, a step to `steps`, its way in to `interfaces`, and a
 state or an action to `short_stories`. A failure prints its steps: add those of a random one to

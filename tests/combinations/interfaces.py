@@ -11,6 +11,7 @@ import json
 import re
 import sys
 from base64 import b64encode
+from collections import deque
 from contextlib import suppress
 from datetime import date, datetime, timedelta, timezone
 from hashlib import sha256
@@ -63,6 +64,8 @@ STAFF = User(username="staff", is_staff=True)
 
 client, approver = Client(), Client()
 heard = []
+answers = deque(maxlen=1)
+"""The last answer of the API, of a command or of a form of the admin."""
 
 
 def prepare():
@@ -122,14 +125,16 @@ def manage(*words, accepted=(0,)):
 
 
 def _cli(*words, **options):
-    return json.loads(manage("raft_config", *words, "--json", **options))
+    answers.append(json.loads(manage("raft_config", *words, "--json", **options)))
+    return answers[-1]
 
 
 def _api(method, path="", data=None):
     body = "" if data is None else json.dumps(data)
     response = client.generic(method, API + path, body, content_type="application/json")
     assert response.status_code in (200, 202), response.content
-    return response.json()
+    answers.append(response.json())
+    return answers[-1]
 
 
 def _press_save(page, typed=None, *, shown=None):
@@ -142,12 +147,15 @@ def _press_save(page, typed=None, *, shown=None):
     )
 
 
-def _admin(page, typed=None, **options):
+def _admin(page, typed=None, *, reading="interrupt", **options):
     response = _press_save(page, typed, **options)
+    if b"raft-reading" in response.content:
+        response = _press_save(page, {"_offer": reading}, shown=response)
     # The review warns of another plan: save as it is.
-    if b'name="_reviewed"' in response.content and b"raft-note" in response.content:
+    elif b'name="_reviewed"' in response.content and b"raft-note" in response.content:
         response = _press_save(page, shown=response)
     assert response.status_code == 302, response.content.decode().partition('id="content"')[2]
+    answers.append(response)
 
 
 # -- values, as each interface takes them
@@ -322,6 +330,26 @@ def edit_plan(interface, due_at, values, until):
     else:
         typed = {f"value-{name}": _as_typed(value) for name, value in values.items()}
         _admin(f"{SCHEDULES}{number}/edit/", typed | _time_fields(None, until))
+
+
+def start_early(interface, due_at):
+    number = _number_of(due_at)
+    if interface == "python":
+        proposals.edit_schedule(number, apply_at=None, **AUTHOR)
+    elif interface == "api":
+        _api("PATCH", f"schedules/{number}/", {"apply_at": None})
+    elif interface == "cli":
+        _cli("edit", str(number), "--now")
+    else:
+        page = f"{SCHEDULES}{number}/edit/"
+        has_end = read_form(_read_page(page))["expires_at"]
+        _admin(page, {"apply_at": "", "when": "temporarily" if has_end else "now"})
+
+
+def correct(name, value, until):
+    """Only the admin asks whether a shorter temporary value corrects the one in force."""
+    typed = {f"value-{name}": _as_typed(value), **_time_fields(None, until)}
+    _admin(f"{LIST}edit/?name={name}", typed, reading="correct")
 
 
 def end_now(interface, due_at):

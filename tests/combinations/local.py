@@ -13,6 +13,7 @@ from django.db import connection
 from django.test import override_settings
 
 from raft_config import approvals, history
+from raft_config.admin import saving
 from raft_config.approvals.requested_change import plan_request
 from raft_config.exceptions import AwaitingApprovalError
 from raft_config.history.states import current_states
@@ -46,6 +47,8 @@ class LocalNode:
             self._stack.enter_context(
                 mock.patch.object(module, name, partial(self._note_effects, getattr(module, name)))
             )
+        can_undo = partial(self._without_noting_effects, saving.can_undo)
+        self._stack.enter_context(mock.patch.object(saving, "can_undo", can_undo))
         self._supervisor = Supervisor()
         self.said = None
         """The consequences that an interface has last asked for."""
@@ -55,6 +58,12 @@ class LocalNode:
         effects = effects_of(*arguments, **options)
         self.said = effects.consequences
         return effects
+
+    def _without_noting_effects(self, function, *arguments):
+        said = self.said
+        result = function(*arguments)
+        self.said = said
+        return result
 
     def answer(self, interface, number, action):
         self.review(number)

@@ -11,9 +11,11 @@ from dataclasses import replace
 from itertools import chain, count, cycle, permutations
 from typing import NamedTuple
 
+from . import offers
 from .comparison import ComparisonOfStates
 from .comparison import seconds as as_seconds
 from .consequences import check_consequences, check_promise
+from .interfaces import answers
 from .local import LocalSteps
 from .model import Model
 from .stories import AT_ONCE
@@ -72,6 +74,8 @@ ACTIONS = {
 
 MORE_ACTIONS = {
     "edit the plan": [_step("edit_plan", 0)],
+    "start early": [_step("start_early")],
+    "correct the value and its end": [("correct",)],
     "end now": [_step("end_now")],
     "set for long": [_set((None, 5))],
     "give a share for an hour, and schedule": [
@@ -112,10 +116,22 @@ CHANGES = (
     "move_rollout",
     "cancel",
     "edit_plan",
+    "start_early",
+    "correct",
     "end_now",
     "go_back",
     "import_file",
 )
+
+
+def _needs(condition):
+    """Make a method a step of the short stories only; see `steps.step`."""
+
+    def register(method):
+        method.needs = condition
+        return method
+
+    return register
 
 
 class Saved(NamedTuple):
@@ -137,6 +153,32 @@ class ShortStories(LocalSteps):
         self.count = 0
         """The stories in which the action was possible."""
         self.failures = []
+        self.offered_undo = None
+        """The URL of the Undo in the answer to the last step."""
+
+    @_needs(lambda self: self._editable_plans())
+    def start_early(self, interface, node):
+        plan = self._editable_plans()[-1]
+        if self._would_hide_an_end(plan.values, None, plan.until):
+            return
+        self._node(node).start_early(interface, as_seconds(plan.at))
+        self.model.data.plans.remove(plan)
+        self._plan(interface, plan.values, None, plan.until, plan.interrupts)
+
+    @_needs(lambda self: self._running_plan())
+    def correct(self):
+        """The running temporary value gets another value, and an earlier end."""
+        old_end = self._running_plan()
+        until = self._free_time(self.model.now, 1)
+        if until >= old_end.at or self._would_hide_an_end(["limit"], None, until):
+            return
+        new = self._new_value("limit", "admin")
+        self.nodes[0].correct(self.model.settings["limit"].name, new, as_seconds(until))
+        self.model.change({"limit": self.model.value_for("limit", new)}, None, until)
+        new_end = self.model.end_of("limit")
+        new_end.values = old_end.values
+        new_end.resumes = old_end.resumes
+        self.model.data.plans.remove(old_end)
 
     def tell_all(self, first, seconds, actions):
         """Those that begin in the state `first`, if any, alone and with each of `seconds`."""
@@ -180,6 +222,34 @@ class ShortStories(LocalSteps):
                     others.add(action)
         return others
 
+    def follow_offers(self, beginning, actions):
+        """After each action, the pages lead somewhere, and an offered Undo restores the timeline.
+
+        Return the actions whose answer has no Undo.
+        """
+        self._tell([*BEGINNINGS[self.setting], *beginning])
+        saved = self._save()
+        without_undo = set()
+        for action, steps in actions.items():
+            with self._noting_failure():
+                self._load(saved)
+                if not (steps and steps[-1][0] in CHANGES and self._tell(steps[:-1])):
+                    continue
+                name = self.model.settings[self.setting].name
+                before = self._future_of(name)
+                if not self._tell(steps[-1:]):
+                    continue
+                self.count += 1
+                offers.check_pages(name)
+                if self.offered_undo is None:
+                    without_undo.add(action)
+                    continue
+                offers.confirm(self.offered_undo)
+                after = self._future_of(name)
+                assert after == before, f"after the offered Undo: {after}, and not {before}"
+                offers.check_pages(name)
+        return without_undo
+
     def _future_of(self, name):
         """A sale differs from a lasting value with a plan, although visitors get the same."""
         node = self.nodes[0]
@@ -212,13 +282,21 @@ class ShortStories(LocalSteps):
             filled = [given.get(str(argument), argument) for argument in arguments]
             self.steps_taken.append((name, *filled))
             before, self.nodes[0].said = deepcopy(self.model), None
+            answers.clear()
             getattr(self, name)(*filled)
+            self._check_offers()
             self.comparison.check(self.nodes)
             if vars(before) == vars(self.model) and name != "export":
                 self.steps_taken.pop()
                 return False
             self._check_consequences(name, filled, before)
         return True
+
+    def _check_offers(self):
+        node = self.nodes[0]
+        said = node.said  # a page that is opened computes consequences too
+        self.offered_undo = offers.check_answer(answers.pop()) if answers else None
+        node.said = said
 
     def _check_consequences(self, name, arguments, before):
         """The admin has a review only for some changes."""

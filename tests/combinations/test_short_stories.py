@@ -106,6 +106,44 @@ def test_in_a_pair_of_states_an_undo_restores_the_timeline_or_says_so(tmp_path, 
     assert len(others) < count / 4
 
 
+def follow_offers(tmp_path, names, actions):
+    with closing(LocalNode(tmp_path)) as node:
+        stories = ShortStories(node, "limit", ["admin"])
+        beginning = [step for name in names for step in BEFORE_UNDO[name]]
+        stories.follow_offers(beginning, actions)
+    return stories
+
+
+ON_PLANS = ("cancel", "edit the plan", "start early", "correct the value and its end", "end now")
+
+
+@pytest.mark.slow
+def test_what_the_admin_offers_after_a_change_of_a_plan_works(tmp_path):
+    actions = {name: (ACTIONS | MORE_ACTIONS)[name] for name in ON_PLANS}
+    stories = follow_offers(tmp_path, ["a running sale", "a flash sale within it"], actions)
+    report(stories)
+    assert stories.count == len(actions)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("state", BEFORE_UNDO)
+def test_what_the_admin_offers_after_each_action_works(tmp_path, state):
+    stories = follow_offers(tmp_path, [state], ACTIONS | MORE_ACTIONS)
+    report(stories)
+    assert stories.count >= 5
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_offered", [False, True])
+def test_an_undo_that_loses_a_plan_is_caught_if_it_is_offered(tmp_path, monkeypatch, is_offered):
+    monkeypatch.setattr("raft_config.writing.undo._with_removed_changes", lambda plan, _: plan)
+    if is_offered:
+        monkeypatch.setattr("raft_config.admin.saving.can_undo", lambda *_: True)
+    stories = follow_offers(tmp_path, ["scheduled"], {"start": MORE_ACTIONS["start early"]})
+    caught = ["after the offered Undo" in str(error) for _story, error in stories.failures]
+    assert caught == [True] * is_offered
+
+
 AROUND_A_SALE = {
     "nothing": STATES["temporary"],
     "a later sale": [*STATES["temporary"], *PLANS["a flash sale within it"]],
