@@ -12,6 +12,7 @@ from urllib.parse import urlencode
 
 from django.contrib import messages
 from django.core.exceptions import PermissionDenied, ValidationError
+from django.db import Error as DatabaseFailure
 from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect
 from django.utils.html import format_html
 from django.utils.translation import gettext as _
@@ -33,7 +34,7 @@ from .change_preview import WORDING, EffectsInWords, said_once
 from .csrf import is_confirmation
 from .forms.why_and_when import CommentForm
 from .problems import INVALID, PageProblem, not_stored, problem_of, visible_errors
-from .unanswered_saves import forget, saving
+from .unanswered_saves import forget, remember, saving
 
 logger = logging.getLogger("raft_config")
 
@@ -147,7 +148,11 @@ class SavingView:
         if not (outcome.waiting or outcome.is_retry):
             user, changed = username_of(self.request.user), ", ".join(names)
             logger.info("User %.300r changed %s at index %d", user, changed, outcome.index)
-        return self.report(outcome, names)
+        try:
+            return self.report(outcome, names)
+        except DatabaseFailure:
+            remember(self.request, names, request_id)
+            raise
 
     def _describe(self, plan: Writable | Replay) -> Effects:
         return plan.effects(self.request.user, WORDING)

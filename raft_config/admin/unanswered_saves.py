@@ -58,10 +58,15 @@ def saving(request: HttpRequest, names: Iterable[str], request_id: str) -> Itera
     except RaftConfigError as error:
         if not was_sent and not isinstance(error, OutcomeUnknownError):
             raise
-        request.session[SESSION_KEY] = [request_id, labels_of(names), time.time()]
-        with suppress(DatabaseFailure, UpdateError):  # it may be in the database that has failed
-            request.session.save()  # Django does not, after a response of 503
+        remember(request, names, request_id)
         raise OutcomeUnknownError(request_id) from error
+
+
+def remember(request: HttpRequest, names: Iterable[str], request_id: str) -> None:
+    """Note a save whose outcome the user cannot be told now."""
+    request.session[SESSION_KEY] = [request_id, labels_of(names), time.time()]
+    with suppress(DatabaseFailure, UpdateError):  # it may be in the database that has failed
+        request.session.save()  # Django does not, after a response of 503
 
 
 def has_unanswered_save(request: HttpRequest) -> bool:

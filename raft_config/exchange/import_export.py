@@ -23,7 +23,6 @@ from dataclasses import replace
 from typing import Any, NamedTuple
 
 from django.core.exceptions import ValidationError
-from django.db import connections
 from django.utils import translation
 from django.utils.translation import gettext as _
 
@@ -150,9 +149,7 @@ def plan_import(
     called with the number of values checked so far, and the total. `heard` is its former name.
     In a cluster, it first waits for the latest values, and raises as a linearizable read does.
     """
-    # No plan can be carried out within a transaction, and the node could not apply entries there.
-    if not connections[get_config().database].in_atomic_block:
-        catch_up_to_plan()
+    catch_up_to_plan()
     return plan_import_here(data, prune=prune, user=user, on_progress=heard or on_progress)
 
 

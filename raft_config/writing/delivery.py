@@ -253,7 +253,9 @@ def catch_up_to_plan(request_id: object = None, timeout_seconds: float | None = 
     """
     config = get_config()
     may_be_behind = config.may_have_peers or config.engine == ETCD
-    if may_be_behind and not earlier_answer(request_id):
+    if not may_be_behind or connections[config.database].in_atomic_block:
+        return  # within a transaction, the write itself is refused
+    if not earlier_answer(request_id):
         catch_up(timeout_seconds)
 
 

@@ -231,6 +231,7 @@ def earlier_outcome(
         return None
     delivery.refuse_within_atomic(get_node())
     if answer := delivery.earlier_answer(request_id):
+        delivery.record_write(str(request_id))
         outcome = Outcome(answer.index, is_retry=True)
         if outcome.changed_since:  # what followed from it may no longer be true
             return outcome

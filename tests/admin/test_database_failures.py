@@ -43,9 +43,10 @@ def test_a_stored_change_is_never_called_lost_and_is_made_once(editor):
         first = editor.post(LIMIT, form, status=503)
     with our_tables_fail():
         second = editor.send_again(first, status=503)
+        reloaded = editor.post(LIMIT, form, status=503)
 
-    assert "not known yet" in text_of(first)
-    assert "not known yet" in text_of(second)
+    for page in (first, second, reloaded):
+        assert "not known yet" in text_of(page)
     assert "Saved" in text_of(editor.send_again(second))
     assert len(history.changes()) == 1
 
