@@ -18,7 +18,7 @@ from .test_retries import SOON, VERBS, ada, attempts_at, deploy, each_way, versi
 
 __all__ = ["ada", "deploy"]
 
-WAYS = [way for way in each_way(*VERBS) if way.values[1] != "admin"]  # it shows the site's 500
+WAYS = [way for way in each_way(*VERBS) if way.values[1] != "admin"]  # see test_every_statement
 LARGE = {"A": "a" * 2500, "B": "b" * 2500}
 
 
