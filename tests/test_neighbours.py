@@ -84,6 +84,53 @@ def test_cache_of_queries_serves_the_sites_tables_but_not_the_nodes(project, pac
         assert shell(project, COUNT_AFTER_UNSEEN_WRITES) == "1 0 0\n0 1 0\n"
 
 
+READ_AFTER_A_SAVE_THAT_WAITED = """
+import sqlite3, threading
+from concurrent.futures import ThreadPoolExecutor
+from django.contrib.auth.models import Group
+from raft_config import config
+
+def in_other_worker(work):
+    with ThreadPoolExecutor() as worker:
+        return worker.submit(work).result()
+
+def name():
+    return Group.objects.get(pk=1).name
+
+Group(pk=1, name="first").save()
+config.MAX_ITEMS = 1
+reader = sqlite3.connect("db.sqlite3", check_same_thread=False, isolation_level=None)
+reader.execute("BEGIN")
+reader.execute("SELECT * FROM auth_group").fetchall()
+threading.Timer(0.5, reader.close).start()
+config.MAX_ITEMS = 2
+
+in_other_worker(name)
+Group(pk=1, name="ours").save()
+print(in_other_worker(name))
+name()
+in_other_worker(Group(pk=1, name="theirs").save)
+print(name())
+"""
+
+
+@pytest.mark.parametrize("package", ["cachalot", "cacheops"])
+def test_cache_of_queries_stays_current_after_a_save_that_waited_for_sqlite(project, package):
+    if not find_spec(package):
+        pytest.skip(f"{package} is not installed")
+    redis = project.folder / "redis"
+    project.configure(
+        f"INSTALLED_APPS.append('{package}')\n"
+        "DATABASES['default']['OPTIONS'] = {}\n"
+        f"CACHEOPS_REDIS = 'unix://{redis}'\n"
+        "CACHEOPS = {'*.*': {'ops': 'all', 'timeout': 3600}}"
+    )
+    with running(program("redis-server"), "--port", "0", "--unixsocket", redis, "--save", ""):
+        eventually(redis.exists)
+        project.run("django", "migrate", "--run-syncdb")
+        assert shell(project, READ_AFTER_A_SAVE_THAT_WAITED) == "ours\ntheirs\n"
+
+
 # -- admindocs
 
 WITH_ADMINDOCS = """

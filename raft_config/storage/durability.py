@@ -30,11 +30,11 @@ from typing import Final
 
 from django.db import OperationalError, transaction
 
-from ..compat import locking_at_begin
 from ..core import messages
 from ..core.events import AllowLeadership, ApplyCommit, Event, Fetch, Receive, Tick, Wake
 from .local.files import wal_path
 from .queries import connection_of, vendor_of
+from .vendors.sqlite import locked_atomic
 
 REWRITTEN_AT_ONCE_BYTES = 1024 * 1024
 
@@ -126,8 +126,7 @@ def write_wal_again(alias: str) -> None:
     wal = wal_path(alias)
     try:
         with (
-            locking_at_begin(connection_of(alias)),
-            transaction.atomic(using=alias),
+            locked_atomic(connection_of(alias)),
             wal.open("r+b", buffering=0) as file,
         ):
             _write_again(file)

@@ -68,6 +68,48 @@ def test_our_transaction_queues_if_the_site_leaves_no_gap(site, monkeypatch):
     assert site.execute("SELECT name FROM auth_group").fetchall() == [("ours",)]
 
 
+@pytest.fixture
+def open_blocks(monkeypatch):
+    """The `atomic` blocks that were entered but not left, counted as the caches of queries do."""
+    blocks = []
+    enter = transaction.Atomic.__enter__
+    leave = transaction.Atomic.__exit__
+
+    def count_and_enter(block):
+        blocks.append(block)
+        enter(block)
+
+    def count_and_leave(block, *error):
+        blocks.remove(block)
+        leave(block, *error)
+
+    monkeypatch.setattr(transaction.Atomic, "__enter__", count_and_enter)
+    monkeypatch.setattr(transaction.Atomic, "__exit__", count_and_leave)
+    return blocks
+
+
+def test_waiting_for_a_gap_leaves_no_atomic_block_open(site, open_blocks, monkeypatch):
+    monkeypatch.setattr(sqlite, "GAP_SECONDS", 0.01)
+    with node_transaction("default"):
+        site.execute("COMMIT")
+
+    assert open_blocks == []
+
+
+@pytest.mark.parametrize("options", [{}, {"transaction_mode": "IMMEDIATE"}])
+def test_lock_that_stays_taken_leaves_no_atomic_block_open(site, open_blocks, monkeypatch, options):
+    monkeypatch.setattr(sqlite, "GAP_SECONDS", 0.01)
+    connection.settings_dict["OPTIONS"].update(options)
+    execute("default", "PRAGMA busy_timeout=1")
+    site.execute("INSERT INTO auth_group (name) VALUES ('editors')")
+
+    with pytest.raises(OperationalError, match="is locked"), node_transaction("default"):
+        pytest.fail("The block ran without the lock.")
+
+    assert open_blocks == []
+    assert connection.get_autocommit()
+
+
 def test_other_error_than_a_lock_is_raised_at_once(path):
     def refuse(run, statement, *more):
         if statement == "BEGIN EXCLUSIVE":

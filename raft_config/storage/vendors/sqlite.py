@@ -14,7 +14,7 @@ from contextlib import (
     nullcontext,
     suppress,
 )
-from functools import cache, partial
+from functools import cache
 from typing import Any, ClassVar, Final
 
 from django.core.exceptions import SynchronousOnlyOperation
@@ -29,7 +29,7 @@ from django.db import (
 )
 from django.db import Error as DatabaseFailure
 from django.db.backends.utils import CursorWrapper
-from django.db.transaction import TransactionManagementError
+from django.db.transaction import TransactionManagementError, atomic
 
 from ...compat import locking_at_begin
 from .base import Parameters, Row, Vendor, WriteFault
@@ -97,18 +97,14 @@ class SQLite(Vendor):
         chosen: AbstractContextManager[None] = nullcontext()
         if level not in fitting:
             chosen = self._changed(*(f"PRAGMA synchronous={mode}" for mode in (fitting[0], level)))
-        atomic = partial(super().transaction, durable=durable, flush=flush)
-        with chosen, ExitStack() as stack:
-            if self.site_waits_for_lock or not self._begin_in_gap(stack, atomic):
-                with locking_at_begin(self.connection):
-                    stack.enter_context(atomic())
+        begin_first = None if self.site_waits_for_lock else self._begin_in_gap
+        with chosen, locked_atomic(self.connection, durable=durable, begin_first=begin_first):
             yield
 
     @contextmanager
     def frozen(self) -> Iterator[None]:
         """Without WAL, writers cannot commit until it ends."""
-        atomic = super().transaction(durable=False, flush=False)
-        with locking_at_begin(self.connection, "DEFERRED"), atomic:
+        with locking_at_begin(self.connection, "DEFERRED"), atomic(using=self.connection.alias):
             yield
 
     @property
@@ -120,19 +116,17 @@ class SQLite(Vendor):
         mode = self.connection.settings_dict["OPTIONS"].get("transaction_mode")
         return str(mode).upper() in {"IMMEDIATE", "EXCLUSIVE"}
 
-    def _begin_in_gap(
-        self, stack: ExitStack, atomic: Callable[[], AbstractContextManager[None]]
-    ) -> bool:
+    def _begin_in_gap(self) -> bool:
         """Begin at a moment when the site has no transaction; False if none comes.
 
         EXCLUSIVE keeps new ones from reading, so they wait. SQLite itself must not wait for that
         lock, because it would hold the lock for writing meanwhile.
         """
         deadline = time.monotonic() + GAP_SECONDS
-        with self.waiting_at_most(0), locking_at_begin(self.connection, "EXCLUSIVE"):
+        with self.waiting_at_most(0):
             while time.monotonic() < deadline:
                 try:
-                    stack.enter_context(atomic())
+                    self.execute("BEGIN EXCLUSIVE")
                 except OperationalError as error:  # noqa: PERF203 - it sleeps anyway
                     if self.fault_of(error) is not WriteFault.LOCKED:
                         raise
@@ -202,6 +196,39 @@ class SQLite(Vendor):
         is_of_django = error.__cause__ is None and not isinstance(error, _OF_DATABASES)
         is_known = re.search(_CAUSED_BY_COMMAND, str(error)) is not None
         return is_of_django or is_known or isinstance(error, _OF_COMMANDS)
+
+
+@contextmanager
+def locked_atomic(
+    connection: Any, *, durable: bool = False, begin_first: Callable[[], bool] | None = None
+) -> Iterator[None]:
+    """An outermost `atomic` that takes the write lock at once.
+
+    `begin_first` may begin the transaction in another way, and returns whether it has.
+
+    Entering `atomic` must not fail. django-cachalot and django-cacheops count each entry, and would
+    then treat this thread as within a transaction for ever, and serve it outdated rows of the
+    project. So an error of BEGIN is raised only within the block.
+    """
+    failures: list[DatabaseFailure] = []
+
+    def begin(execute: Callable[..., Any], statement: str, *more: Any) -> Any:
+        if statement != "BEGIN IMMEDIATE":
+            return execute(statement, *more)
+        try:
+            has_begun = begin_first is not None and begin_first()
+            if not has_begun:
+                execute(statement, *more)
+        except DatabaseFailure as error:
+            failures.append(error)
+        return None
+
+    with ExitStack() as stack:
+        with locking_at_begin(connection), connection.execute_wrapper(begin):
+            stack.enter_context(atomic(using=connection.alias, durable=durable))
+        if failures:
+            raise failures[0]
+        yield
 
 
 @cache
