@@ -172,7 +172,7 @@ class Author:
     @property
     def reason(self) -> str:
         """The comment without the prefix WITHOUT_APPROVAL, which is not translated."""
-        return comment_in_words(self.comment.removeprefix(WITHOUT_APPROVAL))
+        return self.comment.removeprefix(WITHOUT_APPROVAL)
 
     @property
     def origin_name(self) -> str:
@@ -265,7 +265,7 @@ def made_rows(
         yield ChangeRow(
             "made",
             index,
-            author_of(changes[0].note),
+            author_of(changes[0].note, changes[0].name),
             [step_of(change.name, change.old, change.new) for change in changes[:MAX_STEPS]],
             may_change,
             more=len(changes[MAX_STEPS:]),
@@ -335,8 +335,8 @@ def stored_values() -> dict[str, Value]:
     }
 
 
-def author_of(note: Note) -> Author:
-    comment = comment_in_words(note.comment)
+def author_of(note: Note, changed_name: str = "") -> Author:
+    comment = comment_in_words(note, changed_name)
     return Author(note.user, moment(note.changed_at), note.origin, note.node, comment)
 
 

@@ -21,7 +21,6 @@ from ..exceptions import (
     noop,
 )
 from ..history import records
-from ..history.comments import APPROVED
 from ..history.states import pending
 from ..history.timeline_text import PLAIN, Wording, asked_period_in_words
 from ..live.cache import latest
@@ -251,7 +250,8 @@ class Closing:
         note = replace(author, user=self.user).note()
         command = CloseRequest(author.id, number, self.status, note)
         if self.status == RequestStatus.APPROVED:
-            approved = APPROVED % {"user": note.user, "number": number}
+            approved = _("Approved by %(user)s (request %(number)d):")
+            approved %= {"user": note.user, "number": number}
             summary = f"{approved} {request.note.comment}"
             expected = _validate(request, self.user, seconds)
             command = replace(command, expected=expected, comment=summary[:MAX_COMMENT_CHARACTERS])

@@ -1,8 +1,8 @@
 """The comments that the app writes itself, in the reader's language.
 
-A comment is stored as text, and a driver or a command writes it in English. Ours always come before
-what a person has added. So the sentences at its beginning that are on the list below are
-translated, and the rest stays as it is.
+The steps of a roll-out, its guard and a restore store their comments in English, and no person can
+add to them. Those are translated sentence by sentence, with the list below. Any other comment may
+have been typed, so it is shown as it is stored.
 """
 
 from __future__ import annotations
@@ -17,34 +17,18 @@ from django.utils.translation import gettext
 from ..exceptions import noop
 from ..schema.formatting import duration_in_words
 from ..schema.text import parse_duration
+from ..state_machine import AUDIT_NAME, Note, Origin
 
-APPROVED: Final = noop("Approved by %(user)s (request %(number)d):")
 RESTORED: Final = noop("Restored from the backup of node %(node)s, index %(index)d.")
 DETACHED: Final = noop("Detached: this database was a copy of that of node %(node)s.")
 UNDOES: Final = noop("Undoes the change of %s.")
-OF_EARLIER_RELEASES: Final = (
-    noop("Replaces scheduled change %d."),
-    noop("Undoes the change at index %d."),
-    noop("Restores what was in force after index %d."),
-)
 SENTENCES: Final = (
-    *OF_EARLIER_RELEASES,
-    APPROVED,
     RESTORED,
     DETACHED,
-    UNDOES,
-    noop("Ended early."),
-    noop("Reverted %d"),
-    noop("Restored %d"),
     # roll-outs
-    noop("Roll-out: %s, then everybody."),
-    noop("It has no guard."),
     noop("Step %(number)d of %(count)d: %(condition)s"),
     noop("The step before had too few requests to judge, and no sign of harm."),
-    noop("Roll-out paused."),
-    noop("Roll-out continued."),
     noop("Roll-out finished."),
-    noop("Taken back."),
     noop("Taken back: %s"),
     # why the guard takes one back, or lets it wait
     noop(
@@ -95,20 +79,40 @@ _PLACE: Final = r"%(?:\((\w+)\))?([sd])"
 _WITHIN_SENTENCE: Final = r"(?:(?!\. ).)+?"
 _NUMBER: Final = r"(\d{1,3}(?:,\d{3})*(?:\.\d+)?)( %| ms|)"
 _DURATION: Final = r"\d{1,6} (second|minute|hour|day)s?"
-_NAMES: Final = ("user", "node", "condition")
+_NAMES: Final = ("node", "condition")
 
 
-def comment_in_words(comment: str) -> str:
+def comment_in_words(note: Note, name: str = "") -> str:
+    """The comment of a change, translated if the app wrote all of it. `name` is what it changed."""
+    is_generated = note.origin in (Origin.ROLLOUT, Origin.GUARD) or name == AUDIT_NAME
+    if is_generated:
+        return translate_generated(note.comment)
+    return note.comment
+
+
+def translate_generated(text: str) -> str:
+    """Translate a text that the app has stored in English, up to its first unknown sentence."""
     for sentence in SENTENCES:
-        if found := _pattern(sentence).match(comment):
-            translated = gettext(sentence)
-            if translated == sentence:
-                return found[0] + comment_in_words(comment[found.end() :])
-            places = zip(re.findall(_PLACE, sentence), found.groups(), strict=False)
-            facts = {name: _fact(name, kind, text) for (name, kind), text in places}
-            filled = translated % facts.get("", facts) if facts else translated
-            return filled + found["end"] + comment_in_words(comment[found.end() :])
-    return comment
+        found = _pattern(sentence).match(text)
+        if found:
+            rest = text[found.end() :]
+            return _translate_sentence(sentence, found) + translate_generated(rest)
+    return text
+
+
+def _translate_sentence(sentence: str, found: re.Match[str]) -> str:
+    translated = gettext(sentence)
+    if translated == sentence:
+        return found[0]
+    placeholders = re.findall(_PLACE, sentence)
+    facts = {}
+    for (name, kind), text in zip(placeholders, found.groups(), strict=False):
+        facts[name] = _fact(name, kind, text)
+    if "" in facts:  # one placeholder without a name
+        translated %= facts[""]
+    elif facts:
+        translated %= facts
+    return translated + found["end"]
 
 
 def without_undo(comment: str) -> str:
@@ -140,4 +144,6 @@ def _fact(name: str, kind: str, text: str) -> int | str:
         return number_format(number[1].replace(",", ""), force_grouping=True) + number[2]
     if name not in _NAMES and re.fullmatch(_DURATION, text):
         return duration_in_words(parse_duration(text))
-    return text if name else comment_in_words(f"{text}.").removesuffix(".")  # after "Taken back:"
+    if name:
+        return text
+    return translate_generated(f"{text}.").removesuffix(".")  # the reason after "Taken back:"

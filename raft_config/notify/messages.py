@@ -141,6 +141,7 @@ class Message:
         ][:count]
         lines += [_("Replaces an earlier plan.")] if self.is_edit else []
         note, request = self.note, self._request_data() or {}
+        comment = comment_in_words(note, AUDIT_NAME if self.type == "cluster.restored" else "")
         begins, ends = _("Begins: %s"), _("Ends: %s")
         if self.type.endswith("cancelled"):
             begins, ends = _("Was to begin: %s"), _("Was to end: %s")
@@ -153,7 +154,7 @@ class Message:
             _("Cancels scheduled change %s"): not request.get("keeps") and request.get("cancels"),
             _("To resume: %s"): labels_of(request.get("resumes", ())),
             _("Who: %s"): note.user,
-            _("Why: %s"): note.comment != request.get("reason") and comment_in_words(note.comment),
+            _("Why: %s"): note.comment != request.get("reason") and comment,
             _("From: %s"): ", ".join(filter(None, (note.origin, note.node))),
             _("When: %s"): _local(note.changed_at),
         }

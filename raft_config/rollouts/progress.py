@@ -14,7 +14,7 @@ from django.utils.translation import gettext_lazy
 from .._time import datetime_at
 from ..conf import get_config
 from ..history import records
-from ..history.comments import comment_in_words
+from ..history.comments import translate_generated
 from ..history.states import current_state
 from ..history.temporary_values import find_end_id
 from ..live.cache import latest
@@ -122,13 +122,15 @@ class RolloutStatus:
     def _judged(self) -> Verdict:
         progress, hold = self.progress, self.progress.hold
         if progress.verdict:
-            return Verdict(GuardOutcome.FAILS, comment_in_words(progress.verdict), guard.FAILED.key)
+            return Verdict(
+                GuardOutcome.FAILS, translate_generated(progress.verdict), guard.FAILED.key
+            )
         if self.share is None:
             return Verdict(GuardOutcome.UNWATCHED)
         defers = can_defer(self.rollout, parse_cases(self.text)[2])
         found = guard.judge(self.tally, self.rollout, gap=self._gap, can_defer=defers)
         if hold and hold.step == self.rollout.step and found.outcome not in _OF_HARM:
-            return Verdict(GuardOutcome.HELD, comment_in_words(hold.reason), hold.key)
+            return Verdict(GuardOutcome.HELD, translate_generated(hold.reason), hold.key)
         return found
 
     @property

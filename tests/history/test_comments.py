@@ -7,13 +7,23 @@ import pytest
 from django.utils import translation
 
 import raft_config
+from raft_config import Setting, config, proposals
 from raft_config.history import comments
-from raft_config.history.comments import comment_in_words
+from raft_config.history.comments import translate_generated
+from raft_config.state_machine import AUDIT_NAME, Note, Record
+from raft_config.storage import archive
 
 GUARD = (
     "Taken back: 1,200 of 2,400 requests failed with the new value, 0 of 9,000 with the old one. "
     "Adjusted for heavy users, that is 49.5 % against 0.0 %."
 )
+
+
+@pytest.fixture
+def history_in_german(settings, tmp_path, transactional_db, admin_client):
+    settings.RAFT_CONFIG = {"SETTINGS": {"FEE": Setting(5)}, "VERSION_FILE": str(tmp_path / "v")}
+    settings.LANGUAGE_CODE = "de"
+    return lambda: admin_client.get("/admin/raft_config/change/").text
 
 
 def german(sentence, facts=None):
@@ -22,31 +32,57 @@ def german(sentence, facts=None):
     return translated if facts is None else translated % facts
 
 
-def test_our_sentences_are_translated_up_to_the_first_that_a_person_wrote():
+def test_generated_sentences_are_translated_up_to_the_first_unknown_one():
     with translation.override("de"):
-        stored = "Step 2 of 3: version is 1.5. It has no guard. Now. Roll-out paused."
-        assert comment_in_words(stored) == (
-            f"Schritt 2 von 3: version is 1.5. {german('It has no guard.')} Now. Roll-out paused."
+        stored = "Step 2 of 3: version is 1.5. Roll-out finished. Now. Roll-out finished."
+        assert translate_generated(stored) == (
+            f"Schritt 2 von 3: version is 1.5. {german('Roll-out finished.')} "
+            "Now. Roll-out finished."
         )
-        assert comment_in_words("Reverted 12") == german("Reverted %d", 12)
-        for own in ("", "Reverted 12 by mistake", "Roll-out paused.?", "100 % sure"):
-            assert comment_in_words(own) == own
+
+
+@pytest.mark.parametrize(
+    "typed",
+    ["Restored 2024. Prices as then", "Reverted 12", "Ended early. Sold out", "Roll-out finished."],
+)
+def test_history_shows_a_typed_comment_as_it_was_typed(history_in_german, typed):
+    config.set("FEE", 6, comment=typed)
+
+    assert typed in history_in_german()
+
+
+@pytest.mark.parametrize("origin", ["rollout", "guard"])
+def test_history_translates_the_comment_of_a_rollout(history_in_german, origin):
+    proposals.propose({"FEE": 6}, comment="Roll-out finished.", origin=origin)
+
+    with translation.override("de"):
+        assert german("Roll-out finished.") in history_in_german()
+
+
+def test_history_translates_the_comment_of_a_restore(history_in_german):
+    detach_facts = {"node": "a"}
+    note = Note(1.0, origin="cli", comment=comments.DETACHED % detach_facts)
+    record = Record(3, AUDIT_NAME, None, "{}", note)
+    archive.ArchiveWriter("default").add_history([record])
+
+    with translation.override("de"):
+        assert german(comments.DETACHED, detach_facts) in history_in_german()
 
 
 def test_figures_and_durations_are_as_the_reader_writes_them():
     with translation.override("de"):
-        found = comment_in_words(GUARD)
+        found = translate_generated(GUARD)
         assert [part for part in ("1.200", "9.000", "49,5 %") if part not in found] == []
         assert [word for word in ("Taken", "failed", "Adjusted") if word in found] == []
         waits = "At the present rate, there will be enough visitors in about %s."
-        assert comment_in_words(waits % "3 hours") == german(waits, "3 Stunden")
+        assert translate_generated(waits % "3 hours") == german(waits, "3 Stunden")
         held = "Response time: 9.5 ms with the new value, 1.0 ms with the old one."
-        assert comment_in_words(held).startswith(f"{german('Response time')}: 9,5 ms")
+        assert translate_generated(held).startswith(f"{german('Response time')}: 9,5 ms")
 
 
-@pytest.mark.parametrize("stored", [GUARD, "Step 1 of 2: 10 %.", "Approved by ada (request 7): x"])
+@pytest.mark.parametrize("stored", [GUARD, "Step 1 of 2: 10 %."])
 def test_english_stays_as_it_is_stored(stored):
-    assert comment_in_words(stored) == stored
+    assert translate_generated(stored) == stored
 
 
 @pytest.mark.slow
@@ -54,23 +90,19 @@ def test_each_sentence_is_one_that_the_app_writes():
     files = set(Path(raft_config.__file__).parent.rglob("*.py")) - {Path(comments.__file__)}
     nodes = (node for file in files for node in ast.walk(ast.parse(file.read_bytes())))
     written = {node.value for node in nodes if isinstance(node, ast.Constant)}
-    imported = {comments.APPROVED, comments.RESTORED, comments.DETACHED, comments.UNDOES}
-    assert set(comments.SENTENCES) - written == imported | {*comments.OF_EARLIER_RELEASES}
+    assert set(comments.SENTENCES) - written == {comments.RESTORED, comments.DETACHED}
 
 
 def test_name_that_looks_like_a_figure_stays_as_it_is():
     with translation.override("de"):
         for name in ("1,000", "3 hours"):
-            stored = comments.APPROVED % {"user": name, "number": 7}
-            assert comment_in_words(stored) == german(
-                comments.APPROVED, {"user": name, "number": 7}
-            )
+            facts = {"node": name, "index": 7}
+            stored = comments.RESTORED % facts
+            assert translate_generated(stored) == german(comments.RESTORED, facts)
 
 
-def test_reason_after_our_sentence_stays_as_it_is():
+def test_condition_that_looks_like_a_sentence_stays_as_it_is():
     with translation.override("de"):
-        assert comment_in_words("Ended early. Sold out") == f"{german('Ended early.')} Sold out"
-        assert comment_in_words("Reverted 12. Too soon") == f"{german('Reverted %d', 12)}. Too soon"
         step = "Step %(number)d of %(count)d: %(condition)s"
-        facts = {"number": 1, "count": 2, "condition": "Roll-out paused"}
-        assert comment_in_words(step % facts) == german(step, facts)
+        facts = {"number": 1, "count": 2, "condition": "Roll-out finished"}
+        assert translate_generated(step % facts) == german(step, facts)

@@ -10,7 +10,6 @@ from django.utils.text import capfirst
 from django.utils.translation import gettext as _
 
 from ... import history, permissions
-from ...history.comments import comment_in_words
 from ...history.forecast import Span, Timeline, timeline_of
 from ...history.timeline_text import Segment, bar_of, changes_in_words, gaps_in_words
 from ...live.setting_state import SettingState, state_in
@@ -188,7 +187,7 @@ class Summary:
             if wanted.conditional is None:
                 text, facts["value"] = _("%(user)s requests %(value)s"), BRIEF.quoted(wanted)
         label = _("Approve or decline") if request in details.to_answer else _("See the request")
-        comment = comment_in_words(request.note.comment)
+        comment = request.note.comment
         return Fact(text % facts, RowButton("request", label, request.number), comment)
 
     def _plan(self, plan: Span) -> Fact:

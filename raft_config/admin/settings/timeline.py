@@ -11,7 +11,7 @@ from typing import Any, Literal, NamedTuple
 from django.utils.formats import number_format
 from django.utils.translation import gettext as _
 
-from ...history.comments import comment_in_words
+from ...history.comments import comment_in_words, translate_generated
 from ...live.rollout import Step
 from ...live.setting_state import before_and_after
 from ...rollouts.guard import GuardOutcome
@@ -95,7 +95,7 @@ def _stops(found: RolloutStatus) -> list[Stop]:
 def _note(found: RolloutStatus) -> Note:
     verdict = found.verdict
     if found.is_over:
-        text = comment_in_words(found.progress.verdict) or str(found)
+        text = translate_generated(found.progress.verdict) or str(found)
         return Note("stopped" if found.state == TAKEN_BACK else "plain", text)
     if found.state == INTERRUPTED:
         text = _("The temporary value has kept this step's rule, so a take-back ends that too.")
@@ -119,7 +119,7 @@ def _note(found: RolloutStatus) -> Note:
 def _event(change: Record) -> str:
     """Describe a change for the roll-out's log. Steps and take-backs do so in their comment."""
     before, after = before_and_after(change)
-    comment = comment_in_words(change.note.comment)
+    comment = comment_in_words(change.note)
     if before.is_off == after.is_off:
         return comment or _("The setting was changed.")
     what = _("Switched off for everybody.") if after.is_off else _("Resumed.")
