@@ -18,8 +18,8 @@ from raft_config.writing.plan import ChangePlan
 
 from ..support.html_forms import read_form
 
-TIME = r"(\d+(:\d\d)? [ap]\.m\.|noon|00:00)"
-"""A time of day as Django writes it."""
+TIME = r"\d\d:\d\d"
+"""A time of day as the pages write it."""
 
 LIST = "/admin/raft_config/storedvalue/"
 EDIT = f"{LIST}edit/"

@@ -213,7 +213,7 @@ def test_times_are_those_of_the_place_in_a_project_without_time_zones(editor, se
     (planned,) = history.scheduled()
     assert planned.apply_at == datetime(2099, 1, 1, 10, tzinfo=tokyo).timestamp()
     assert "2026-01-02 09:00" in editor.text(SCHEDULES)
-    assert "10 a.m." in editor.text(f"{SCHEDULES}{planned.schedule_id}/cancel/")
+    assert "10:00" in editor.text(f"{SCHEDULES}{planned.schedule_id}/cancel/")
 
 
 @pytest.mark.slow
@@ -362,14 +362,14 @@ def test_preview_tells_old_and_new_and_stores_nothing_until_it_is_confirmed(edit
     ("typed", "expected"),
     [
         ({}, "In force at once."),
-        ({"apply_at": "2101-01-01T12:00"}, "20 now 30 from 01/01/2101 noon"),
+        ({"apply_at": "2101-01-01T12:00"}, "20 now 30 from 2101-01-01 12:00"),
         (
             {"expires_at": "2101-01-01T13:00"},
-            "30 now 20 from 01/01/2101 1 p.m.",
+            "30 now 20 from 2101-01-01 13:00",
         ),
         (
             {"apply_at": "2101-01-01T12:00", "expires_at": "2101-01-02T12:00", "OPEN": None},
-            "LIMIT 20 now 30 from 01/01/2101 noon 20 from 01/02/2101 noon OPEN on now",
+            "LIMIT 20 now 30 from 2101-01-01 12:00 20 from 2101-01-02 12:00 OPEN on now",
         ),
     ],
 )

@@ -198,7 +198,7 @@ def test_settings_are_compared_with_how_they_were_at_a_time(editor, elsewhere, s
     Change.objects.filter(index=first).update(changed_at=friday)
     elsewhere(LIMIT=30)
     page = editor.get(f"{DIFF}?then=2026-01-02T17:00")
-    assert "01/02/2026 5 p.m. Now LIMIT 20 30" in text_of(page)
+    assert "2026-01-02 17:00 Now LIMIT 20 30" in text_of(page)
     assert f'href="{restore(first)}"' in markup_of(page)
     assert "LIMIT default 30" in editor.text(f"{DIFF}?then=2026-01-02T16:59")
     between = editor.text(f"{DIFF}?then=2026-01-02T16:59&later=2026-01-02T17:00")

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import datetime as dt
 import re
 from dataclasses import replace
 
 import pytest
+import time_machine
 from django.core.validators import MaxValueValidator, MinValueValidator
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
@@ -351,3 +353,22 @@ def test_fieldsets_decide_the_order_in_the_list_and_in_a_group(editor, settings)
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared, "FIELDSETS": fieldsets}
     for url, names in ((LIST, "DCAB"), (f"{EDIT}?group=Late", "DC")):
         assert re.findall(r'name="value-(\w)"', markup_of(editor.get(url))) == list(names)
+
+
+@pytest.mark.parametrize("language", ["en", "de"])
+def test_dates_and_times_have_one_format_and_no_day_is_a_bare_weekday(editor, settings, language):
+    declared = {
+        "DAY": Setting(dt.date(2030, 12, 24), remove_after=dt.date(2020, 9, 30)),
+        "OPENS": Setting(dt.time(19, 30)),
+        "LIMIT": Setting(10),
+    }
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+    settings.TIME_ZONE = "UTC"
+    settings.LANGUAGE_CODE = language
+    friday = dt.datetime(2024, 1, 5, 18, tzinfo=dt.timezone.utc)
+    with time_machine.travel(friday, tick=False) as clock:
+        config.set("LIMIT", 20, expires_at=friday + dt.timedelta(weeks=1))
+        clock.shift(dt.timedelta(days=3))
+        page = editor.get(LIST)
+    printed = re.findall(r"\d{4}-\d\d-\d\d(?: \d\d:\d\d)?|\d\d:\d\d", text_of(page))
+    assert printed == ["2020-09-30", "2030-12-24", "19:30", "2024-01-12 18:00", "2024-01-05 18:00"]

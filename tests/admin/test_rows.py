@@ -55,12 +55,12 @@ def line():
 
 def test_value_with_a_plan_is_followed_by_that_plan():
     config.set("KEY", 20, apply_at=at(3))
-    assert line() == ("10", "20 from today 3 a.m.")
+    assert line() == ("10", "20 from today 03:00")
 
 
 def test_temporary_value_is_followed_by_its_end():
     config.set("KEY", 20, expires_at=at(3))
-    assert line() == ("20", "until today 3 a.m., then 10")
+    assert line() == ("20", "until today 03:00, then 10")
 
 
 def test_value_without_a_plan_is_for_everybody():
@@ -86,16 +86,16 @@ def test_plan_of_a_setting_that_is_off_says_that_visitors_do_not_get_it():
     config.set("KEY", 40, apply_at=at(4))
     assert [fact.warning for fact in Summary(details()).facts] == [
         "",
-        "The value 30 of KEY was to last until today 5 a.m., but ends today 4 a.m.",
+        "The value 30 of KEY was to last until today 05:00, but ends today 04:00.",
         "",
     ]
     config.switch_off("KEY")
     assert [fact.warning for fact in Summary(details()).facts] == [
         "",
-        "The value 30 of KEY was to last until today 5 a.m., but ends today 4 a.m.",
+        "The value 30 of KEY was to last until today 05:00, but ends today 04:00.",
         "Visitors get it only once the setting is resumed.",
     ]
-    assert line() == ("20 for everybody", "until today 2 a.m., then 10 (switched off)")
+    assert line() == ("20 for everybody", "until today 02:00, then 10 (switched off)")
 
 
 @pytest.mark.parametrize(
@@ -185,15 +185,15 @@ def shown(plan):
 def test_sentence_of_a_single_sale_has_its_period_and_what_returns():
     assert (
         in_words(sale(20, 1, 9)).sentence()
-        == "In force from today 1 a.m. until today 9 a.m. Then back to 10."
+        == "In force from today 01:00 until today 09:00. Then back to 10."
     )
 
 
 def test_sentence_of_a_sale_among_others_is_the_timeline():
     sale(20, 1, 9).propose()
     assert in_words(sale(50, 2, 3)).sentence() == (
-        "KEY is 10 until today 1 a.m., then 20 until today 2 a.m., then 50 until today "
-        "3 a.m., then 20 until today 9 a.m., then 10."
+        "KEY is 10 until today 01:00, then 20 until today 02:00, then 50 until today "
+        "03:00, then 20 until today 09:00, then 10."
     )
 
 
@@ -201,15 +201,15 @@ def test_sentence_of_plans_that_change_nothing_is_no_timeline():
     sale(10, 1, 9).propose()
     assert (
         in_words(sale(10, 2, 3)).sentence()
-        == "In force from today 2 a.m. until today 3 a.m. Then back to 10."
+        == "In force from today 02:00 until today 03:00. Then back to 10."
     )
 
 
 def test_sentence_leaves_out_a_setting_whose_value_stays():
     sale(20, 1, 9).propose()
     assert in_words(sale(50, 2, 3, FEE=5)).sentence() == (
-        "KEY is 10 until today 1 a.m., then 20 until today 2 a.m., then 50 until today "
-        "3 a.m., then 20 until today 9 a.m., then 10."
+        "KEY is 10 until today 01:00, then 20 until today 02:00, then 50 until today "
+        "03:00, then 20 until today 09:00, then 10."
     )
 
 
@@ -217,7 +217,7 @@ def test_warnings_and_the_replaced_plan_are_not_in_the_sentence():
     edit = plan_edit(sale(20, 1, 9).propose().index, {"KEY": Conditional(25, {"staff": 25})})
     found = in_words(edit)
     found.consequences.append(Consequence(ConsequenceKind.MUTED, "", "Nobody is notified."))
-    assert found.sentence() == "In force from today 1 a.m. until today 9 a.m. Then back to 10."
+    assert found.sentence() == "In force from today 01:00 until today 09:00. Then back to 10."
     assert [text for text in found.warnings if "driver" not in text] == [
         ("KEY: the rule for staff makes no difference, because it is 25 for everybody else too.")
     ]

@@ -25,7 +25,7 @@ def rows(editor, query=""):
 def words(cell):
     cell = re.sub(r'<span class="visually-hidden">.*?</span>', "", cell)
     text = " ".join(html.unescape(re.sub("<[^>]*>", " ", cell)).split())
-    return re.sub(rf"\w+ {TIME}", "THEN", text)
+    return re.sub(rf"(tomorrow|[\d-]{{10}}) {TIME}", "THEN", text)
 
 
 @pytest.mark.slow
@@ -45,7 +45,7 @@ def test_each_state_is_one_line_with_one_action_and_has_its_filter(editor, setti
         "LOYALTY_POINTS": "1 for everybody · its conditions are switched off Resume",
         "GREETING": "“Fresh bread every morning.”, and another value for “language is de” Change",
         "PAGE_SIZE": "Roll-out paused: 10 %, step 1 of 2 Give everybody 20",
-        "OPENS_AT": "8 a.m. · 7 a.m. from THEN Change",
+        "OPENS_AT": "08:00 · 07:00 from THEN Change",
     }
     controls = {name: len(re.findall("<(a|button|input) ", cell)) for name, cell in busy.items()}
     assert controls == dict.fromkeys(busy, 1)

@@ -221,7 +221,7 @@ def test_bar_says_what_will_happen(person):
     ada.type(SALE_PERCENT="99")
     ada.page.get_by_label("When?").select_option("temporarily")
     ada.page.fill("[name=expires_at]", "2101-01-01T08:00")
-    ada.page.get_by_text(f"8 a.m. Then back to {before}.").wait_for()
+    ada.page.get_by_text(f"08:00. Then back to {before}.").wait_for()
 
 
 def test_value_that_the_browser_spells_differently_is_no_change(person):

@@ -24,6 +24,8 @@ MAX_ON_ONE_LINE: Final = 40
 """The longest value, in characters, whose input the list shows without folding it."""
 MAX_SUMMARY: Final = 200
 """More than fits on the one line of a folded value."""
+CALENDAR_INPUTS: Final = ("date", "time", "datetime-local")
+"""A browser shows these in a format of its own, so the list folds them behind the printed value."""
 
 
 @dataclass(frozen=True)
@@ -118,6 +120,8 @@ class Row:
                 isinstance(self.value.field, JSONTextField) or self.details.setting.is_secret
             )
             return is_text and length <= MAX_ON_ONE_LINE and "\n" not in self.details.value
+        if getattr(widget, "input_type", None) in CALENDAR_INPUTS:
+            return False
         is_one_line = isinstance(widget, (forms.widgets.Input, forms.Select, DurationInput))
         if isinstance(widget, forms.FileInput):
             return self.details.value == empty_word()
