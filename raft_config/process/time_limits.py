@@ -98,7 +98,8 @@ class TimeLimits:
         if needs_callers_connection(self._alias):
             return work()
         # With the caller's context, its queries belong to the trace of the request.
-        call: Call[Found] = Call(partial(copy_context().run, self._carry_out, work))
+        context = copy_context()
+        call = Call(lambda inbox: context.run(self._carry_out, work, inbox))
         with self._lock:
             overdue = self._overdue.setdefault(kind, OverdueCalls())
             seconds = overdue.patience(seconds)
