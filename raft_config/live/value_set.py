@@ -17,7 +17,7 @@ from ..schema import Conditional, DecryptionError, SchemaError, Setting, declare
 from ..schema.resolution import declared_salt, own
 from ..schema.strict_json import ROLLOUT
 from ..state_machine import Value
-from .visitors import current_visitor, value_for_visitor
+from .visitors import current_visitor, value_without_visitor
 
 _count_reads: Callable[[str, Conditional, str], Conditional] = hook("count_reads")
 
@@ -32,8 +32,10 @@ class ValuesForVisitor(dict[str, Any]):
         self._conditional = conditional
 
     def __missing__(self, name: str) -> Any:
-        conditional, visitor = self._conditional[name], current_visitor.get()
-        return (value_for_visitor if visitor is None else visitor.value_of)(name, conditional)
+        visitor = current_visitor.get()
+        if visitor is None:
+            return value_without_visitor(name, self._conditional[name])
+        return visitor.value_of(name, self._conditional[name])
 
 
 @dataclass(frozen=True, slots=True, eq=False, repr=False)

@@ -412,10 +412,15 @@ def check_attributes(values: Mapping[str, Any]) -> None:
 
 
 def value_for_visitor(name: str, conditional: Conditional) -> Any:
-    """The value for the current visitor. Without one, only conditions on the node can hold."""
+    """The value for the current visitor, if there is one."""
     visitor = current_visitor.get()
-    if visitor is not None:
-        return visitor.value_of(name, conditional)
+    if visitor is None:
+        return value_without_visitor(name, conditional)
+    return visitor.value_of(name, conditional)
+
+
+def value_without_visitor(name: str, conditional: Conditional) -> Any:
+    """Only conditions on the node can hold. Those that need a request are logged once."""
     if _read_without_visitor.get(name) is not conditional:
         _read_without_visitor[name] = conditional
         _log_unavailable(name, _attributes_of_requests(conditional))
