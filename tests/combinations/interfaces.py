@@ -458,11 +458,11 @@ def _open_requests():
 
 
 def export(interface):
-    return (
-        _api("GET", "export/")
-        if interface == "api"
-        else json.loads(manage("raft_config", "export"))
-    )
+    if interface == "api":
+        return _api("GET", "export/")
+    file = io.StringIO()
+    call_command("raft_config", "export", stdout=file, stderr=io.StringIO(), skip_checks=True)
+    return json.loads(file.getvalue())
 
 
 def import_file(interface, content, prune):

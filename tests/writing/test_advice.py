@@ -9,6 +9,7 @@ from django.contrib.auth.models import Group, Permission, User
 from django.utils import translation
 
 from raft_config import Conditional, Setting, config
+from raft_config.conf.problem_log import OngoingProblems
 from raft_config.exceptions import UnsupportedCommandError
 from raft_config.live.explanation import described_visitor, explain, explain_conditions
 from raft_config.live.visitors import VISITOR_COOKIE
@@ -32,6 +33,11 @@ def site(settings, tmp_path, transactional_db):
         "VERSION_FILE": str(tmp_path / "version"),
     }
     return lambda **keys: setattr(settings, "RAFT_CONFIG", settings.RAFT_CONFIG | keys)
+
+
+@pytest.fixture(autouse=True)
+def _nothing_logged_yet(monkeypatch):
+    monkeypatch.setattr("raft_config.live.visitors._logged", OngoingProblems())
 
 
 @pytest.fixture
@@ -292,24 +298,23 @@ def test_attribute_that_could_not_be_asked_is_named(ada, caplog):
 
 
 @pytest.mark.parametrize(
-    ("name", "condition", "reader"),
+    ("condition", "reader"),
     [
-        ("IN_TASK", "tenant is bakery", lambda: config),
-        ("BY_SHARE", "100 % of tenant", lambda: config),
-        ("BY_SITE", "site is shop.example", lambda: config),
-        ("HALF_GIVEN", "tenant is bakery", lambda: config.context(plan="pro")),
-        ("FOR_USER", "site is shop.example", lambda: config.context(user="ada")),
+        ("tenant is bakery", lambda: config),
+        ("100 % of tenant", lambda: config),
+        ("site is shop.example", lambda: config),
+        ("tenant is bakery", lambda: config.context(plan="pro")),
+        ("site is shop.example", lambda: config.context(user="ada")),
     ],
 )
-def test_rule_that_a_task_skips_is_logged_once(site, caplog, name, condition, reader):
+def test_rule_that_a_task_skips_is_logged_once(caplog, condition, reader):
     missing = "site" if "site" in condition else "tenant"
-    site(SETTINGS={name: Setting(default=False)})
-    config.set(name, flag(condition))
-    assert config.context(tenant="bakery", site="shop.example")[name] is True
+    config.FLAG = flag(condition)
+    assert config.context(tenant="bakery", site="shop.example").FLAG is True
     assert caplog.messages == []
-    assert [reader()[name], reader()[name]] == [False, False]
+    assert [reader().FLAG, reader().FLAG] == [False, False]
     (message,) = caplog.messages
-    assert f"{name} need {missing}, which could not be asked without a request" in message
+    assert f"FLAG need {missing}, which could not be asked without a request" in message
 
 
 def test_task_is_not_warned_that_it_has_no_user(caplog):
