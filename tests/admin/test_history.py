@@ -18,7 +18,7 @@ from raft_config import config
 from raft_config.admin.history import page as pages
 from raft_config.admin.history.filters import HistoryForm
 from raft_config.exceptions import ConflictError, NotLeaderError, OutcomeUnknownError
-from raft_config.history import records
+from raft_config.history import paging, records
 from raft_config.models import Change
 from raft_config.proposals import cancel_schedule
 from raft_config.schema import Setting
@@ -52,7 +52,7 @@ def test_links_work_with_a_thousands_separator(editor, elsewhere, settings, monk
     elsewhere(LIMIT=20)
     (change,) = records.changes()
     late = replace(change, index=12345)
-    monkeypatch.setattr(records, "changes", lambda **_: [late])
+    monkeypatch.setattr(paging, "changes", lambda **_: [late])
     settings.USE_THOUSAND_SEPARATOR = True
     page = editor.get(HISTORY).content.decode()
     assert 'href="/admin/raft_config/change/diff/?from=12345"' in page
@@ -498,3 +498,14 @@ def test_undo_is_named_after_what_it_undoes_and_a_restore_after_its_time(editor,
 def test_undo_of_a_new_plan_is_its_cancellation(editor):
     planned = config.set("LIMIT", 20, apply_at=timezone.now() + timedelta(days=1))
     assert editor.get(revert(planned), 302)["Location"].endswith(f"/{planned}/cancel/")
+
+
+def test_page_of_large_changes_ends_early_and_leads_to_the_older_ones(
+    editor, elsewhere, monkeypatch
+):
+    monkeypatch.setattr(paging, "PAGE_CHARACTERS", 2500)
+    made = [str(elsewhere(NOTE=letter * 1000)) for letter in "abc"]
+    page = markup_of(editor.get(HISTORY))
+    assert re.findall(r'id="index-(\d+)"', page) == [made[2], made[1]]
+    older = re.search(r'href="([^"]*)" rel="next"', page)[1]
+    assert re.findall(r'id="index-(\d+)"', markup_of(editor.get(HISTORY + older))) == [made[0]]

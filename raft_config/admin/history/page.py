@@ -21,6 +21,7 @@ from ...approvals import requests
 from ...conf import get_config
 from ...exceptions import InvalidCommandError
 from ...history import records
+from ...history.paging import newest_page
 from ...history.temporary_values import scheduled_end_times
 from ...models import ScheduledChange
 from ...permissions import visible_names
@@ -74,13 +75,12 @@ class HistoryPages(PageAdmin):
         """The changes that pass the filters, newest first."""
         form = HistoryForm(permissions.viewable(request.user), request.GET)
         names = form.names(visible_names(request.user)) if form.is_valid() else ()
-        found = (
-            records.changes(names=names, limit=PAGE_SIZE, **form.criteria()) if names != () else []
-        )
-        last = found[-1].index if len(found) >= PAGE_SIZE else None
+        found: list[records.Change] = []
+        last = None
         plans: list[Plan] = []
         planned: list[ChangeRow] = []
         if form.is_valid() and names != ():
+            found, last = newest_page(PAGE_SIZE, names=names, **form.criteria())
             found = form.without_hidden_matches(found)
             after, before = (last or 1) - 1, form.cleaned_data["before"]
             all_plans = records.plans(names=names, after_index=after, before_index=before)
