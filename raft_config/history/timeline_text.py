@@ -199,7 +199,7 @@ def gaps_in_words(plan: Span, gaps: Sequence[Span], wording: Wording) -> str:
     else:
         text = _("The value %(value)s of %(name)s was to last until %(end)s, but ends %(start)s.")
         facts |= wording.period(lost_from, plan.until)
-    return without_double_stop(text % facts)
+    return text % facts
 
 
 def asked_period_in_words(start: float | None, end: float | None, wording: Wording) -> str:
@@ -208,12 +208,7 @@ def asked_period_in_words(start: float | None, end: float | None, wording: Wordi
         text = _("Planned from %(start)s.")
     else:
         text = _("Planned from %(start)s until %(end)s.") if start else _("Planned until %(end)s.")
-    return without_double_stop(text % wording.period(start, end))
-
-
-def without_double_stop(sentence: str) -> str:
-    """For a sentence that ends with a time such as "8 p.m."."""
-    return sentence[:-1] if sentence.endswith("..") else sentence
+    return text % wording.period(start, end)
 
 
 def timeline_data(timeline: Timeline) -> list[dict[str, Any]]:

@@ -22,7 +22,6 @@ from ..history.timeline_text import (
     Wording,
     asked_period_in_words,
     gaps_in_words,
-    without_double_stop,
 )
 from ..live.rollout import Rollout
 from ..live.setting_state import SettingState, state_in
@@ -156,8 +155,7 @@ def _period(command: Command, wording: Wording, *, holds: bool) -> Consequence:
         text = _("In force from %(start)s until %(end)s.")
     else:
         text = _("In force at once, until %(end)s.")
-    text = without_double_stop(text % wording.period(start, end))
-    return Consequence(ConsequenceKind.PERIOD, "", text, start)
+    return Consequence(ConsequenceKind.PERIOD, "", text % wording.period(start, end), start)
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import re
+from datetime import timedelta
 
 import pytest
+from django.utils import timezone
 
 from raft_config import Conditional, config
 
@@ -67,3 +69,10 @@ def test_row_of_the_history_has_undo_and_one_link_to_the_rest(editor, elsewhere)
     compare, undo = re.findall(rf'href="({HISTORY}[^"]*)"', row)
     assert undo == f"{HISTORY}{index}/revert/"
     assert f'href="{HISTORY}{index}/restore/"' in markup_of(editor.get(compare))
+
+
+def test_page_of_a_setting_has_a_history_only_after_a_change(editor):
+    config.set("LIMIT", 20, apply_at=timezone.now() + timedelta(days=1))
+    assert 'id="history"' not in markup_of(editor.get(LIMIT))
+    config.LIMIT = 30
+    assert 'id="history"' in markup_of(editor.get(LIMIT))

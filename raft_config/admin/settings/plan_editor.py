@@ -13,7 +13,7 @@ from django.http import HttpRequest, HttpResponseBase, HttpResponseRedirect, Que
 from django.utils.translation import gettext as _
 
 from ... import history
-from ...history.timeline_text import timeline_in_words, without_double_stop
+from ...history.timeline_text import timeline_in_words
 from ...schema import Setting, declared
 from ...state_machine import Scheduled, Value, is_end
 from ...writing.plan import ChangePlan
@@ -122,7 +122,7 @@ class PlanEditor(Editor):
         start = self.row.apply_at if self.row and not self.has_started else None
         for name in list(self.target.settings)[:MAX_NAMED]:
             sentence = timeline_in_words(history.timeline(name), WORDING, start)
-            sentences.append(without_double_stop(sentence))
+            sentences.append(sentence)
         return " ".join(sentences)
 
     def _describe_conflict(self, names: Collection[str]) -> str:
