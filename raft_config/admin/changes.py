@@ -254,7 +254,7 @@ def request_rows(
 
 
 def made_rows(
-    found: Iterable[records.Change], user: Any, plans: Iterable[Plan] = ()
+    found: Iterable[records.Change], user: Any, plans: Iterable[Plan]
 ) -> Iterator[ChangeRow]:
     """One row for each entry among these changes. `plans` has what those entries have planned."""
     changeable = permissions.changeable(user)

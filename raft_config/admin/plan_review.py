@@ -24,10 +24,12 @@ from ..live.cache import latest
 from ..schema import label_of
 from ..state_machine import Origin
 from ..writing.delivery import catch_up_to_plan
+from ..writing.outcomes import Outcome
 from ..writing.plan import ChangePlan
+from ..writing.rescheduling import Rescheduling
 from .base import PageAdmin
 from .carried_input import sealed
-from .change_preview import WORDING, ChangePreview, without_replaced
+from .change_preview import WORDING, ChangePreview, EffectsInWords, without_replaced
 from .changes import stored_values
 from .forms.why_and_when import CommentForm, Period
 from .problems import CHANGED_MEANWHILE, PageError, PageProblem, error_page_if_forgotten, message_of
@@ -97,6 +99,15 @@ class PlanReview(SavingView):
         """Leave out settings that are only switched off: that needs no reason and no approval."""
         changed = {*self.plan.values, *self.plan.texts, *self.plan.reset}
         return super().review_of([n for n in names if n in changed or not self.plan.switch.get(n)])
+
+    def undo_url(self, outcome: Outcome) -> str | None:
+        """An undo is about one entry, so it cannot take back a plan that took several."""
+        return None if isinstance(self.plan, Rescheduling) else super().undo_url(outcome)
+
+    def effect(self, effects: EffectsInWords) -> str:
+        if isinstance(self.plan, Rescheduling):
+            return _("The change is scheduled again.")
+        return super().effect(effects)
 
     def refused(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
         if not isinstance(error, ConflictError):

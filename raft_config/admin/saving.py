@@ -195,7 +195,7 @@ class SavingView:
             for consequence in outcome.consequences:
                 if consequence.kind is ConsequenceKind.STILL_SCHEDULED:
                     messages.warning(self.request, consequence.text)
-            url = self._undo_url(outcome)
+            url = self.undo_url(outcome)
             text = _("The value of %s is no longer temporary.")
             text = _("Cancelled the scheduled change of %s.") if cancelled.apply_at else text
             messages.success(
@@ -207,7 +207,7 @@ class SavingView:
             text, undo = _("Scheduled: %s."), _("Cancel")
             url = self.page.link(ScheduledChange, "cancel", schedule_id=outcome.index)
         else:
-            url = self._undo_url(outcome)
+            url = self.undo_url(outcome)
             if outcome.apply_at:
                 text = _("Scheduled in place of the earlier plan: %s.")
         if url and (query := self.page.list_query(self.request)):
@@ -216,7 +216,7 @@ class SavingView:
         saved = f"{text % '; '.join(effects.lines()).removesuffix('.')} {self.effect(effects)}"
         messages.success(self.request, _with_link(saved.strip(), url, undo, is_undo=True))
 
-    def _undo_url(self, outcome: Outcome) -> str | None:
+    def undo_url(self, outcome: Outcome) -> str | None:
         """None unless an undo would bring back the timeline from before the change."""
         url = self.page.link(Change, "revert", index=outcome.index)
         return url if url and can_undo(outcome.index, self.request.user) else None

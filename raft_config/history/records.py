@@ -316,6 +316,11 @@ def plan_at(index: int) -> Plan | None:
     return plan and replace(plan, replaced=(*_renamed({}, plan.replaced).scheduled.values(),))
 
 
+def plans_at(indexes: Collection[int]) -> list[Plan]:
+    """What the entries at these indexes have planned or cancelled, by stored names."""
+    return list(plans_of(PlanRecord.objects.using(database()).filter(index__in=list(indexes))))
+
+
 def _reversal(states: NameStates, index: int) -> Reversal:
     """The changes that give each name the text that it had at `index`."""
     found = sorted(_by_present_name(states).items())

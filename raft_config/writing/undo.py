@@ -149,15 +149,16 @@ def _with_removed_changes(revert: ChangePlan, earlier: Earlier) -> ChangePlan:
         raise InvalidCommandError(problem)
     if names_that_wait(revert.names, {}):  # one approval cannot cover several entries
         return revert
-    removed = {
-        row.schedule_id: RemovedChange(row, _plan_again(row, None, earlier))
-        for row in rows
-        if row.apply_at > earlier.now and not _is_lost(row, earlier.state)
-    }
+    removed = {}
+    for row in rows:
+        is_to_come = row.apply_at > earlier.now
+        is_covered = row.values.keys() <= set(revert.names)
+        if is_to_come and is_covered and not _is_lost(row, earlier.state):
+            removed[row.schedule_id] = RemovedChange(row, _plan_again(row, None, earlier))
     if not removed:
         return revert
     given = {field.name: getattr(revert, field.name) for field in fields(revert)}
-    return Rescheduling(**given, removed=removed).only(revert.names)
+    return Rescheduling(**given, removed=removed)
 
 
 def _has_only_added_an_end(earlier: Earlier) -> bool:

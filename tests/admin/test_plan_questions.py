@@ -273,6 +273,19 @@ def test_the_undo_of_a_cancellation_says_that_nothing_changes_now(editor):
     assert "No value changes now. Planned from" in editor.text(f"{HISTORY}{index}/revert/")
 
 
+def test_the_undo_of_an_early_start_says_that_the_change_is_scheduled_again(editor):
+    index = edit_schedule(plan(20, 1, 9), apply_at=None).index
+    review = editor.get(f"{HISTORY}{index}/revert/")
+    assert bars(review) == [["10", "20", "10"]]
+
+    undone = editor.send_again(review)
+    editor.send_again(review)
+
+    messages = read_page(undone).first(".messagelist").lines
+    assert messages == ["Saved: LIMIT 20 → 10. The change is scheduled again."]
+    assert (served(), len(history.scheduled())) == ([(None, 10), (1, 20), (9, 10)], 1)
+
+
 def test_a_long_timeline_says_what_it_leaves_out_and_shows_the_edited_change(editor):
     ids = [plan(100 + hour, hour) for hour in range(1, 27)]
     (bar,) = bars(editor.get(LIMIT))
@@ -299,7 +312,7 @@ def test_the_history_offers_to_undo_a_cancellation_or_an_edit_only_while_that_wo
     assert undo_links(editor, HISTORY) == []
 
 
-@pytest.mark.parametrize("url", [HISTORY])
+@pytest.mark.parametrize("url", [HISTORY, LIMIT])
 def test_no_page_offers_an_undo_that_is_too_late(editor, url):
     early_start = edit_schedule(plan(20, 1), apply_at=None).index
     first, second = plan(30, None, 2), plan(40, None, 3)

@@ -105,12 +105,14 @@ class SettingPage(Editor):
                 if not row.details.rollout:
                     warnings += redundancy_warnings(self.name, whole, WORDING)
                 context |= vocabulary(request) | {"warnings": warnings, "is_tried": self.is_tried}
+        past = records.recent(self.name, PAST_CHANGES)
+        plans = records.plans_at({change.index for change in past})
         return self.render(
             "setting",
             row.details.label,
             problem,
             row=row,
-            changes=list(made_rows(records.recent(self.name, PAST_CHANGES), request.user)),
+            changes=list(made_rows(past, request.user, plans)),
             **context,
         )
 

@@ -9,9 +9,11 @@ from typing import Any, Final, Literal, NamedTuple
 from django.utils.text import capfirst
 from django.utils.translation import gettext as _
 
-from ... import history, permissions
+from ... import permissions
+from ...history import records
 from ...history.forecast import Span, Timeline, timeline_of
 from ...history.timeline_text import Segment, bar_of, changes_in_words, gaps_in_words
+from ...live.cache import latest
 from ...live.setting_state import SettingState, state_in
 from ...node.node import get_node
 from ...rollouts.progress import RolloutStatus
@@ -174,7 +176,7 @@ class Summary:
         user, state = self.details.user, self.details.state
         allowed = {
             row.schedule_id
-            for row in (history.scheduled() if state.planned or state.end else ())
+            for row in (records.schedule_of(latest().stored) if state.planned or state.end else ())
             if permissions.may_change_all(user, row.values)
         }
         return [fact if fact.plan in allowed else fact._replace(verbs=()) for fact in self.facts]
