@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator
 from typing import Any, Final
 
@@ -9,8 +10,9 @@ from django.core.checks import CheckMessage, Error, Warning  # noqa: A004 -- Dja
 from django.db import DEFAULT_DB_ALIAS
 from django.db import Error as DatabaseFailure
 
+from .. import schema
 from ..conf import ETCD, RaftConfig, name_of
-from ..models import Node
+from ..models import Node, ScheduledChange, StoredValue
 from ..storage.local.files import is_in_memory
 from ..storage.queries import select
 from ..storage.vendors import MySQL, PostgreSQL, SQLite
@@ -245,6 +247,45 @@ def check_state_machines_have_tables(config: RaftConfig) -> Iterator[CheckMessag
             f"`{migrate}`.",
             id="raft_config.W040",
         )
+
+
+@checks.add
+def check_stored_values_can_be_read(config: RaftConfig) -> Iterator[CheckMessage]:
+    """W059: a declaration was changed, so the site would serve the default, not what is stored."""
+    from ..live.setting_state import state_in  # noqa: PLC0415 - keeps startup fast
+
+    if schema.problems():
+        return
+    for name, text, schedule_id in _stored_texts(config):
+        problem = state_in(name, text).problem
+        # `migrate` may run without the key, which only the site needs.
+        if problem is None or isinstance(problem, schema.DecryptionError):
+            continue
+        where = f"in the scheduled change {schedule_id}" if schedule_id else "that is stored"
+        yield Warning(
+            f"The value of {name} {where} {problem}, so the default is used in its place.",
+            hint="Correct it in the admin, which shows what is stored; or restore the former "
+            "declaration. Nothing was deleted.",
+            id="raft_config.W059",
+        )
+
+
+def _stored_texts(config: RaftConfig) -> Iterator[tuple[str, str | None, int | None]]:
+    """Each setting's name and encoded value, with the id of its scheduled change if it has one.
+
+    `migrate` has not run yet, so this reads only columns that the first release had.
+    """
+    tables = connection_of(config).introspection.table_names()
+    needed = {model._meta.db_table for model in (StoredValue, ScheduledChange)}  # noqa: SLF001
+    if not needed <= {*tables}:
+        return
+    stored = dict(StoredValue.objects.using(config.database).values_list("name", "text"))
+    for name, text in schema.resolve(stored).items():
+        yield name, text, None
+    schedule = ScheduledChange.objects.using(config.database).values_list("schedule_id", "values")
+    for schedule_id, values in schedule:
+        for name, text in schema.resolve(json.loads(values)).items():
+            yield name, text, schedule_id
 
 
 def _owner(config: RaftConfig) -> tuple[str | None, Any]:

@@ -15,6 +15,16 @@ from django import forms
 from ..conf import FieldSpec, RaftConfig, did_you_mean, name_of
 from ..exceptions import ConfigurationError
 from .callables import load
+from .setting import Setting
+
+
+class TupleSetting(Setting[Any]):
+    """Declared as a tuple. A string gets a textarea, as in constance: it may be a list of lines."""
+
+    def formfield(self, **options: Any) -> forms.Field:
+        if self.type in (None, str) and self.kind_name == "str" and self.enum is None:
+            options.setdefault("widget", forms.Textarea({"rows": 3}))
+        return super().formfield(**options)
 
 
 def file_kind(name: object, fields: Mapping[Any, Sequence[Any]]) -> str:

@@ -16,7 +16,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from raft_config.exchange import read_settings
-from raft_config.schema import SchemaError, Setting, declared, display
+from raft_config.schema import Conditional, SchemaError, Setting, declared, display
 from raft_config.schema.kinds import TYPE, VALUE
 from raft_config.schema.lists import is_json
 
@@ -217,6 +217,29 @@ def test_a_stored_list_is_kept_when_it_gets_a_type_unless_that_loses_something()
     for stored in (["1.000"], [str(2**64)], ["a"], [1.5], [None], [[1]], [True]):
         with pytest.raises(SchemaError, match="has an item that is not of type int"):
             list_of(int).decode(Setting([]).encode(stored))
+
+
+@pytest.mark.parametrize(
+    ("item_type", "stored", "item"),
+    [
+        (float, "2.50", 2.5),
+        (Decimal, "2,50", Decimal("2.50")),
+        (Decimal, 2.5, Decimal("2.5")),
+        (int, "017", 17),
+        (bool, "Yes", True),
+        (dt.time, "08:30", dt.time(8, 30)),
+        (dt.timedelta, "2 weeks", dt.timedelta(14)),
+        (UUID, UUID(int=255).hex.upper(), UUID(int=255)),
+        ("colour", "#FFF", "#ffffff"),
+        ("url", "example.com", "https://example.com"),
+        (Mode, "FAST", Mode.FAST),
+        (Stars, "Great", Stars.FIVE),
+    ],
+)
+def test_a_typed_list_reads_each_stored_item_that_it_accepts_also_in_rules(item_type, stored, item):
+    text = Setting([]).clean_with_text(Conditional([stored], {"staff": [stored] * 2}))[1]
+    found = list_of(item_type).decode_given(text)
+    assert repr(found) == repr(Conditional([item], {"staff": [item] * 2}))
 
 
 def test_validators_get_clean_items_and_none_needs_a_declaration():

@@ -16,8 +16,9 @@ from ...schema.conditions import parse_condition
 from ...state_machine import Value
 from .condition_field import BLANK, IF, ConditionField, row_numbers
 from .inputs import field_of, is_untouched
-from .settings import VALUE, SettingsForm
+from .settings import RESET, VALUE, SettingsForm
 from .shown import Shown
+from .unreadable import UnreadableValue, decode_each
 
 THEN: Final = "then-"
 HAS_RULES: Final = "rules"
@@ -68,7 +69,9 @@ class ConditionsForm(SettingsForm):
         self.before = self._whole(self.conflicting.get(name, self.seen[name]))
         cases = {str(number): case for number, case in enumerate(self.before.cases)}
         self.numbers = sent if self.is_bound else list(map(str, range(len(cases) + NEW_ROWS)))
-        self.new_value = not self.before.value if setting.is_flag else self.before.value
+        is_unreadable = isinstance(self.before.value, UnreadableValue)
+        usual = setting.default if is_unreadable else self.before.value
+        self.new_value = not usual if setting.is_flag else usual
         self.values = {VALUE + name: self.before.value}
         """The initial value of each value input, by field name."""
         for number in self.numbers:
@@ -84,7 +87,20 @@ class ConditionsForm(SettingsForm):
 
     def _whole(self, shown: Shown) -> Conditional:
         state = state_in(self.name, shown.text)
+        if state.problem and shown.text:
+            return decode_each(self.setting, shown.text)
         return state.conditional or Conditional(state.value)
+
+    def _repairs(self, name: str) -> bool:
+        """Whether the stored value cannot be read. Then even untouched inputs are saved."""
+        is_reset = bool(self.posted.get(RESET + name))
+        return bool(state_in(name, self.seen[name].text).problem) and not is_reset
+
+    def _came_back_as(self, name: str, shown: Shown) -> bool:
+        return not self._repairs(name) and super()._came_back_as(name, shown)
+
+    def _would_lose_rules(self, name: str) -> bool:
+        return not self.has_rules and super()._would_lose_rules(name)
 
     @property
     def rules(self) -> list[Rule]:
@@ -105,9 +121,11 @@ class ConditionsForm(SettingsForm):
     def clean(self) -> dict[str, Any]:
         """An untouched input keeps its initial value exactly: parsing its text could change it."""
         if self.has_rules:
+            repairs = self._repairs(self.name)
             kept = {
                 key: value
                 for key, value in self.values.items()
+                if not (repairs and isinstance(value, UnreadableValue))
                 if is_untouched(
                     self.name,
                     self.setting,
@@ -122,7 +140,7 @@ class ConditionsForm(SettingsForm):
                 self.errors.pop(key, None)
             self.cases = self._cases(kept)
             before = [(str(parse_condition(text)), value) for text, value in self.before.cases]
-            self.changes_rules = self.cases is None or self._differ(self.cases, before)
+            self.changes_rules = repairs or self.cases is None or self._differ(self.cases, before)
         return super().clean()
 
     def _cases(self, kept: Mapping[str, Any]) -> list[tuple[str, Any]] | None:
@@ -139,7 +157,9 @@ class ConditionsForm(SettingsForm):
 
     def _differ(self, *both: list[tuple[str, Any]]) -> bool:
         # Compared as strings, because True == 1 in Python.
-        to_json = self.setting.to_json
+        def to_json(value: Any) -> Any:
+            return value if isinstance(value, UnreadableValue) else self.setting.to_json(value)
+
         first, second = (repr([(text, to_json(value)) for text, value in cases]) for cases in both)
         return first != second
 

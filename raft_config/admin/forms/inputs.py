@@ -23,6 +23,7 @@ from ...schema.text import read_duration
 from .datetime_field import LocalDateTimeField
 from .media import is_editor, stand_in
 from .own_widgets import is_back_as_shown, is_of_project, read_under, reads_in_its_own_way
+from .unreadable import UnreadableValue, showing
 from .wrapped_fields import DurationField, JSONTextField
 
 _DAY: Final = r"\d{4}-\d\d-\d\d"
@@ -57,6 +58,8 @@ def field_of(
 
     `key` is its name in the form, and `data` what was posted: the widget must hold that too.
     """
+    if isinstance(value, UnreadableValue):
+        return showing(field_of(name, setting, setting.default, key), setting, value)
     field = setting.formfield()
     field.label = name
     if not setting.is_secret:
@@ -221,4 +224,7 @@ def is_untouched(
         parts = zip(sent, shown, strict=True)
         if all(text in (part, f"{part}:00") for part, text in parts):
             return True
+    if isinstance(value, UnreadableValue):
+        is_chosen = isinstance(field, forms.ChoiceField)
+        return not field.has_changed(field.initial, sent) if is_chosen else [sent] == shown
     return [sent] == shown or not field.has_changed(value, sent)

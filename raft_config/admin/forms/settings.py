@@ -19,9 +19,9 @@ from django import forms
 from django.http import QueryDict
 from django.utils.translation import gettext_lazy as _
 
-from ...live.setting_state import setting_state_of
+from ...live.setting_state import setting_state_of, state_in
 from ...schema import Setting
-from ...state_machine import Value
+from ...state_machine import Value, has_conditions
 from ...writing.plan import ChangePlan
 from .inputs import field_of, is_untouched
 from .shown import Shown, dump_shown, load_shown, shown_of, value_of
@@ -116,7 +116,15 @@ class SettingsForm(WhenForm):
             if name in self.typed_names and self._is_reset(name):
                 error = _("Choose one: this new value, or “Back to the default”.")
                 self.add_error(VALUE + name, error)
+            elif self._is_edited(name) and self._would_lose_rules(name):
+                error = _("Its rules cannot be read. Correct them on the setting's own page.")
+                self.add_error(VALUE + name, error)
         return super().clean() or self.cleaned_data
+
+    def _would_lose_rules(self, name: str) -> bool:
+        """A new value keeps only rules that can be read."""
+        text = self.seen[name].text
+        return text is not None and has_conditions(text) and bool(state_in(name, text).problem)
 
     def ask_for_choices(self) -> None:
         """Drop the errors about missing choices: the user has not been asked for them yet."""

@@ -11,6 +11,7 @@ from ...live.setting_state import SettingState, state_in
 from ...schema import SchemaError, Setting
 from ...schema.encryption import token_of
 from ...schema.strict_json import MAX_INTEGER, parse_json
+from .unreadable import decode_each, may_show
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,14 +52,23 @@ def _shown_of(name: str, found: Any) -> Shown:
 
 def shown_of(setting: Setting[Any], state: SettingState) -> Shown:
     """What a page shows of a setting. If it is switched off, that is the value it will resume."""
-    index, text = state.index, state.value_text
+    text = state.value_text
     if setting.is_secret:
-        return Shown(index, None)
-    if text is None or token_of(text) is not None or not setting.can_decode(text):
-        text = setting.encode(value_of(setting, text))
-    return Shown(index, text)
+        return Shown(state.index, None)
+    if (
+        text is None
+        or token_of(text) is not None
+        or (state.problem and not may_show(setting, text))
+    ):
+        text = setting.encode(state.value)
+    return Shown(state.index, text)
 
 
 def value_of(setting: Setting[Any], text: str | None) -> Any:
-    """Decode an encoded value; None gives the default."""
-    return setting.default if text is None else setting.decode_or_default(text)
+    """Decode an encoded value, perhaps to an `UnreadableValue`; None gives the default."""
+    if text is None:
+        return setting.default
+    try:
+        return setting.decode(text)
+    except SchemaError:
+        return decode_each(setting, text).value

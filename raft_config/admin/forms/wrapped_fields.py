@@ -89,14 +89,17 @@ class JSONTextField(WrappedField):
         lines = self._lines(value)
         if lines is None and value:
             self.takes_lines = False  # JSON that has lost its first bracket is a mistake
-        self.initial = _indented(value) if lines is None else lines
-        rows = min(self.initial.count("\n") + 2, MAX_ROWS)
-        self.widget.attrs |= {"rows": rows, "spellcheck": "false", "dir": "auto"}
+        self.show(_indented(value) if lines is None else lines)
+        self.widget.attrs |= {"spellcheck": "false", "dir": "auto"}
         if lines is None:
             classes = f"{self.widget.attrs.get('class', '')} raft-json".strip()
             self.widget.attrs |= {"class": classes, "dir": "ltr"}
         else:
             self.hint = _hint(self.items)
+
+    def show(self, text: str) -> None:
+        self.initial = text
+        self.widget.attrs["rows"] = min(text.count("\n") + 2, MAX_ROWS)
 
     def _lines(self, value: Any) -> str | None:
         """None for a value that lines would alter."""

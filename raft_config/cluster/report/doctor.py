@@ -95,6 +95,8 @@ def _with_project(
 def _check_project(node: Node) -> Iterator[Finding]:
     """The system checks: RAFT_CONFIG, declarations, the database's durability, the queue."""
     found = run_checks(tags=["raft_config"], databases=[node.config.database])
+    # `_check_values` reports unreadable values, with a remedy that knows the other nodes.
+    found = [message for message in found if message.id != "raft_config.W059"]
     messages = [message for message in found if not message.is_silenced()]
     for message in messages:
         level = Level.WARNING if message.level >= WARNING else Level.OK

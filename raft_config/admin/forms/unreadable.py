@@ -1,0 +1,122 @@
+"""A stored value that its setting cannot read, because the declaration has changed.
+
+The input shows it, and not the default that applies meanwhile. Otherwise an editor who adds one
+line to a list that looks empty would replace the whole list.
+"""
+
+from __future__ import annotations
+
+import json
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any
+
+from django import forms
+
+from ...schema import Conditional, SchemaError, Setting
+from ...schema.encryption import token_of
+from ...schema.fields import add_missing_choices
+from ...schema.formatting import plain_in_words
+from ...schema.kinds import BUILTIN, ITEM_KINDS, Encoder, loaded_items
+from ...schema.lists import in_quotes_if_needed
+from ...schema.masking import reveals_unknown
+from ...schema.strict_json import parse_cases, typed_text
+from .wrapped_fields import JSONTextField
+
+
+@dataclass(frozen=True, slots=True)
+class UnreadableValue:
+    """Takes the place of a value in a form. `stored` has the type that it was stored with."""
+
+    stored: Any
+
+
+def may_show(setting: Setting[Any], text: str) -> bool:
+    """Whether the input may show this encoded value, which the setting cannot read.
+
+    Under another declaration it may have been a password, unless it was a list and still is one.
+    """
+    if token_of(text) is not None or setting.kind.stored == "file":
+        return False
+    try:
+        _stored_type, raw, _cases = parse_cases(text)
+    except SchemaError:
+        return False
+    is_still_a_list = isinstance(raw, list) and setting.kind_name in ("list", "choices")
+    return is_still_a_list or reveals_unknown()
+
+
+def decode_each(setting: Setting[Any], text: str) -> Conditional:
+    """The value and those of its rules; an `UnreadableValue` for each that cannot be read."""
+    try:
+        stored_type, raw, raw_cases = parse_cases(text)
+    except SchemaError:
+        return Conditional(setting.default)
+    cases = [(condition, _decode(setting, stored_type, case)) for condition, case in raw_cases]
+    return Conditional(_decode(setting, stored_type, raw), cases)
+
+
+def _decode(setting: Setting[Any], stored_type: Any, raw: Any) -> Any:
+    with suppress(SchemaError):
+        return setting.decode(typed_text(stored_type, raw))
+    with suppress(ArithmeticError, SchemaError, TypeError, ValueError):
+        if stored_type in ITEM_KINDS:
+            return UnreadableValue(BUILTIN[stored_type].reads[stored_type](raw))
+        return UnreadableValue(loaded_items(raw))
+    return UnreadableValue(raw)
+
+
+def showing(field: forms.Field, setting: Setting[Any], value: UnreadableValue) -> forms.Field:
+    """The setting's field with this value in it; a text input, if its own cannot hold it."""
+    stored = value.stored
+    if isinstance(field, JSONTextField):
+        field.show(_as_lines(stored) if field.takes_lines else _as_json(stored))
+    elif isinstance(field, forms.MultipleChoiceField):
+        field.initial = stored if isinstance(stored, list) else [_as_text(stored)]
+        add_missing_choices(field, field.initial)
+    elif isinstance(field, forms.ChoiceField):
+        field.initial = _as_text(stored)
+        add_missing_choices(field, [field.initial])
+    else:
+        return _TextField(field, setting, _as_text(stored))
+    return field
+
+
+class _TextField(forms.Field):
+    """Takes the value as the command line does."""
+
+    def __init__(self, usual: forms.Field, setting: Setting[Any], text: str) -> None:
+        super().__init__(
+            label=usual.label,
+            help_text=usual.help_text,
+            disabled=usual.disabled,
+            required=False,
+            initial=text,
+            widget=forms.Textarea if "\n" in text else forms.TextInput,
+        )
+        self.setting = setting
+
+    def clean(self, value: Any) -> Any:
+        return self.setting.parse(value or "")
+
+
+def _as_lines(stored: Any) -> str:
+    items = stored if isinstance(stored, list) else [stored]
+    texts = [_as_text(item) for item in items]
+    if isinstance(stored, str):  # it may have held one item on each line
+        return texts[0]
+    if any("\n" in text for text in texts):
+        return _as_json(stored)
+    return "\n".join(map(in_quotes_if_needed, texts))
+
+
+def _as_text(stored: Any) -> str:
+    if isinstance(stored, str):
+        return stored.replace("\r\n", "\n")
+    if isinstance(stored, bool | list | dict | None):
+        return _as_json(stored)
+    return plain_in_words(stored)
+
+
+def _as_json(stored: Any) -> str:
+    return json.dumps(stored, indent=2, ensure_ascii=False, cls=Encoder)

@@ -1,0 +1,132 @@
+"""A stored value that its new declaration cannot read is named, and can be corrected."""
+
+import datetime as dt
+import enum
+from io import StringIO
+
+import pytest
+from django.core import checks
+from django.core.management import call_command
+from django.utils import timezone
+
+from raft_config import Conditional, config, history
+from raft_config.schema import Setting
+
+from .conftest import EDIT, LIST, SCHEDULES, markup_of, text_of
+
+OWN_PAGE = f"{EDIT}?name=KEY"
+IDS = Setting([], type=list[int])
+Size = enum.Enum("Size", {"SMALL": "s", "LARGE": "l"})
+
+
+@pytest.fixture
+def retype(settings):
+    def declare(setting):
+        declared = {"KEY": setting, "LIMIT": Setting(10)}
+        settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}
+
+    def retype(value, setting, **when):
+        plain = value.value if isinstance(value, Conditional) else value
+        declare(Setting(type(plain)()))
+        config.update({"KEY": value}, **when)
+        declare(setting)
+
+    return retype
+
+
+def warnings():
+    found = checks.run_checks(tags=["raft_config"], databases=["default"])
+    return [message.msg for message in found if message.id == "raft_config.W059"]
+
+
+@pytest.mark.slow
+def test_migrate_names_a_value_that_cannot_be_read(retype):
+    retype(["17", "ada"], IDS)
+    said = StringIO()
+    call_command("migrate", skip_checks=False, stdout=said, stderr=said)
+    assert "The value of KEY that is stored has an item that is not of type int" in said.getvalue()
+
+
+def test_the_check_looks_at_rules_and_scheduled_changes(retype):
+    retype(["017"], IDS)
+    assert warnings() == []
+    retype(Conditional(["17"], {"staff": ["ada"]}), IDS)
+    assert len(warnings()) == 1
+    retype(["bob"], IDS, apply_at=timezone.now() + dt.timedelta(1))
+    (planned,) = history.scheduled()
+    assert f"KEY in the scheduled change {planned.schedule_id} has" in " ".join(warnings())
+
+
+@pytest.mark.parametrize("url", [OWN_PAGE, LIST])
+@pytest.mark.parametrize(
+    ("stored", "setting", "shown", "typed", "value"),
+    [
+        (["17", "a, b", 42], IDS, '17\n"a, b"\n42', "17\n42\n5", [17, 42, 5]),
+        (["ada"], IDS, "ada", "", []),
+        ("a.example\nb.example", Setting([], type=list[str]), "a.example\nb.example", "c", ["c"]),
+        ("soon", Setting(dt.date.min), "soon", "2030-01-31", dt.date(2030, 1, 31)),
+        (dt.timedelta(3), Setting(1), "3 days", "3", 3),
+        ("xl", Setting(Size.SMALL), "xl", "s", Size.SMALL),
+    ],
+)
+def test_the_input_shows_what_is_stored(
+    editor, retype, *, url, stored, setting, shown, typed, value
+):
+    retype(stored, setting)
+    assert editor.form(url)["value-KEY"] == shown
+    editor.send(url, KEY=typed)
+    assert (config["KEY"], config.source("KEY")) == (value, "cluster")
+
+
+def test_adding_a_line_does_not_replace_the_list(editor, retype):
+    retype(["17", "ada"], IDS)
+    typed = editor.form(OWN_PAGE)["value-KEY"] + "\n42"
+    assert "Line 2: “ada”" in text_of(editor.send(OWN_PAGE, 200, KEY=typed))
+
+
+def test_only_its_own_page_saves_it_untouched(editor, retype):
+    retype("5", Setting(1))
+    editor.send(LIST, LIMIT="20")
+    assert (config.LIMIT, config.KEY) == (20, 1)
+    editor.send(OWN_PAGE)
+    assert config.KEY == 5
+
+
+def test_it_can_be_reset(editor, retype):
+    retype(Conditional(["ada"], {"staff": ["bob"]}), Setting([], type=list[dt.date]))
+    editor.send(OWN_PAGE, reset__KEY="on")
+    assert warnings() == []
+
+
+def test_rules_are_corrected_on_its_own_page_and_not_lost_in_the_list(editor, retype):
+    retype(Conditional(["17"], {"staff": ["ada"], "10 %": ["3"]}), IDS)
+    assert "Its rules cannot be read." in text_of(editor.send(LIST, 200, KEY="18"))
+    assert editor.form(OWN_PAGE)["then-0"] == "ada"
+    assert "Line 1: “ada”" in text_of(editor.send(OWN_PAGE, 200))
+    editor.send(OWN_PAGE, then__0="42")
+    assert history.states.current_state("KEY").given == Conditional(
+        [17], {"staff": [42], "10 %": [3]}
+    )
+
+
+def test_a_scheduled_change_is_corrected_in_its_editor(editor, retype):
+    retype(["17", "ada"], IDS, apply_at=timezone.now() + dt.timedelta(1))
+    url = f"{SCHEDULES}{history.scheduled()[0].schedule_id}/edit/"
+    assert editor.form(url)["value-KEY"] == "17\nada"
+    editor.send(url, KEY="17")
+    assert [IDS.decode(planned.values["KEY"]) for planned in history.scheduled()] == [[17]]
+
+
+def test_an_editor_of_one_group_sees_a_list_but_not_what_may_have_been_a_password(retype, staff):
+    retype("hunter2", Setting(1, group="Orders"))
+    editor = staff("change_group_orders")
+    assert editor.form(OWN_PAGE)["value-KEY"] == "1"
+    assert "hunter2" not in markup_of(editor.get(OWN_PAGE))
+    retype(["ada"], Setting([], type=list[int], group="Orders"))
+    assert editor.form(OWN_PAGE)["value-KEY"] == "ada"
+
+
+def test_a_string_that_is_declared_as_in_constance_takes_several_lines(editor, settings):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"KEY": ("", "One per line")}}
+    for url in (OWN_PAGE, LIST):
+        assert '<textarea name="value-KEY"' in markup_of(editor.get(url))
