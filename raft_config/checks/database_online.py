@@ -13,6 +13,7 @@ from django.db import Error as DatabaseFailure
 from .. import schema
 from ..conf import ETCD, RaftConfig, name_of
 from ..models import Node, ScheduledChange, StoredValue
+from ..state_machine import has_conditions, inner_texts
 from ..storage.local.files import is_in_memory
 from ..storage.queries import select
 from ..storage.vendors import MySQL, PostgreSQL, SQLite
@@ -251,15 +252,12 @@ def check_state_machines_have_tables(config: RaftConfig) -> Iterator[CheckMessag
 
 @checks.add
 def check_stored_values_can_be_read(config: RaftConfig) -> Iterator[CheckMessage]:
-    """W059: a declaration was changed, so the site would serve the default, not what is stored."""
-    from ..live.setting_state import state_in  # noqa: PLC0415 - keeps startup fast
-
+    """W059: its declaration has changed, so the default would apply."""
     if schema.problems():
         return
     for name, text, schedule_id in _stored_texts(config):
-        problem = state_in(name, text).problem
-        # `migrate` may run without the key, which only the site needs.
-        if problem is None or isinstance(problem, schema.DecryptionError):
+        problem = _problem_with(schema.declared()[name], text)
+        if not problem:
             continue
         where = f"in the scheduled change {schedule_id}" if schedule_id else "that is stored"
         yield Warning(
@@ -268,6 +266,21 @@ def check_stored_values_can_be_read(config: RaftConfig) -> Iterator[CheckMessage
             "declaration. Nothing was deleted.",
             id="raft_config.W059",
         )
+
+
+def _problem_with(setting: schema.Setting[Any], text: str | None) -> str:
+    """Why the encoded value, or one in its rules, cannot be read; "" if all can."""
+    kept = inner_texts(text)[0]
+    if kept is None:
+        return ""
+    decode = setting.decode_given if has_conditions(kept) else setting.decode
+    try:
+        decode(kept)
+    except schema.DecryptionError:  # `migrate` may run without the key, which only the site needs
+        return ""
+    except schema.SchemaError as error:
+        return str(error)
+    return ""
 
 
 def _stored_texts(config: RaftConfig) -> Iterator[tuple[str, str | None, int | None]]:

@@ -11,6 +11,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any
 
 from django import forms
+from django.utils.functional import Promise
 
 from ..conf import FieldSpec, RaftConfig, did_you_mean, name_of
 from ..exceptions import ConfigurationError
@@ -18,13 +19,20 @@ from .callables import load
 from .setting import Setting
 
 
-class TupleSetting(Setting[Any]):
-    """Declared as a tuple. A string gets a textarea, as in constance: it may be a list of lines."""
+class StringSetting(Setting[Any]):
+    """A string declared as a tuple. It may be a list of lines, so it gets a textarea."""
 
     def formfield(self, **options: Any) -> forms.Field:
         if self.type in (None, str) and self.kind_name == "str" and self.enum is None:
             options.setdefault("widget", forms.Textarea({"rows": 3}))
         return super().formfield(**options)
+
+
+def setting_of_tuple(declaration: Sequence[Any]) -> Setting[Any]:
+    """The setting for (default, help_text) or (default, help_text, type)."""
+    setting: Setting[Any] = Setting(*declaration)
+    has_string_default = setting.type is None and isinstance(setting.default, str | Promise)
+    return StringSetting(*declaration) if has_string_default or setting.type is str else setting
 
 
 def file_kind(name: object, fields: Mapping[Any, Sequence[Any]]) -> str:

@@ -17,7 +17,7 @@ from django.utils.functional import Promise
 
 from ..conf import RaftConfig, get_config, name_of
 from ..exceptions import ConfigurationError, SchemaError
-from .constance import TupleSetting, fieldset_problems, file_kind, groups_of, named_field
+from .constance import fieldset_problems, file_kind, groups_of, named_field, setting_of_tuple
 from .declarative import Settings, attributes, place_of, registry
 from .fields import are_lazy
 from .form_fields import cleaned_if_valid, is_factory
@@ -170,7 +170,7 @@ def _as_setting(declaration: object, config: RaftConfig) -> Setting:
             setting = declaration
         # Constance takes lists too.
         case (_,) | (_, _) | (_, _, _) if isinstance(declaration, list | tuple):
-            setting = TupleSetting(*declaration)
+            setting = setting_of_tuple(declaration)
         case _:
             raise SchemaError("must be Setting(...) or a tuple (default, help_text, type)")
     # Constance finds the form field of a setting without a type by the type of its default.

@@ -126,7 +126,8 @@ def test_an_editor_of_one_group_sees_a_list_but_not_what_may_have_been_a_passwor
     assert editor.form(OWN_PAGE)["value-KEY"] == "ada"
 
 
-def test_a_string_that_is_declared_as_in_constance_takes_several_lines(editor, settings):
-    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"KEY": ("", "One per line")}}
+@pytest.mark.parametrize("default", ["", "Health\nOther"])
+def test_a_string_that_is_declared_as_in_constance_takes_several_lines(editor, settings, default):
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"KEY": (default, "One per line")}}
     for url in (OWN_PAGE, LIST):
         assert '<textarea name="value-KEY"' in markup_of(editor.get(url))

@@ -315,7 +315,7 @@ def test_default_is_taken_even_if_its_form_field_would_refuse_it():
     with override_settings(RAFT_CONFIG=declarations):
         assert [setting.default for setting in declared().values()] == ["None", 0]
         with pytest.raises(ValidationError):
-            declared()["MODEL"].parse("None")
+            declared()["MODEL"].clean("None")
 
 
 @pytest.mark.usefixtures("project")
