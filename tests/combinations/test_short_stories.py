@@ -126,7 +126,7 @@ def test_what_the_admin_offers_after_a_change_of_a_plan_works(tmp_path):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("state", BEFORE_UNDO)
+@pytest.mark.parametrize("state", STATES)
 def test_what_the_admin_offers_after_each_action_works(tmp_path, state):
     stories = follow_offers(tmp_path, [state], ACTIONS | MORE_ACTIONS)
     report(stories)
