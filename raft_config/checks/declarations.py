@@ -186,7 +186,7 @@ def check_flags_in_code(_config: RaftConfig) -> Iterator[CheckMessage]:
         return
     files = project_files.ProjectFiles(project_files.project_folders())
     for file in files.read(*project_names.FLAG_WORDS):
-        for use, problem in project_names.wrong_flags(project_names.flags_read_in(file)):
+        for use, problem in project_names.wrong_names_in(file):
             yield Warning(problem, obj=use.place, id="raft_config.W061")
     for path in files.unreadable:
         text = "This cannot be read, so it was not searched for flags."

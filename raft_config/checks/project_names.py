@@ -9,11 +9,12 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from django.apps import apps
 
+from ..conf import close_match
 from ..exceptions import ConfigurationError
 from ..schema import declared, present_names
 from ..schema.declarative import attributes, registry
@@ -24,7 +25,7 @@ OURS: Final = "raft_config"
 WAFFLE: Final = "waffle"
 PROJECT: Final = "project"
 
-FLAG_WORDS: Final = ("flag", WAFFLE)
+FLAG_WORDS: Final = ("flag", WAFFLE, OURS)
 """A file that reads a flag contains one of these."""
 
 _OUR_FUNCTIONS: Final = {
@@ -87,13 +88,34 @@ class FlagUse(NamedTuple):
         return setting_name(self.flag.removeprefix("!"))
 
 
-def wrong_flags(uses: Iterable[FlagUse]) -> Iterator[tuple[FlagUse, str]]:
-    """The uses that would raise an error, each with its message.
+def wrong_names_in(file: SourceFile) -> list[tuple[FlagUse, str]]:
+    """The uses that would raise an error, each with its message, in the order of their lines."""
+    wrong = [*_wrong_flags(file), *_wrong_attributes(file)]
+    return sorted(wrong, key=lambda found: found[0].line)
 
-    A project may use waffle beside this app, and waffle's flags need no declaration.
-    """
+
+def _wrong_attributes(file: SourceFile) -> Iterator[tuple[FlagUse, str]]:
+    """Each `config.NAME` and `config.context(...).NAME` that is not declared."""
+    for node in file.nodes:
+        if not (isinstance(node, ast.Attribute) and node.attr.isupper()):
+            continue
+        if _is_config(file, node.value) and node.attr not in declared():
+            problem = f'config.{node.attr} is not declared in RAFT_CONFIG["SETTINGS"].'
+            hint = close_match(node.attr, declared())
+            use = FlagUse(node.attr, file, node.lineno, OURS, "config")
+            yield use, f"{problem} {hint}".rstrip()
+
+
+def _is_config(file: SourceFile, node: ast.expr) -> bool:
+    if isinstance(node, ast.Call):
+        return file.dotted_path(node.func) == f"{OURS}.config.context"
+    return file.dotted_path(node) == f"{OURS}.config"
+
+
+def _wrong_flags(file: SourceFile) -> Iterator[tuple[FlagUse, str]]:
+    """A project may use waffle beside this app, and waffle's flags need no declaration."""
     has_waffle = apps.is_installed(WAFFLE)
-    for use in uses:
+    for use in flags_read_in(file):
         if use.app == WAFFLE or (use.app == PROJECT and has_waffle):
             continue
         find_name = declared_name if use.app == PROJECT else readable_name

@@ -69,6 +69,18 @@ def test_each_literal_name_that_is_not_declared_is_reported_with_its_line():
     assert "mean 'NEW_CHECKOUT'" in line
 
 
+def test_attribute_of_config_that_is_not_declared_is_reported():
+    code = [
+        "from raft_config import config; import constance",
+        "config.NEW_CHECKOUT, config.STAGE.upper(), config.get_many(), constance.config.GONE",
+        "config.NEW_CHEKOUT",
+        "config.context(user=user).NEW_CHEKOUT",
+    ]
+    Path("views.py").write_text("\n".join(code))
+    assert reported() == ["views.py:3", "views.py:4"]
+    assert "mean 'NEW_CHECKOUT'" in deployment_messages()[0].msg
+
+
 def test_choice_that_is_read_as_a_flag_is_reported():
     Path("views.py").write_text(IMPORTS + "flag_required('stage')")
     assert reported() == ["views.py:2"]

@@ -14,7 +14,7 @@ from django.utils.translation import gettext as _
 
 from ... import history
 from ...checks.project_files import TEXTS, ProjectFiles, project_folders
-from ...checks.project_names import flags_read_in, settings_named_in, wrong_flags
+from ...checks.project_names import settings_named_in, wrong_names_in
 from ...conf import get_config
 from ...exceptions import noop
 from ...live.value_set import Loaded
@@ -42,7 +42,7 @@ def _unused(terminal: Terminal, options: Namespace) -> Exit:
     wrong = []
     for file in files.read():
         named |= settings_named_in(file)
-        for use, problem in wrong_flags(flags_read_in(file)):
+        for use, problem in wrong_names_in(file):
             wrong.append({"flag": use.flag, "place": use.place, "problem": problem})
 
     removable = [name for name, setting in declared().items() if not setting.permanent]
