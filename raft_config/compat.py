@@ -213,6 +213,16 @@ def project_context_values() -> list[object]:
     return found
 
 
+def is_awaited_by_cache(request: HttpRequest) -> bool:
+    """Whether `cache_page` or the cache middleware has missed this page, and means to store it."""
+    return getattr(request, "_cache_update_cache", False) is True
+
+
+def keep_from_cache(request: HttpRequest) -> None:
+    """Stop `cache_page` and the cache middleware from storing the response to this request."""
+    request._cache_update_cache = False  # type: ignore[attr-defined]  # noqa: SLF001
+
+
 def is_api_request(request: object) -> bool:
     """Whether it is a request of Django REST framework."""
     module = sys.modules.get("rest_framework.request")

@@ -16,14 +16,13 @@ from typing import Any, TypeVar, cast
 from asgiref.sync import iscoroutinefunction, sync_to_async
 from django.http import Http404, HttpRequest, HttpResponseBase, HttpResponseRedirect
 from django.shortcuts import resolve_url
-from django.template.response import SimpleTemplateResponse
 from django.urls import NoReverseMatch, reverse
-from django.utils.cache import patch_cache_control
 from django.views import View
 
 from .compat import is_api_request
 from .exceptions import ConfigurationError
 from .live import config
+from .live.private_pages import PrivatePage
 from .live.visitors import served_visitor, visiting, visitor_of
 from .schema import declared
 from .schema.flag_names import declared_name, readable_name
@@ -119,15 +118,19 @@ def flag_required(flag: str, redirect_to: Any = None) -> Callable[[ViewFunction]
             return _Check(flag, redirect_to, view, owner, args[0], args[1:], kwargs)
 
         def respond(*args: Any, **kwargs: Any) -> Any:
-            if redirect := check_of(args, kwargs).run():
+            check = check_of(args, kwargs)
+            if redirect := check.run():
                 return redirect
-            return _keep_out_of_shared_caches(view(*args, **kwargs))
+            page = PrivatePage(check.request)
+            return page.protect(view(*args, **kwargs))
 
         async def respond_async(*args: Any, **kwargs: Any) -> Any:
             check = check_of(args, kwargs)
             if redirect := await sync_to_async(check.run)():  # finding the user is a query
                 return redirect
-            return _keep_out_of_shared_caches(await view(*args, **kwargs))
+            page = PrivatePage(check.request)
+            response = await view(*args, **kwargs)
+            return await sync_to_async(page.protect)(response)  # a cache may be in the database
 
         is_async = iscoroutinefunction(view) or getattr(owner, "view_is_async", False)
         return cast("ViewFunction", wraps(view)(respond_async if is_async else respond))
@@ -217,19 +220,6 @@ class _Check:
         except NoReverseMatch:
             url = resolve_url(self.redirect_to)
         return HttpResponseRedirect(url, headers={"Cache-Control": "private"})
-
-
-def _keep_out_of_shared_caches(response: Any) -> Any:
-    """Mark it private: a cache in front of the flag would serve it to visitors without the flag."""
-    mark_private = partial(patch_cache_control, private=True)
-    if isinstance(response, SimpleTemplateResponse):
-        # A `cache_page` behind the flag is safe, and stores the response only once it is rendered.
-        response.add_post_render_callback(mark_private)
-    elif isinstance(response, HttpResponseBase):
-        mark_private(response)
-    elif visitor := served_visitor():  # data, from which django-ninja makes the response later
-        visitor.is_behind_flag = True
-    return response
 
 
 def _instance_of(view: Callable[..., Any]) -> object:

@@ -275,22 +275,43 @@ def test_cache_behind_the_flag_still_saves_the_work(view, place):
     assert "private" in response["Cache-Control"]
 
 
-@pytest.mark.parametrize(("view", "place"), SYNC_VIEWS + ASYNC_VIEWS)
-def test_cache_of_the_whole_site_does_not_open_the_view(settings, view, place):
+@pytest.fixture
+def _cached_site(settings):
     settings.MIDDLEWARE = [
         "django.middleware.cache.UpdateCacheMiddleware",
         *settings.MIDDLEWARE,
         "django.middleware.cache.FetchFromCacheMiddleware",
     ]
-    serve(place(view, unchanged, unchanged))
+
+
+@pytest.mark.usefixtures("_cached_site")
+@pytest.mark.parametrize("inner", [unchanged, cache_page(600)])
+@pytest.mark.parametrize(("view", "place"), SYNC_VIEWS + ASYNC_VIEWS)
+def test_cache_of_the_whole_site_does_not_open_the_view(view, place, inner):
+    serve(place(view, unchanged, inner))
     assert visit(Session="ada").status_code == 200
     assert_closed()
+
+
+@pytest.mark.usefixtures("_cached_site")
+def test_cache_behind_the_flag_needs_a_key_prefix_on_a_cached_site(caplog):
+    serve(in_urls(function, unchanged, cache_page(600, key_prefix="beta")))
+    visit(Session="ada")
+    assert (visit(Session="ada").status_code, events) == (200, [])
+    assert_closed()
+    assert "key_prefix" not in caplog.text
+    serve(in_urls(function, unchanged, cache_page(600)))
+    visit(Session="ada")
+    assert "key_prefix" in caplog.text
 
 
 def test_response_that_is_made_from_the_views_data_is_private_too():
     operation = flag_required("beta")(lambda _request: {"price": 1})
     serve(lambda request: JsonResponse(operation(request)))
     assert visit(Session="ada")["Cache-Control"] == "private"
+    serve(cache_page(600)(lambda request: JsonResponse(operation(request))))
+    assert visit(Session="ada").status_code == 200
+    assert_closed()
 
 
 def test_cached_fragment_with_the_key_of_the_manual_follows_the_flag():
