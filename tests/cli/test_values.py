@@ -267,7 +267,7 @@ def test_exit_code_tells_what_became_of_a_change_and_the_message_what_to_do(
         raise error
 
     monkeypatch.setattr(ChangePlan, "make", refuse)
-    ended = run("set", "MAX_ITEMS=30")
+    ended = run("set", "MAX_ITEMS=30", "--request-id", "deploy-7")
     assert (ended.code, ended.error) == (code, str(error))
 
 
