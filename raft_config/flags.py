@@ -181,31 +181,38 @@ class _Check:
     kwargs: Mapping[str, Any]
 
     def run(self) -> HttpResponseBase | None:
-        """The redirect, or None if the view may be called. Raises Http404."""
+        """The refusal, or None if the view may be called. Raises Http404."""
         if isinstance(self.redirect_to, str) and self.redirect_to in declared():
             raise TypeError(f"{self.redirect_to} is not a URL. For two flags, use two decorators.")
         is_api_view = hasattr(getattr(self.view, "cls", self.instance), "initialize_request")
         if is_api_view and not is_api_request(self.request):
             return self._check_before_api()
-        return self._check(self.request)
+        if self._has_flag(self.request):
+            return None
+        return self._refuse(self.request)
 
     def _check_before_api(self) -> HttpResponseBase | None:
         from .live.api_views import ApiCall  # noqa: PLC0415 - it imports DRF
 
-        call = ApiCall(self.view, self.instance, self.request, self.args, self.kwargs)
-        if not (call.leads_straight_to_initial() or call.has_flag_early(self._has_flag)):
-            return self._refuse(self.request)
-        call.check_after_initial(self._check)
+        call = ApiCall(
+            self.view,
+            self.instance,
+            self.request,
+            self.args,
+            self.kwargs,
+            has_flag=self._has_flag,
+            redirect=self._redirect,
+        )
+        if not call.leads_straight_to_initial() and (refusal := call.check_early()):
+            return refusal
+        call.check_after_initial()
         return None
-
-    def _check(self, request: Any) -> HttpResponseBase | None:
-        return None if self._has_flag(request) else self._refuse(request)
 
     def _has_flag(self, request: Any) -> bool:
         return flag_is_active(request, self.flag)
 
     def _refuse(self, request: Any) -> HttpResponseBase:
-        redirect = self._redirect() if self.redirect_to else None
+        redirect = self._redirect()
         if is_api_request(request) and (api_view := request.parser_context.get("view")):
             from .live.api_views import refuse_within_api  # noqa: PLC0415 - it imports DRF
 
@@ -214,7 +221,9 @@ class _Check:
             raise Http404
         return redirect
 
-    def _redirect(self) -> HttpResponseBase:
+    def _redirect(self) -> HttpResponseBase | None:
+        if not self.redirect_to:
+            return None
         try:
             url = reverse(self.redirect_to, args=self.args, kwargs=dict(self.kwargs))
         except NoReverseMatch:

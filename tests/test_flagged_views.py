@@ -389,6 +389,26 @@ def test_answers_of_drf_itself_are_only_for_those_with_the_flag(
         assert visit(**sent).status_code == status_with_flag
 
 
+class ByBearerToken(ByToken):
+    def authenticate_header(self, _request):
+        return "Bearer"
+
+
+@pytest.mark.parametrize("inner", INNER)
+@pytest.mark.parametrize("place", PLACES[:3])
+def test_expired_token_gets_a_401_that_says_nothing_about_the_view(place, inner):
+    serve(place(subclass(Api, authentication_classes=[ByBearerToken]), unchanged, inner))
+
+    response = visit(Token="expired", accept="text/html")
+
+    assert (response.status_code, response["WWW-Authenticate"]) == (401, "Bearer")
+    assert response.json() == {"detail": "Incorrect authentication credentials."}
+    assert "Allow" not in response
+    assert events == ["token"]
+    assert_closed()
+    assert_closed(Token="bob")
+
+
 class OfTenant(Api):
     def initial(self, request):
         super().initial(request)

@@ -10,7 +10,8 @@ The early check authenticates with a stand-in for the view. The real view takes 
 that a password is hashed once and a one-time token is used once.
 
 A refusal leaves DRF as an exception. DRF's own error page would show the view's name, its
-docstring and its form.
+docstring and its form. A rejected token keeps its 401, without that page: its owner may well have
+the flag, and clients renew a token only after a 401.
 """
 
 from __future__ import annotations
@@ -21,11 +22,12 @@ import logging
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
+from http import HTTPStatus
 from typing import Any, Final, NoReturn
 
 from django.core.exceptions import PermissionDenied
-from django.http import Http404, HttpRequest, HttpResponseBase
-from rest_framework.exceptions import APIException
+from django.http import Http404, HttpRequest, HttpResponseBase, JsonResponse
+from rest_framework.exceptions import APIException, AuthenticationFailed
 
 from ..compat import authenticate, take_over_api_request
 from ..conf import get_config
@@ -39,17 +41,32 @@ _HARMLESS_WRAPPERS: Final = ("django.views.decorators.csrf", "raft_config.")
 _MODULES_OF_AS_VIEW: Final = frozenset({"django.views.generic.base", "rest_framework.viewsets"})
 
 
-def refuse_within_api(view: Any, redirect: HttpResponseBase | None) -> NoReturn:
-    """End the request of a running view with the redirect, or else with Django's own 404."""
+def refuse_within_api(view: Any, response: HttpResponseBase | None) -> NoReturn:
+    """End the request of a running view with this response, or else with Django's own 404.
+
+    If several flags refuse, the first one decides.
+    """
 
     def handle_exception(error: Exception) -> HttpResponseBase:
-        if redirect is None:
+        if response is None:
             raise error
-        return redirect
+        return response
 
-    view.handle_exception = handle_exception
+    vars(view).setdefault("handle_exception", handle_exception)
     view.headers = {}  # "Allow" would list the view's methods
     raise Http404
+
+
+def _ask_for_new_token(view: Any, error: Exception) -> HttpResponseBase | None:
+    """The view's 401 as plain JSON, if the error is about the credentials that were sent."""
+    if not isinstance(error, AuthenticationFailed):
+        return None
+    challenge = view.get_authenticate_header(view.request)
+    if not challenge:  # DRF answers 403 then
+        return None
+    content = getattr(view.handle_exception(error), "data", {})
+    headers = {"WWW-Authenticate": challenge, "Cache-Control": "private"}
+    return JsonResponse(content, status=HTTPStatus.UNAUTHORIZED, headers=headers, safe=False)
 
 
 @dataclass
@@ -63,6 +80,9 @@ class ApiCall:
     request: HttpRequest
     args: Sequence[Any]
     kwargs: Mapping[str, Any]
+    has_flag: Callable[[Any], bool]
+    redirect: Callable[[], HttpResponseBase | None]
+    """Returns the answer to a visitor without the flag; None for a 404."""
 
     @property
     def view_class(self) -> Any:
@@ -80,27 +100,38 @@ class ApiCall:
         steps = (first, self.view_class.initialize_request, self.view_class.get_parser_context)
         return all(_module_of(step).startswith("rest_framework.") for step in steps)
 
-    def has_flag_early(self, has_flag: Callable[[Any], bool]) -> bool:
-        """Whether the visitor has the flag, without calling the view."""
-        if has_flag(self.request):
-            return True
+    def check_early(self) -> HttpResponseBase | None:
+        """Check without calling the view. Returns and raises as `flags._Check.run`."""
+        if self.has_flag(self.request):
+            return None
+        response = None
+        try:
+            if self._has_flag_in_stand_in():
+                return None
+        except Exception as error:  # noqa: BLE001 - the visitor gets the refusal, not an error page
+            self._log_if_unexpected(error)
+            if api_request := self._early_request():
+                response = _ask_for_new_token(api_request.parser_context["view"], error)
+        response = response or self.redirect()
+        if response is None:
+            raise Http404
+        return response
+
+    def _has_flag_in_stand_in(self) -> bool:
         attributes = vars(self.request)
         before = {name: value for name, value in attributes.items() if name in {"user", "auth"}}
         try:
-            return self._ask_stand_in(has_flag)
-        except Exception as error:  # noqa: BLE001 - the visitor gets the refusal, not an error page
-            self._log_if_unexpected(error)
-            return False
+            return self._ask_stand_in()
         finally:
             # A decorator in between, such as login_required, must not see DRF's user.
             attributes.pop("user", None)
             attributes.pop("auth", None)
             attributes.update(before)
 
-    def _ask_stand_in(self, has_flag: Callable[[Any], bool]) -> bool:
+    def _ask_stand_in(self) -> bool:
         api_request = self._early_request() or self._make_early_request()
         api_request.user = api_request.user  # authenticates, and tells Django's request
-        if has_flag(api_request):
+        if self.has_flag(api_request):
             return True
         if get_config().context is None:
             return False
@@ -108,7 +139,7 @@ class ApiCall:
         stand_in = api_request.parser_context["view"]
         stand_in.check_throttles = lambda _request: None  # the real view counts the request
         stand_in.initial(api_request, *self.args, **self.kwargs)
-        return has_flag(api_request)
+        return self.has_flag(api_request)
 
     def _early_request(self) -> Any:
         """The request of this view's stand-in, which all flags of the view share; or None."""
@@ -133,8 +164,8 @@ class ApiCall:
         stand_in.request = stand_in.initialize_request(self.request, *self.args, **self.kwargs)
         return stand_in.request
 
-    def check_after_initial(self, check: Callable[[Any], object]) -> None:
-        """Have the view call `check` with DRF's request, also if its `initial()` fails."""
+    def check_after_initial(self) -> None:
+        """Have the view check the flag with DRF's request, also if its `initial()` fails."""
 
         def on_request(api_request: Any) -> bool:
             view = api_request.parser_context.get("view")
@@ -142,19 +173,13 @@ class ApiCall:
                 return False  # a decorator has made this request for itself
             if early_request := self._early_request():
                 take_over_api_request(api_request, early_request)
-            view.initial = partial(self._initial_and_check, view.initial, check)
+            view.initial = partial(self._initial_and_check, view, view.initial)
             return True
 
         on_api_request(self.request, on_request)
 
     def _initial_and_check(
-        self,
-        initial: Any,
-        check: Callable[[Any], object],
-        request: Any,
-        /,
-        *args: Any,
-        **kwargs: Any,
+        self, view: Any, initial: Any, request: Any, /, *args: Any, **kwargs: Any
     ) -> None:
         try:
             try:
@@ -163,13 +188,12 @@ class ApiCall:
                 authenticate(request)  # the view may authenticate lazily, or have failed before
         except Exception as error:
             # Only a visitor with the flag may see the error: a 403 or 429 page describes the view.
-            try:
-                check(request)
-            except Http404:
-                self._log_if_unexpected(error)
+            if self.has_flag(request):
                 raise
-            raise
-        check(request)
+            self._log_if_unexpected(error)
+            refuse_within_api(view, _ask_for_new_token(view, error) or self.redirect())
+        if not self.has_flag(request):
+            refuse_within_api(view, self.redirect())
 
     def _log_if_unexpected(self, error: Exception) -> None:
         if not isinstance(error, APIException | Http404 | PermissionDenied):
