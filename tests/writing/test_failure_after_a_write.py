@@ -103,6 +103,14 @@ def test_the_id_for_the_retry_of_a_large_change_is_not_that_of_a_part(small_entr
     assert (response.status_code, response.json()["request_id"]) == (504, "whole")
 
 
+def test_the_id_for_the_retry_of_an_upload_is_not_that_of_its_content(ada, settings):
+    declared = {"TERMS": Setting(None, type="file")}
+    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"SETTINGS": declared}
+    with database_fails_after(Command):
+        response = patch(ada, values={"TERMS": "data:text/plain;base64,SGk="}, request_id="whole")
+    assert (response.status_code, response.json()["request_id"]) == (504, "whole")
+
+
 def test_a_failure_before_the_write_has_changed_nothing(ada):
     with mock.patch.object(get_node(), "leader_or_self", side_effect=OperationalError):
         response = patch(ada, values={"PRICE": 13})
