@@ -483,7 +483,7 @@ def test_a_database_without_autocommit_is_refused(ids, database):
     ],
 )
 def test_sqlite_with_the_wal_reset_fault_is_named_for_a_deployment(
-    settings, database, monkeypatch, tmp_path, version, found
+    settings, database, monkeypatch, tmp_path, *, version, found
 ):
     monkeypatch.chdir(tmp_path)  # other deployment checks search the project's code
     settings.RAFT_CONFIG = ALONE

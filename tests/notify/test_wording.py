@@ -31,7 +31,7 @@ LIMITS = {f"plan_{number}": {"seats": number} for number in range(30)}
         (
             DOMAINS,
             [*DOMAINS[:-2], *DOMAINS[:-3:-1]],
-            "… spam-17.example.com, spam-[18 → 19].example.com, spam-[19 → 18].example.com",
+            '… "spam-17.example.com", "spam-[18 → 19].example.com", "spam-[19 → 18].example.com"',
         ),
         (
             f"{TERMS}It takes 3 days.",
@@ -49,7 +49,7 @@ LIMITS = {f"plan_{number}": {"seats": number} for number in range(30)}
     ids=["items", "order", "words", "keys", "one word", "line break"],
 )
 def test_long_values_are_shown_by_what_differs(settings, old, new, said):
-    kind = "text" if isinstance(old, str) else "json"
+    kind = {str: "text", list: list[str], dict: "json"}[type(old)]
     settings.RAFT_CONFIG = {"SETTINGS": {"VALUE": Setting(old, type=kind)}}
     assert changed_value("VALUE", None, declared()["VALUE"].encode(new), 300) == said
 

@@ -179,8 +179,8 @@ def test_secret_is_in_no_difference(deploy):
 def test_item_of_another_type_is_named_unless_the_list_is_secret(deploy):
     deploy(IDS=Setting([1], type=list | None), PINS=Setting([1], secret=True))
     assert preview(ChangePlan({"IDS": [2, "3"]})) == [
-        'IDS: 1 → 2, "3"',
-        'doubtful_item: IDS: the default has items of type int, but these are not: "3".',
+        'IDS: 1 → [2, "3"]',
+        'doubtful_item: IDS: the default has items of type int, but these are not: ["3"].',
     ]
     assert ChangePlan({"PINS": [2, "3"], "IDS": None}).effects().consequences == []
 
