@@ -224,6 +224,7 @@ def test_half_a_date_is_not_sent_as_none(visit, javascript, name):
     ada.type(LIMIT="11")
     ada.page.get_by_label("When?").select_option("temporarily")
     ada.page.fill("[name=expires_at]", "2101-01-01T08:00")
+    ada.page.click("#row-LAST_DAY summary")
     half = ada.page.locator(f"[name='{name}']")
     half.focus()
     if name == "apply_at":

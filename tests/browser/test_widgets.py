@@ -142,6 +142,8 @@ def test_long_values_take_one_line_and_are_edited_at_full_width(visit, declare, 
     for name in ("LONG", "HOSTS", "TIERS"):
         ada.page.click(f"#row-{name} summary")
         assert box(f"#row-{name} textarea")["width"] > 0.9 * box(f"#row-{name} .raft-cell")["width"]
+    ada.page.click("#row-ENDS summary")
+    assert box("#row-ENDS [type=datetime-local]")["width"] <= box("#row-ENDS .raft-cell")["width"]
     assert axe(ada, ".raft-list") == []
 
 
