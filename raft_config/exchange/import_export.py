@@ -46,7 +46,7 @@ from ..writing.delivery import catch_up_to_plan
 from ..writing.files import with_contents
 from ..writing.plan import ChangePlan
 from .file_formats import decode_text, from_text, read_settings
-from .omissions import Omission, find_omissions
+from .omissions import Omission, find_omissions, is_unreadable
 from .settings_file import EXPORT_FORMAT, SWITCHED_OFF, SettingsFile, settings_in
 
 __all__ = [
@@ -99,12 +99,15 @@ def make_export(
             problem = noop("There is no setting %(name)s, so it cannot be exported.")
             raise InvalidCommandError(problem, name=name)
     changeable = settings if user is None else permissions.changeable(user)
+    sees_unreadable = user is None or permissions.changes_all(user)
     identity, stored = stored_settings(get_config().database)
     states = current_states(chosen, stored)
     entries = {}
     for name, state in states.items():
         setting = settings[name]
         if state.text is None or (setting.is_secret and name not in changeable):
+            continue
+        if is_unreadable(state) and not sees_unreadable:  # it may have been a password
             continue
         entry = without_rollout(with_contents(state.value_text or "{}"))
         if state.is_off:

@@ -13,10 +13,15 @@ from django.utils.translation import gettext as _
 
 from ..exceptions import noop
 from ..live.setting_state import SettingState
+from ..schema import DecryptionError
 
 _SECRET: Final = noop(
     "The file does not have these secrets: %(names)s. Set them on the other site, or use "
     "`raft_config export --with-secrets`."
+)
+_UNREADABLE: Final = noop(
+    "The stored values of these settings cannot be read, so their defaults apply here: %(names)s. "
+    "Correct them in the admin, and export again."
 )
 _ENVIRONMENT: Final = noop(
     "The file does not have the values that these settings get from environment variables: "
@@ -61,6 +66,11 @@ def find_omissions(
     return [Omission(message, names) for message, names in names_by_message.items()]
 
 
+def is_unreadable(state: SettingState) -> bool:
+    """Whether the stored value does not fit its declaration. A missing key does not count."""
+    return state.problem is not None and not isinstance(state.problem, DecryptionError)
+
+
 def _messages_about(
     state: SettingState, in_file: Collection[str], *, is_selection: bool
 ) -> list[str]:
@@ -69,6 +79,8 @@ def _messages_about(
     if state.is_default:
         if is_selection:
             messages.append(_ENVIRONMENT if is_from_environment else _DEFAULT)
+    elif is_unreadable(state):
+        messages.append(_UNREADABLE)
     elif state.name not in in_file:
         messages.append(_SECRET)
     elif is_from_environment:

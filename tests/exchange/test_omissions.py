@@ -131,3 +131,20 @@ def test_header_stays_small_enough_for_a_proxy(settings, root):
     header = root.get(f"{PREFIX}export/?group=Many")["Warning"]
     assert len(header) < 2000
     assert f"and {400 - header.count('SETTING_')} more" in header
+
+
+def test_unreadable_value_is_named_and_exported_only_for_those_who_may_see_it(settings, root):
+    config.update({"LASTING": 1, "FEE": 5})
+    changed = {"LASTING": Setting(0), "FEE": Setting(dt.date(2030, 1, 31))}
+    settings.RAFT_CONFIG = settings.RAFT_CONFIG | {"SETTINGS": changed}
+    response = root.get(f"{PREFIX}export/")
+    assert response.json()["settings"].keys() == {"LASTING", "FEE"}
+    assert "cannot be read, so their defaults apply here: FEE." in response["Warning"]
+
+    viewer = User.objects.create(username="eve", is_staff=True)
+    viewer.user_permissions.add(permission("view_storedvalue"))
+    root.force_login(viewer)
+    response = root.get(f"{PREFIX}export/")
+    assert response.json()["settings"].keys() == {"LASTING"}
+    assert "cannot be read, so their defaults apply here: FEE." in response["Warning"]
+    assert "secrets" not in response["Warning"]
