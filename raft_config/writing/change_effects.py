@@ -27,7 +27,7 @@ from ..live.rollout import Rollout
 from ..live.setting_state import SettingState, state_in
 from ..schema.conditions import parse_condition
 from ..schema.conditions.localized import phrase
-from ..state_machine import CancelSchedule, Command
+from ..state_machine import CancelSchedule, Command, has_conditions
 from .advice import warnings_about, warnings_about_steps
 from .consequences import (
     Consequence,
@@ -265,6 +265,12 @@ class _Change:
             yield Consequence(ConsequenceKind.DOUBTFUL_ITEM, self.name, text)
         for text in redundancy_warnings(self.name, self.after.conditional, self.wording):
             yield Consequence(ConsequenceKind.REDUNDANT_RULE, self.name, text)
+        if self._drops_unreadable_rules:
+            text = _(
+                "The stored value of %(name)s cannot be read, so the new one does not keep its "
+                "rules. Set them again if you need them."
+            )
+            yield self._consequence(ConsequenceKind.DOUBTFUL_CONDITION, text)
         keeps_conditions = keeps_conditions and rules_matter(self.after.conditional)
         if self.after.is_off and self.name not in self.command.switch:
             text = _("%(name)s stays switched off for everybody until it is resumed.")
@@ -274,6 +280,12 @@ class _Change:
             if self.after.value is not True:
                 text += " " + _("To stop that, switch it off for everybody.")
             yield self._consequence(ConsequenceKind.CONDITIONS_KEPT, text)
+
+    @property
+    def _drops_unreadable_rules(self) -> bool:
+        had_rules = has_conditions(self.before.value_text or "")
+        is_plain_value = self.name in self.command.values and not self.after.conditional
+        return had_rules and is_plain_value and self.before.problem is not None
 
     def doubts(self, reader: Any) -> Iterator[Consequence]:
         """Warnings about likely mistakes in the conditions, or in the steps of a roll-out."""
