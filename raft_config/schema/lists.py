@@ -99,7 +99,8 @@ _CELL: Final = (
     rf'[^\S\t]*(?:(?:"(?P<doubled>(?:[^"]|"")*)"|[{_QUOTES}](?P<quoted>[^{_QUOTES}]*)[{_QUOTES}])'
     rf"[^\S\t]*|(?P<bare>(?:[^{_SEPARATORS}]|(?<=\d),(?=\d))*))(?P<end>[{_SEPARATORS}]|\Z)"
 )
-_QUOTED_ITEM_OR_COMMA: Final = r"""(?<![^,\s])(?P<item>"(?:[^"]|"")*"|'[^']*')(?![^,\s])|,"""
+_QUOTED_ITEM: Final = rf'"(?:[^"]|"")*"|[{_QUOTES}][^{_QUOTES}]*[{_QUOTES}]'
+_QUOTED_ITEM_OR_COMMA: Final = rf"(?<![^,;\s])(?P<item>{_QUOTED_ITEM})(?![^,;\s])|,"
 _HAS_MARKS: Final = f"[{_SEPARATORS}{_QUOTES}]"
 _INVISIBLE: Final = "\N{ZERO WIDTH NO-BREAK SPACE}\N{ZERO WIDTH SPACE}"
 _NEEDS_QUOTES: Final = rf"\A\Z|\A[\s{_QUOTES}{_INVISIBLE}]|[\s{_INVISIBLE}]\Z|[{_SEPARATORS}\n]"
@@ -265,6 +266,8 @@ class Items:
         cells = list(re.finditer(_CELL, line))
         if any(cell["end"] == "\t" for cell in cells):
             raise ValidationError(_("This has several columns. Paste only one."))
+        if self.kind == "timedelta":  # without a unit, `30,60` is more often two durations
+            self._require_clear_commas(line)
         if self._is_one_value(line):
             return [line]
         if self._may_be_one_duration(line):

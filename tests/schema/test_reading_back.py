@@ -190,6 +190,12 @@ def test_a_time_of_day_may_be_followed_by_utc_only_on_a_site_in_utc(settings):
         Setting(dt.time(1)).parse("08:30 UTC")
 
 
+@pytest.mark.parametrize("text", ["30,60", "1,500"])
+def test_durations_without_units_are_refused_if_they_could_be_one_or_two(text):
+    with pytest.raises(ValidationError, match="two meanings"):
+        Setting([], type=list[dt.timedelta]).parse(text)
+
+
 def test_free_text_is_taken_as_it_is_typed():
     assert Setting("a").parse("(empty)") == "(empty)"
 
@@ -201,6 +207,7 @@ def test_free_text_is_taken_as_it_is_typed():
         ({"type": list[str]}, "a, b,", ["a", "b"]),
         ({"type": list[str]}, '"a,b"', ["a", "b"]),
         ({"type": list[str]}, 'a,"Doe, John",it\'s', ["a", "Doe, John", "it's"]),
+        ({"type": list[str]}, "“Doe, John”", ["Doe, John"]),
         ({"type": list[str]}, '["a,b"]', ["a,b"]),
         (
             {"type": "list[URL]"},
