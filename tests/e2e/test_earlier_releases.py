@@ -26,6 +26,14 @@ HALTED = "select halted_by from raft_config_node"
 IS_ABRIDGED = "select substr(digest, 1, 9) = 'abridged:' from raft_config_snapshot"
 VOTERS = "select count(*) from raft_config_member where voter"
 
+PRINT_END_OF_BANNER = """
+from datetime import datetime, timezone
+from raft_config import history
+from raft_config.history.temporary_values import scheduled_end_times
+(end,) = scheduled_end_times(history.changes(names="BANNER")).values()
+print(datetime.fromtimestamp(end, timezone.utc))
+"""
+
 WITH_APPROVAL = "--settings=tests.e2e.approval_settings"
 NEW_FORMS = {
     ("rollout", "GOODS_SHOWN", "3", "--step", "10 %", "1d"): 0,
@@ -36,7 +44,8 @@ NEW_FORMS = {
 }
 """What the first two releases cannot apply, each with the exit code of its success."""
 
-LAST_RELEASE = "8a2b8e88"
+LAST_RELEASE = "4f8a133b"
+BEFORE_ABRIDGED_SNAPSHOTS = "8a2b8e88"
 
 
 def code_in(folder: Path) -> AbstractContextManager[object]:
@@ -90,10 +99,11 @@ def check_new_forms_are_accepted(nodes: Cluster) -> None:
         assert ended.returncode == code, ended
 
 
-def test_cluster_of_the_last_release_is_upgraded_with_its_rollout_and_switch_off(
-    tmp_path: Path,
-) -> None:
-    release = code_of(LAST_RELEASE, tmp_path)
+@pytest.mark.parametrize(
+    "commit", [pytest.param(LAST_RELEASE, id="last_release"), BEFORE_ABRIDGED_SNAPSHOTS]
+)
+def test_cluster_is_upgraded_with_its_rollout_and_switch_off(commit: str, tmp_path: Path) -> None:
+    release = code_of(commit, tmp_path)
     with ExitStack() as stack:
         with code_in(release):
             nodes = stack.enter_context(growing(3, room=3, settings_module="demo_site.settings"))
@@ -104,6 +114,10 @@ def test_cluster_of_the_last_release_is_upgraded_with_its_rollout_and_switch_off
         assert flags(nodes, "b") == {"GOODS_SHOWN": "running", "SALE": "off"}
         if nodes.wait_for_leader() != "b":  # this release must also lead the earlier one
             nodes.do("b", "raft_transfer", "b", "--yes")
+        # Only the upgraded node records the end when this starts.
+        period = ("--apply-at=+10s", "--expires-at=2999-06-01T00:00Z")
+        nodes.do("b", "raft_config", "set", "BANNER=Closed", *period)
+        wait_for(lambda: "Closed" in (value_everywhere(nodes, "BANNER") or ""))
         older.goes_on()
         deploy(nodes, "c")
         with Writer(nodes, "b") as newer:
@@ -114,6 +128,9 @@ def test_cluster_of_the_last_release_is_upgraded_with_its_rollout_and_switch_off
         older.failures += newer.failures
         check_all(nodes, older)
         assert flags(nodes, "a") == {"GOODS_SHOWN": "running", "SALE": "off"}
+        for node_id in "abc":
+            assert "2999" in nodes.do(node_id, "shell", "-v0", "-c", PRINT_END_OF_BANNER)
+        assert nodes.do("b", "raft_verify").count("equal at index") == 2
         nodes.do("c", "raft_config", "resume", "SALE")
         wait_for(lambda: flags(nodes, "a") == {"GOODS_SHOWN": "running"})
         assert [rows(nodes, node_id, HALTED) for node_id in "abc"] == [[("",)]] * 3
@@ -122,7 +139,7 @@ def test_cluster_of_the_last_release_is_upgraded_with_its_rollout_and_switch_off
 def test_a_large_snapshot_goes_from_the_earlier_release_to_this_one_and_back(
     tmp_path: Path,
 ) -> None:
-    release = code_of(LAST_RELEASE, tmp_path)
+    release = code_of(BEFORE_ABRIDGED_SNAPSHOTS, tmp_path)
     with ExitStack() as stack:
         with code_in(release):
             nodes = stack.enter_context(growing(1, room=3, settings_module="demo_site.settings"))
