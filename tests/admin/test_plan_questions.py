@@ -172,6 +172,19 @@ def test_new_times_for_a_plan_that_a_colleague_has_edited_keep_their_value(edito
     assert served() == [(None, 10), (1, 25), (5, 10)]
 
 
+def test_the_form_shows_the_value_of_a_colleague_that_it_will_save(editor):
+    schedule_id = plan(20, 1, 9)
+    form = open_plan(editor, schedule_id)
+    edit_schedule(schedule_id, {"LIMIT": 25}, apply_at=at(2))
+
+    again = editor.send_again(form, 409, expires_at=typed(5), comment="Shorter")
+
+    assert re.search(r'name="value-LIMIT" value="25"', again.text)
+    assert re.search(r'name="comment" value="Shorter"', again.text)
+    editor.send_again(again, LIMIT="20")
+    assert served() == [(None, 10), (2, 20), (5, 10)]
+
+
 @pytest.mark.parametrize("end", [None, 9])
 def test_a_plan_that_has_started_meanwhile_keeps_what_was_typed(editor, end):
     form = open_plan(editor, plan(20, 1, end))

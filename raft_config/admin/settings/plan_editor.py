@@ -81,12 +81,24 @@ class PlanEditor(Editor):
         touched = form.own_plan().names
         present = form.present()
         shown = {name: replace(seen, index=present[name].index) for name, seen in form.seen.items()}
-        self.form = form.with_data(self._data_for(shown, Period(*planned_times(row))))
+        period = Period(*planned_times(row))
+        self.form = form.with_data(self._data_for(shown, period))
         if touched and self.form.is_valid():
             return self._conflict(touched)
         self.form.ask_for_choices()
+        if not touched and not form.typed_names:
+            self._show_planned_values(period)
         advice = _("What you typed is still below. Check it, and save again.")
         return self.show(not_stored(self._describe_plan(), advice, HTTPStatus.CONFLICT))
+
+    def _show_planned_values(self, period: Period) -> None:
+        """Start again with the plan's present values, and keep the typed times and comment."""
+        sent = self.form.posted
+        self.form = type(self.form)(self.editable, self.planned)
+        self.form.preset(period)
+        for name in ("comment", "when", *Period._fields):
+            self.form.initial[name] = sent.get(name, "")
+        self.seen_id = self.current_id
 
     def _show_as_new_change(self) -> HttpResponseBase:
         """From now on, the form is compared with the values in force."""
