@@ -222,6 +222,19 @@ def test_a_temporary_value_that_was_ended_meanwhile_keeps_what_was_typed(editor)
     assert served() == [(None, 35), (9, 10)]
 
 
+@pytest.mark.parametrize("end", [2, 12])
+def test_a_new_value_on_the_page_of_a_setting_keeps_the_end_that_a_colleague_has_moved(editor, end):
+    schedule_id = plan(20, None, 9)
+    form = editor.get(LIMIT)
+    edit_schedule(schedule_id, expires_at=at(end))
+
+    conflict = editor.send_again(form, 409, LIMIT="35")
+    editor.send_again(conflict, choice__LIMIT="mine")
+
+    assert served() == [(None, 35), (end, 10)]
+    assert "LIMIT is 20 until" in text_of(conflict)
+
+
 def test_the_form_of_a_plan_that_is_gone_changes_only_what_its_user_may_change(editor, staff):
     schedule_id = plan(20, 1, 9)
     form = changed(read_form(open_plan(editor, schedule_id).text), LIMIT="35", plan="0")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Any, Final, NamedTuple
 
 from django import forms
@@ -10,9 +10,12 @@ from django.core.exceptions import ValidationError
 from django.http import HttpRequest, HttpResponseBase
 from django.utils.translation import gettext_lazy
 
+from ... import history
 from ...conf.translation import localized_message
 from ...exceptions import InvalidCommandError
 from ...history import records
+from ...history.states import current_states
+from ...history.timeline_text import timeline_in_words
 from ...live.explanation import Explanation, described_visitor, explain, explain_conditions
 from ...schema import Conditional, display
 from ...schema.conditions import parse_condition
@@ -115,6 +118,25 @@ class SettingPage(Editor):
             changes=list(made_rows(past, request.user, plans)),
             **context,
         )
+
+    def _conflict(self, newly: Collection[str] = ()) -> HttpResponseBase:
+        """An end that the user has not touched follows the temporary value in force."""
+        form = self.form
+        end = current_states([self.name], self.stored)[self.name].end
+        if newly and end and form.period.expires_at and not form.has_new_times:
+            data = form.posted.copy()
+            period = Period(expires_at=moment(end.at))
+            for key, text in form.fields_for(period, has_started=True).items():
+                data[key] = text
+            self.form = form.with_data(data)
+        return super()._conflict(newly)
+
+    def _describe_conflict(self, names: Collection[str]) -> str:
+        """Add the timeline of a temporary value, because only its end may have changed."""
+        changed = super()._describe_conflict(names)
+        if not current_states([self.name], self.stored)[self.name].end:
+            return changed
+        return f"{changed} {timeline_in_words(history.timeline(self.name), WORDING)}"
 
     def _answer(self, visitor_form: VisitorForm, unsaved: Any) -> Answer | None:
         """The visitor's value: by the unsaved rules after a POST, otherwise by the stored ones."""
