@@ -262,6 +262,8 @@ def made_rows(
     for index, group in groupby(found, key=lambda change: change.index):
         changes = list(group)
         may_change = any(change.name in changeable for change in changes)
+        # Undoing the end of a temporary value would make that value permanent.
+        is_end = changes[0].origin == Origin.EXPIRY
         yield ChangeRow(
             "made",
             index,
@@ -269,7 +271,7 @@ def made_rows(
             [step_of(change.name, change.old, change.new) for change in changes[:MAX_STEPS]],
             may_change,
             more=len(changes[MAX_STEPS:]),
-            can_undo=may_change and index not in too_late,
+            can_undo=may_change and not is_end and index not in too_late,
         )
 
 
