@@ -28,6 +28,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Mapping
+from contextlib import nullcontext
 from dataclasses import asdict
 from typing import Any, Final, TypeVar
 
@@ -61,7 +62,7 @@ from .exceptions import (
 from .health import log_quietly
 from .node.node import Node, get_node
 from .node.raft import require_raft
-from .process.time_limits import OverdueError
+from .process.time_limits import OverdueError, delaying_exit
 from .storage import exempt_from_atomic_requests
 from .storage.machines.digests import take_digests
 from .storage.write_faults import is_fault_of_database
@@ -287,7 +288,10 @@ def handle_raft(node: Node, caller: Caller, body: bytes) -> bytes:
         )
     if not isinstance(envelope.message, messages.Request):
         raise InvalidMessageError("A response was sent as a request.")
-    return wire.encode_envelope(node.receive(envelope))
+    message = envelope.message
+    installs_snapshot = isinstance(message, messages.InstallSnapshot) and message.done
+    with delaying_exit() if installs_snapshot else nullcontext():
+        return wire.encode_envelope(node.receive(envelope))
 
 
 def handle_propose(node: Node, caller: Caller, body: bytes) -> bytes:

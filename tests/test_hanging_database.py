@@ -2,11 +2,13 @@
 
 import json
 import logging
+import sys
 import threading
 from contextlib import contextmanager
+from hashlib import sha256
 
 import pytest
-from django.db import connection
+from django.db import connection, connections
 from django.db.backends.signals import connection_created
 from django.db.backends.utils import CursorWrapper
 from django.test import Client
@@ -14,6 +16,8 @@ from django.urls import reverse
 from django.utils import translation
 
 from raft_config import health, views
+from raft_config.core.log import SnapshotMeta
+from raft_config.core.messages import InstallSnapshot
 from raft_config.process import time_limits
 from raft_config.transport import wire
 from raft_config.transport.auth import Signer
@@ -188,6 +192,42 @@ def test_messages_share_one_thread_whose_connection_lasts_as_the_sites_would(
     finally:
         connection_created.disconnect(note)
     assert opened == answering_threads() * expected
+
+
+def test_connection_that_expired_since_the_last_message_is_not_used_again(node, monkeypatch):
+    """The server may have closed it: that is why a site sets CONN_MAX_AGE."""
+    monkeypatch.setitem(connection.settings_dict, "CONN_MAX_AGE", None)
+
+    def connect():
+        connection.ensure_connection()
+        return connections["default"], connection.connection
+
+    wrapper, first = node.time_limits.run("ping", connect, PATIENCE_SECONDS)
+    wrapper.close_at = 0.0
+    _, second = node.time_limits.run("ping", connect, PATIENCE_SECONDS)
+    assert second is not first
+
+
+def test_receiver_that_calls_exit_ends_the_worker_and_not_the_thread(node):
+    with pytest.raises(SystemExit):
+        node.time_limits.run("ping", sys.exit, PATIENCE_SECONDS)
+    assert post(node, "ping").status_code == 200
+
+
+@pytest.mark.parametrize(("data", "is_awaited"), [(b"whole", True), (b"wh", False)])
+def test_worker_that_exits_waits_only_for_the_last_chunk_of_a_snapshot(
+    node, hanging, data, is_awaited
+):
+    meta = SnapshotMeta(9, 1, node.state.configuration, len(b"whole"), sha256(b"whole").hexdigest())
+    body = wire.encode_envelope(from_peer(node, InstallSnapshot(1, meta, 0, data)))
+    exit_handler = threading.Thread(target=time_limits._finish_before_exit)
+    with hanging() as threads:
+        assert post(node, "raft", body).status_code == 503
+        eventually(lambda: threads)
+        exit_handler.start()
+        exit_handler.join(0.05 if is_awaited else PATIENCE_SECONDS / 2)
+        assert exit_handler.is_alive() == is_awaited
+    eventually(lambda: not exit_handler.is_alive())
 
 
 def test_idle_thread_ends_and_the_next_message_gets_another(node, monkeypatch):

@@ -86,12 +86,12 @@ class Call(Generic[Found]):
         self.done = threading.Event()
         self._call = call
         self._found: list[Found] = []
-        self._failed: list[Exception] = []
+        self._failed: list[BaseException] = []
 
     def __call__(self, *arguments: object) -> None:
         try:
             self._found.append(self._call(*arguments))
-        except Exception as error:  # noqa: BLE001 - `result` raises it
+        except (Exception, SystemExit) as error:  # noqa: BLE001 - `result` raises it
             self._failed.append(error)
         finally:
             self.done.set()

@@ -10,15 +10,17 @@ a thread `raft-answer`, on a connection of its own, and the worker only waits fo
     MAX_OVERDUE overdue ones still run    does not start the call
 
 An overdue call is not cancelled, so it may still take effect: a large snapshot is installed anyway.
+It ends with its process, unless it is within `delaying_exit`.
 """
 
 from __future__ import annotations
 
+import atexit
 import queue
 import threading
 import time
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from contextvars import copy_context
 from dataclasses import dataclass, field
 from functools import partial
@@ -29,6 +31,7 @@ from django.db import OperationalError, close_old_connections, connections
 from ..compat import is_under_test, keep_connection
 from ..storage.local.files import is_in_memory
 from .connections import has_pool, own_connections
+from .forks import on_fork
 from .threads import Call, try_spawn, wait
 
 BRIEF_SECONDS: Final = 0.05
@@ -42,8 +45,13 @@ LASTING_SECONDS: Final = 3.0
 IDLE_SECONDS = 60.0
 """A thread that has had no call for this long closes its connections, and ends."""
 
+EXIT_SECONDS: Final = 300.0
+"""How long an exit waits for `delaying_exit`, if the web server does not kill the process first."""
+
 Found = TypeVar("Found")
 Inbox = queue.Queue[Call[Any]]
+
+_awaited_at_exit: Final[set[threading.Event]] = set()
 
 
 class OverdueError(OperationalError):
@@ -126,8 +134,9 @@ class TimeLimits:
                 call = self._next_call(inbox)
 
     def _carry_out(self, work: Callable[[], Found], inbox: Inbox) -> Found:
-        """Treat the connections as Django does after a request, and then accept the next call."""
+        """Treat the connections as Django does around a request, and then accept the next call."""
         try:
+            close_old_connections()
             return work()
         finally:
             if has_pool(connections.settings[self._alias]):
@@ -151,3 +160,28 @@ def needs_callers_connection(alias: str) -> bool:
     """Whether another connection would see other rows, or wait for the caller's transaction."""
     connection = connections[alias]
     return connection.in_atomic_block or is_in_memory(connection) or is_under_test()
+
+
+@contextmanager
+def delaying_exit() -> Iterator[None]:
+    """Make the process wait for this block before it exits.
+
+    Web servers replace a worker after a number of requests. Work that takes longer than a worker
+    lives would otherwise begin again and again, and never end.
+    """
+    done = threading.Event()
+    _awaited_at_exit.add(done)
+    try:
+        yield
+    finally:
+        _awaited_at_exit.discard(done)
+        done.set()
+
+
+def _finish_before_exit() -> None:
+    for done in _awaited_at_exit.copy():
+        done.wait(EXIT_SECONDS)
+
+
+on_fork(in_child=_awaited_at_exit.clear)
+atexit.register(_finish_before_exit)
