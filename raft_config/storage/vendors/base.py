@@ -109,9 +109,6 @@ class Vendor:
 
         A server ends it after ABANDONED_SECONDS without a word from this process.
         """
-        # A failure to connect must not happen while `atomic` is entered; see `locked_atomic`.
-        self.connection.close_if_health_check_failed()
-        self.connection.ensure_connection()
         return transaction.atomic(using=self.connection.alias, durable=durable)
 
     @contextmanager

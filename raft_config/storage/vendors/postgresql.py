@@ -61,6 +61,9 @@ class PostgreSQL(Vendor):
 
     @contextmanager
     def transaction(self, *, durable: bool, flush: bool) -> Iterator[None]:
+        # Connect first, because entering `atomic` must not fail; see `sqlite.locked_atomic`.
+        self.connection.close_if_health_check_failed()
+        self.connection.ensure_connection()
         with super().transaction(durable=durable, flush=flush):
             for statement in self._opening():
                 self.execute(statement)
