@@ -117,7 +117,8 @@ def test_review_of_a_reset_shows_the_conditions_that_it_removes(editor):
 def test_conditions_of_a_former_type_do_not_break_the_review(editor, settings):
     config.LIMIT = Conditional(10, {"staff": 50})
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": {"LIMIT": Setting("few")}}
-    assert "LIMIT few (default) many" in review(editor, LIMIT="many")
+    # The form shows the stored rule, so that it is not lost, and now reads its value as a string.
+    assert "Added staff: 50; for everybody else: few (default)" in review(editor, LIMIT="many")
 
 
 @pytest.mark.slow

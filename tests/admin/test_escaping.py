@@ -31,7 +31,10 @@ def pages_about_plans(editor, value):
     yield review
     yield editor.send_again(review, _offer=review.context["offers"][0].key, comment=MARKUP)
     planned = config.meta.index
-    yield editor.send(OWN_PAGE, KEY=f"{MARKUP} flash", expires_at=moment(hours=1), comment=MARKUP)
+    shorter = {"KEY": f"{MARKUP} flash", "expires_at": moment(hours=1), "comment": MARKUP}
+    question = editor.send(OWN_PAGE, 200, **shorter)
+    yield question
+    yield editor.send_again(question, _offer="interrupt")
     assert len(history.scheduled()) == 3
     yield editor.get(f"{HISTORY}{planned}/revert/")
     verbs = [f"{running}/{verb}/" for verb in ("edit", "cancel", "end")]

@@ -7,7 +7,6 @@ from datetime import timedelta
 
 import pytest
 from django.utils import timezone
-from django.utils.formats import date_format
 
 from raft_config import Conditional, config, history, rollouts
 from raft_config.schema import Setting
@@ -43,7 +42,7 @@ def test_editor_starts_it_with_the_suggested_steps_and_moves_it_on_to_everybody(
 
 def test_review_has_the_dates_and_nothing_starts_before_it(editor):
     review = editor.send(PAGE, 200, value="20", **{"for-0": "1,5", "for-1": "30", "unit-1": "d"})
-    day = date_format(timezone.localtime() + timedelta(days=30, minutes=90), "SHORT_DATE_FORMAT")
+    day = (timezone.localtime() + timedelta(days=30, minutes=90)).date()
     assert re.search(f"Staff 90 minutes from today .* 50 % 1 day from {day}", text_of(review))
     assert rollouts.status("LIMIT") is None
     assert 'value="1,5"' in markup_of(editor.send_again(review, 200, _edit="Back"))

@@ -122,6 +122,7 @@ def test_the_representation_shows_no_secret():
 UNWRAPPING = {
     "live/setting_state.py": "it builds the state",
     "live/cache.py": "a process that only reads asks one thing, and imports as little as it can",
+    "checks/database_online.py": "it checks single texts before `migrate`, without loading `live`",
     "schema/codec.py": "it decodes a single text, below `live`",
     "schema/formatting.py": "it displays a single text, below `live`",
     "storage/command_validation.py": "it keeps a wrapped text out of the log",

@@ -5,7 +5,7 @@ import pytest
 from raft_config import Conditional, Setting
 from raft_config.writing.plan import ChangePlan
 
-WARNING = 'IDS: the default has items of type int, but these are not: "17".'
+WARNING = 'IDS: the default has items of type int, but these are not: ["17"].'
 
 
 @pytest.mark.django_db(transaction=True)
