@@ -50,7 +50,7 @@ from django.db import Error as DatabaseFailure
 
 TAG: Final = "raft_config"
 NODE_TAG: Final = "raft_config_node"
-"""Tags the checks that a driver runs. The others import the project's URLs and all its pages."""
+"""The tag of the checks that a driver runs. The others import the project's URLs and views."""
 
 
 @register(TAG, NODE_TAG)

@@ -1,6 +1,6 @@
-"""What the checks have in common.
+"""Code shared by the checks.
 
-A check is a function that gets a valid configuration, and yields what is wrong.
+A check is a function that takes a valid configuration and yields a message for each problem.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class Checks:
 
 
 def valid_config() -> RaftConfig | None:
-    """The configuration; None if it is wrong, which `check_settings` reports."""
+    """Return the configuration, or None if it is invalid; `check_settings` reports why."""
     try:
         return get_config()
     except ConfigurationError:
@@ -64,10 +64,10 @@ def connection_of(config: RaftConfig) -> BaseDatabaseWrapper:
 
 
 def options_of(config: RaftConfig) -> dict[str, Any]:
-    """The OPTIONS of the node's database, which may be left out."""
+    """Return the OPTIONS of the node's database, or {} if it has none."""
     return dict(connection_of(config).settings_dict.get("OPTIONS") or {})
 
 
 def entry_name(config: RaftConfig) -> str:
-    """The entry in the project's settings."""
+    """Return the name of the node's entry in DATABASES, for use in messages."""
     return f'DATABASES["{config.database}"]'

@@ -39,7 +39,7 @@ HINTS: Final[Mapping[str, tuple[int, str]]] = {
     "ENCRYPTION_KEYS": (19, KEYS_HINT % "keys"),
     **dict.fromkeys(("ENGINE", "ETCD"), (28, ENGINE_HINT)),
 }
-"""By key, the number of the check and what to do."""
+"""Maps a key of RAFT_CONFIG to the number of its check and the hint."""
 
 
 def errors() -> list[CheckMessage]:

@@ -39,7 +39,7 @@ WAL_RESET_FAULT: Final = (
     ((3, 45, 0), (3, 50, 7)),
     ((3, 51, 0), (3, 51, 3)),
 )
-"""The versions with the fault: the first one, and the one that is corrected."""
+"""The affected version ranges, as (first affected version, first fixed version)."""
 
 
 @checks.add
@@ -77,7 +77,7 @@ def check_autocommit(config: RaftConfig) -> Iterator[CheckMessage]:
 @checks.add
 def check_connections_are_kept(config: RaftConfig) -> Iterator[CheckMessage]:
     """I030: each message of another node opens a connection, which takes longer than the answer."""
-    # A pool keeps them too, although Django requires CONN_MAX_AGE = 0 with it.
+    # A pool also keeps connections open, although Django requires CONN_MAX_AGE = 0 with it.
     is_closed = connection_of(config).settings_dict.get("CONN_MAX_AGE", 0) == 0
     if config.may_have_peers and is_closed and not options_of(config).get("pool"):
         yield Info(
@@ -110,7 +110,7 @@ def check_sqlite_entry(config: RaftConfig) -> Iterator[CheckMessage]:
             id="raft_config.E007",
         )
     if is_in_memory(connection):
-        # Django's test runner puts its own in place of a file; that one ends with the tests.
+        # Django's test runner replaces the file with an in-memory database, which is harmless.
         if not str(connection.settings_dict["NAME"]).startswith("file:memorydb_"):
             problem = (
                 f"{entry} is in memory, so each process of this node would vote for itself, and "
@@ -241,7 +241,7 @@ def _keeps_attributes(path: str) -> bool:
     try:
         return registry.keeps_attributes(registry.make_machine(path))
     except ConfigurationError:
-        return False  # E037
+        return False  # reported as E037
 
 
 @checks.add

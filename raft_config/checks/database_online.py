@@ -99,7 +99,8 @@ def check_mysql(config: RaftConfig) -> Iterator[CheckMessage]:
     """
     entry = entry_name(config)
     found: dict[str, str] = dict(select(config.database, "SHOW VARIABLES"))
-    # After a crash, InnoDB rolls back what the binary log has lost. 3 is MariaDB's stricter 1.
+    # After a crash, InnoDB rolls back the transactions that are missing from the binary log.
+    # On MariaDB, innodb_flush_log_at_trx_commit = 3 is a stricter form of 1.
     is_off = {
         "innodb_flush_log_at_trx_commit": found["innodb_flush_log_at_trx_commit"] in ("0", "2"),
         "sync_binlog": found["log_bin"] == "ON" and found["sync_binlog"] != "1",
@@ -153,7 +154,7 @@ def check_tables_are_our_own(config: RaftConfig) -> Iterator[CheckMessage]:
     )
     if members.is_only_member(owner) and not config.has_peers:
         if not config.url:
-            return  # nobody can join it, so its name is of no consequence
+            return  # no node can join it, so its id does not matter
         hint = (
             f"The node continues as {owner!r}. Set NODE_ID to {owner!r} before other nodes join "
             "it, and do not let it follow the name of the host."
@@ -237,7 +238,7 @@ def check_state_machines_have_tables(config: RaftConfig) -> Iterator[CheckMessag
     for app in sorted({meta.app_label for meta in missing}):
         latest = loader.graph.leaf_nodes(app)
         if not latest or not {*latest} <= loader.applied_migrations.keys():
-            continue  # `migrate` runs this check before it makes them
+            continue  # `migrate` runs this check before it creates the tables
         names = ", ".join(meta.db_table for meta in missing if meta.app_label == app)
         migrate = f"manage.py migrate --database {config.database}"
         yield Warning(
@@ -269,7 +270,7 @@ def check_stored_values_can_be_read(config: RaftConfig) -> Iterator[CheckMessage
 
 
 def _problem_with(setting: schema.Setting[Any], text: str | None) -> str:
-    """Why the encoded value, or one in its rules, cannot be read; "" if all can."""
+    """Return why the encoded value, or a value in its rules, cannot be decoded; else ""."""
     kept = inner_texts(text)[0]
     if kept is None:
         return ""
@@ -284,9 +285,9 @@ def _problem_with(setting: schema.Setting[Any], text: str | None) -> str:
 
 
 def _stored_texts(config: RaftConfig) -> Iterator[tuple[str, str | None, int | None]]:
-    """Each setting's name and encoded value, with the id of its scheduled change if it has one.
+    """Yield (name, encoded value, schedule id or None) for stored and scheduled values.
 
-    `migrate` has not run yet, so this reads only columns that the first release had.
+    `migrate` may not have run yet, so this reads only columns that the first release had.
     """
     tables = connection_of(config).introspection.table_names()
     needed = {model._meta.db_table for model in (StoredValue, ScheduledChange)}  # noqa: SLF001
@@ -302,7 +303,10 @@ def _stored_texts(config: RaftConfig) -> Iterator[tuple[str, str | None, int | N
 
 
 def _owner(config: RaftConfig) -> tuple[str | None, Any]:
-    """The node that the tables belong to, and the members it knows; None before the first start."""
+    """Return the id and members of the node that owns the tables, or (None, None).
+
+    There is no owner before the node's first start.
+    """
     from ..storage.node_row import decode_configuration  # noqa: PLC0415 - keeps startup fast
 
     table = Node._meta.db_table  # noqa: SLF001 -- Django's API

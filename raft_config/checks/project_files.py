@@ -1,6 +1,7 @@
-"""Finds and reads the project's own source files, for `unused`, `check --deploy` and the imports.
+"""Finds and reads the project's own source files.
 
-`project_names` finds the names of settings and flags in them.
+Used by `unused`, `check --deploy` and the imports from waffle and constance. `project_names` finds
+the names of settings and flags in these files.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ SNIFFED_BYTES: Final = 8192
 
 @dataclass
 class SourceFile:
-    """A module of Python, which has a `tree`, or a template or script, which has a `text`."""
+    """A Python module, which has a `tree`, or a template or script, which has a `text`."""
 
     path: Path
     text: str = ""
@@ -44,7 +45,10 @@ class SourceFile:
     is_migration: bool = False
 
     def place(self, line: int) -> str:
-        """Such as `shop/views.py:12`, relative to the current folder if the file is below it."""
+        """Return a location such as `shop/views.py:12`.
+
+        The path is relative if the file is below the current folder.
+        """
         path = self.path
         if path.is_relative_to(Path.cwd()):
             path = path.relative_to(Path.cwd())
@@ -89,7 +93,10 @@ class ProjectFiles:
         """The files and folders that `read` had to skip."""
 
     def read(self, *words: str, with_migrations: bool = False) -> Iterator[SourceFile]:
-        """All files, or only those that contain one of these lower-case words, in any case."""
+        """Yield all files, or only those that contain one of the lower-case `words`.
+
+        The search ignores case.
+        """
         left_out = TESTS if with_migrations else (*TESTS, "migrations")
         template_folders = _template_folders()
         for top in self.folders:
@@ -107,7 +114,7 @@ class ProjectFiles:
     def _paths_in(
         self, top: Path, template_folders: set[Path], not_in_code: tuple[str, ...]
     ) -> Iterator[tuple[Path, bool]]:
-        """Each file, with whether it is in a folder of templates."""
+        """Yield (path, whether it is in a template folder) for each file below `top`."""
         seen = {OWN_FOLDER}
         walk = os.walk(
             top, onerror=lambda error: self.unreadable.append(error.filename), followlinks=True
@@ -122,10 +129,11 @@ class ProjectFiles:
                 template_folders.isdisjoint([folder, *folder.parents])
                 and TEMPLATE_FOLDERS.isdisjoint(folder.relative_to(top.parent).parts)
             )
-            # The templates of an app may be in templates/tests. Tests have Python beside them.
+            # An app's templates may be in a folder such as templates/tests. So a template folder is
+            # treated as code only if it contains Python files.
             is_code = not has_templates or any(name.endswith(".py") for name in files)
             left_out = FOREIGN + not_in_code if is_code else FOREIGN
-            # Links are followed among templates only: others may lead anywhere, such as to uploads.
+            # Follow symlinks only for templates: other links may lead anywhere, such as to uploads.
             below[:] = [
                 name
                 for name in _without(below, left_out)
@@ -136,9 +144,10 @@ class ProjectFiles:
 
 
 def project_folders(*, or_current_folder: bool = False) -> list[Path]:
-    """The folders of manage.py, the apps and the templates, except for installed packages.
+    """Return the folders of manage.py, the apps and the templates, except installed ones.
 
-    Without a manage.py, the current folder counts only on request: it may be the whole disk.
+    Without a manage.py, the current folder is included only with `or_current_folder`, because it
+    may be the root of the disk.
     """
     found = [Path(app.path) for app in apps.get_app_configs()]
     found += _template_folders()
@@ -167,8 +176,8 @@ def _without(names: Iterable[str], patterns: Iterable[str]) -> list[str]:
 
 
 def _read(path: Path, words: tuple[str, ...]) -> SourceFile | None:
-    """None if it is not a text, or has none of the words."""
-    if not S_ISREG(path.stat().st_mode):  # reading a pipe would wait for ever
+    """Return None if the file is not a text file, or contains none of `words`."""
+    if not S_ISREG(path.stat().st_mode):  # reading a named pipe would block forever
         return None
     with path.open("rb") as file:
         start = file.read(SNIFFED_BYTES)

@@ -1,8 +1,8 @@
 """Finds the names of settings and flags in the project's files, without running them.
 
-There are two questions, and the safe answers differ. `settings_named_in` counts every doubtful
-mention, because a setting that it misses may be deleted. `flags_read_in` counts only a literal name
-in a place that takes a flag, because each one that is not declared is reported.
+The two searches treat doubtful cases differently. `settings_named_in` counts every possible
+mention, because a setting that it misses may be deleted as unused. `flags_read_in` counts only
+string literals in places that take a flag name, because each undeclared one is reported.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ _OUR_FUNCTIONS: Final = {
     "add_to_flag": 0,
     "remove_from_flag": 0,
 }
-"""The position of the flag's name among the arguments."""
+"""Maps each function to the position of the flag name among its arguments."""
 _WAFFLE_FUNCTIONS: Final = {
     "flag_is_active": 1,
     "switch_is_active": 0,
@@ -68,7 +68,7 @@ _LOAD_OR_FLAG: Final = re.compile(
 
 
 class FlagUse(NamedTuple):
-    """A literal name in a place that takes a flag."""
+    """A string literal in a place that takes a flag name."""
 
     flag: str
     file: SourceFile
@@ -84,12 +84,12 @@ class FlagUse(NamedTuple):
 
     @property
     def name(self) -> str:
-        """The name of its setting."""
+        """The name of the setting that the flag refers to."""
         return setting_name(self.flag.removeprefix("!"))
 
 
 def wrong_names_in(file: SourceFile) -> list[tuple[FlagUse, str]]:
-    """The uses that would raise an error, each with its message, in the order of their lines."""
+    """Return (use, error message) for each use that would raise, in line order."""
     wrong = [*_wrong_flags(file), *_wrong_attributes(file)]
     return sorted(wrong, key=lambda found: found[0].line)
 
@@ -113,7 +113,10 @@ def _is_config(file: SourceFile, node: ast.expr) -> bool:
 
 
 def _wrong_flags(file: SourceFile) -> Iterator[tuple[FlagUse, str]]:
-    """A project may use waffle beside this app, and waffle's flags need no declaration."""
+    """Yield the invalid flag names.
+
+    Waffle's flags are skipped: a project may use both apps, and waffle needs no declarations.
+    """
     has_waffle = apps.is_installed(WAFFLE)
     for use in flags_read_in(file):
         if use.app == WAFFLE or (use.app == PROJECT and has_waffle):
@@ -126,7 +129,7 @@ def _wrong_flags(file: SourceFile) -> Iterator[tuple[FlagUse, str]]:
 
 
 def flags_read_in(file: SourceFile) -> list[FlagUse]:
-    """In the order of their lines."""
+    """Return the flags that the file reads, in line order."""
     uses = list(_flags_in_template(file, file.text, first_line=1))
     for node in file.nodes:
         if isinstance(node, ast.Call):
@@ -217,13 +220,14 @@ def settings_named_in(file: SourceFile) -> set[str]:
 
     settings = declared()
     named = {present_names().get(word, word) for word in words & {*settings, *present_names()}}
-    # A class's own setting SHOP_LIMIT is also read as Shop.LIMIT.
+    # The setting SHOP_LIMIT of a `Settings` class can also be read as Shop.LIMIT.
     for owner in registry.classes:
         named.update(found.name for short, found in attributes(owner).items() if short in words)
     named.update(use.name for use in flags_read_in(file))
     for argument in _TAG_ARGUMENT.findall(text):
         named.add(setting_name(argument.strip("\"'").removeprefix("!")))
-    # A flag's name may be passed on in a variable. But "limit" is too common to count for LIMIT.
+    # A flag name may be passed around in a variable, so any matching string counts. This applies
+    # only to boolean settings: a string like "limit" is too common to count as a use of LIMIT.
     for string in strings:
         name = setting_name(string.removeprefix("!"))
         if name in settings and settings[name].kind.stored == "bool":
@@ -232,7 +236,10 @@ def settings_named_in(file: SourceFile) -> set[str]:
 
 
 def _collect(node: ast.AST, words: set[str], strings: set[str], *, declares: bool = False) -> None:
-    """Add the names that the code reads, and its strings, except docstrings and declarations."""
+    """Add identifiers to `words` and literals to `strings`.
+
+    Docstrings and the strings in declarations are skipped.
+    """
     match node:
         case ast.Expr(value=ast.Constant()):
             return

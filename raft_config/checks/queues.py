@@ -20,7 +20,7 @@ TICK: Final = "raft_config.tick"
 @checks.add
 def check_queue(config: RaftConfig) -> Iterator[CheckMessage]:
     """W023: on a shared broker, another node's worker would take the ticks of this one."""
-    # A project with a Celery app has imported it by now.
+    # If the project has a Celery app, it has already imported Celery.
     celery = sys.modules.get("celery")
     if celery is None or not config.has_peers:
         return
@@ -38,10 +38,10 @@ def check_queue(config: RaftConfig) -> Iterator[CheckMessage]:
 
 
 def _tick_queues(conf: Any) -> Iterator[str]:
-    """The queues of the beat entries of this app.
+    """Yield the queue of each beat entry for the tick task.
 
-    Celery's own router is not used: it would add them to the queues that a worker consumes, and
-    these checks run in workers too.
+    Celery's own router is not used: it would add these queues to those that a worker consumes, and
+    the checks run in workers too.
     """
     for entry in (conf.beat_schedule or {}).values():
         if entry.get("task") == TICK:
