@@ -1,4 +1,4 @@
-"""The cluster as a whole: what is known of it (`report`), and operations on it (`operate`)."""
+"""The cluster as a whole: reports on its state (`report`) and operations on it (`operate`)."""
 
 from __future__ import annotations
 

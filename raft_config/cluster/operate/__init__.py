@@ -1,9 +1,8 @@
-"""What an operator does to a cluster, and how a node comes to belong to one.
+"""Operations on a cluster, and how a node joins one.
 
-Only a majority can agree on a change. So any node passes an operation (`operations`) to the one
-that decides, which is the leader or the node that is named. That one says what it would do to the
-quorum (`plans`), and does it (`executor`).
+Only a majority can agree on a change. So `operations` forwards an operation from any node to the
+responsible node: the leader, or the node that the operation names. That node works out the effect
+on the quorum (`plans`) and performs the operation (`executor`).
 
-An operation can be repeated safely: what is done already stays done. So after any failure it is
-tried again until the timeout.
+Operations are idempotent, so after any failure they are retried until the timeout.
 """

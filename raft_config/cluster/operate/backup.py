@@ -54,12 +54,12 @@ class Backup:
     settings: int
     """How many settings have a stored value."""
     head: State = field(compare=False, repr=False)
-    """The snapshot without its history, plans and files."""
+    """The state in the snapshot, without the history, scheduled changes and files."""
     data: Spool = field(compare=False, repr=False)
 
 
 def refuse_empty_backup(node: Node, *, is_local: bool) -> None:
-    """Raise an error if the settings are elsewhere: that backup would restore the defaults."""
+    """Raise if this node lacks the settings: its backup would restore the defaults."""
     if _are_left_behind(node):
         raise InvalidBackupError(
             noop(
@@ -75,7 +75,7 @@ def refuse_empty_backup(node: Node, *, is_local: bool) -> None:
 
 
 def lacks_changes_left_behind(node: Node, backup: Backup) -> bool:
-    """Whether it is to fill the node's new database, but the former one was changed after it."""
+    """Whether the node's former database, which has the settings, changed after the backup."""
     alias = node.config.database
     return _are_left_behind(node) and backup.made_at < last_change_left_behind(alias)
 
@@ -86,14 +86,14 @@ def _are_left_behind(node: Node) -> bool:
 
 
 def take_backup(node: Node, folder: Path | None = None) -> Backup:
-    """All that is applied on this node now, in a temporary file in `folder`. Raises OSError."""
+    """Back up this node's applied state to a temporary file in `folder`. Raises OSError."""
     state, head, data = node.storage.spooled_snapshot(folder)
     return _backup(node, state, state.last_applied, head, data)
 
 
 def take_last_backup(node: Node, folder: Path | None = None) -> Backup:
     """Back up a node before it is wiped, including entries not known to be committed."""
-    with suppress(RaftConfigError):  # of a newer release, or damaged
+    with suppress(RaftConfigError):  # an entry is damaged or from a newer release
         state, head, data = snapshot_through_end(node.config.database, folder)
         return _backup(node, state, state.last_log_index, head, data)
     return take_backup(node, folder)
@@ -114,7 +114,7 @@ def _backup(node: Node, state: NodeState, index: int, head: State, data: Spool) 
 
 
 def encode_backup(backup: Backup) -> Iterator[bytes]:
-    """The content of the file, in pieces."""
+    """Yield the content of the backup file in chunks."""
     facts = {fact.name: getattr(backup, fact.name) for fact in fields(Backup) if fact.compare}
     header = json.dumps({_KEY: FORMAT, **facts}, separators=(",", ":")).encode()
     checksum = hashlib.sha256()
@@ -154,7 +154,7 @@ def decode_backup(file: BinaryIO) -> Backup:
 
 
 def _line_of(file: BinaryIO) -> Iterator[bytes]:
-    """The next line without its end, in pieces."""
+    """Yield the next line in chunks, without its newline."""
     while (piece := file.readline(PIECE_BYTES)) and not piece.endswith(b"\n"):
         yield piece
     yield piece[:-1]

@@ -1,12 +1,13 @@
 """Moves a live cluster from one engine to the other without losing a value.
 
-The operator runs the same command on each node, one after the other. The first one moves the
-settings, with their files, history and schedules, the project's state machines, and the answers to
-recent requests. Every node then takes over exactly that, and is restarted with the other ENGINE.
+The operator runs the same command on each node in turn. The first run moves the settings, with
+their files, history and schedules, the project's state machines, and the answers to recent
+requests. Every node then installs exactly that snapshot, and is restarted with the other ENGINE.
 
-On the way to etcd an entry of its own (`state_machine.SEAL`) stops all changes: every acknowledged
-change comes before it, so the snapshot after it is complete. On the way back one transaction ends
-the log in etcd, if it ends where the snapshot does. Meanwhile reads work and changes are refused.
+When moving to etcd, a special entry (`state_machine.SEAL`) stops all changes. Every acknowledged
+change precedes it, so a snapshot taken after it is complete. When moving back, one transaction
+closes the log in etcd, provided that the log has no entries after the snapshot. During a move,
+reads work and changes are refused.
 """
 
 from __future__ import annotations
@@ -40,7 +41,7 @@ MoveStep = Literal["move", "follow", "bring back", "done"]
 class MovePlan:
     to: str
     step: MoveStep
-    """"move" moves the cluster; "follow" takes over what another node has moved."""
+    """The step "move" moves the cluster; "follow" installs what another node has moved."""
     text: str
     refusal: str = ""
 
@@ -58,7 +59,7 @@ class MigrationResult:
 
 
 def plan_to_etcd(node: Node) -> MovePlan:
-    """Raises UnavailableError or PeerError if etcd does not answer."""
+    """Plan a move to etcd. Raises UnavailableError or PeerError if etcd does not answer."""
     node.copies.require_original()
     config = node.config
     if not config.etcd.endpoints:
@@ -124,7 +125,7 @@ def _why_not_follow(node: Node, page: LogPage) -> str:
 
 
 def move_to_etcd(node: Node, plan: MovePlan, *, user: str = "") -> MigrationResult:
-    """Do what the plan says. It can be repeated until it succeeds.
+    """Carry out `plan`. It is safe to repeat this until it succeeds.
 
     Raises the errors of `delivery.submit` and of `etcd.client.EtcdClient.request`.
     """
@@ -177,7 +178,7 @@ def _command(
 
 
 def source_of(node: Node) -> str:
-    """What identifies this cluster and its generation."""
+    """Return a string that identifies this cluster and its generation."""
     return f"{node.config.cluster_id}/{node.state.configuration.generation}"
 
 
@@ -185,7 +186,7 @@ def source_of(node: Node) -> str:
 
 
 def plan_to_raft(node: Node) -> MovePlan:
-    """Raises UnavailableError or PeerError if etcd does not answer."""
+    """Plan a move to Raft. Raises UnavailableError or PeerError if etcd does not answer."""
     node.copies.require_original()
     if not _follows_etcd(node.state):
         text = _("Node %s does not follow etcd.") % node.node_id
@@ -207,7 +208,7 @@ def plan_to_raft(node: Node) -> MovePlan:
 
 
 def move_to_raft(node: EtcdNode, plan: MovePlan) -> MigrationResult:
-    """Do what the plan says. It can be repeated. Raises the errors of `EtcdClient.request`."""
+    """Carry out `plan`; safe to repeat. Raises the errors of `EtcdClient.request`."""
     if plan.step == "done":
         return local_result(node)
     moved = node.etcd.moved() or _end_log(node)
@@ -220,7 +221,10 @@ def move_to_raft(node: EtcdNode, plan: MovePlan) -> MigrationResult:
 
 
 def _why_other_members(node: Node, moved: MovedLog) -> str:
-    """Two clusters of the same generation would both accept changes, and nobody would notice."""
+    """Return a refusal if PEERS differs from the members of the moved cluster; else "".
+
+    Two clusters of the same generation would both accept changes, and nobody would notice.
+    """
     names = sorted(_first_members(node.config).by_id)
     if names == list(moved.members):
         return ""
@@ -271,7 +275,7 @@ def _keep_engine(engine: str) -> str:
 
 
 def without_seal(data: bytes) -> bytes:
-    """The snapshot without the seal, and without the refusals that it has caused."""
+    """Return the snapshot without the seal and the refusals that the seal caused."""
     state, history = load_snapshot(data)
     lift_seal(state)
     return dump_snapshot(state, history)
@@ -286,13 +290,13 @@ def _begin(node: Node, members: Configuration, index: int, term: int, data: byte
     begin_from_backup(node.config.database, state, [data])
     refresher_of(node.config).publish(state.last_applied, state.incarnation)
     node.journal.note("moved", term=state.current_term, detail=", ".join(state.configuration.by_id))
-    # A state machine of the project need not write equal states as equal bytes.
+    # Compare only the settings: a project's state machine may serialize equal states differently.
     settings = dump_snapshot(*load_snapshot(data), only_settings=True)
     if node.storage.digest() != (state.last_applied, digest_of(settings)):
         raise InvariantViolatedError("The settings on this node differ from those that were moved.")
 
 
 def local_result(node: Node) -> MigrationResult:
-    """For comparing the nodes: equal digests mean equal settings, history and schedules."""
+    """Return this node's result. Equal digests mean equal values, history and schedules."""
     index, digest = node.storage.digest()
     return MigrationResult(index, digest, _count_settings(node))

@@ -1,6 +1,7 @@
 """Runs an operation on the node responsible for it: the leader, or the node that it names.
 
-`operations` brings them here from any node, and `plans` says what each one does to the quorum.
+`operations` forwards operations here from any node, and `plans` works out their effect on the
+quorum.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from .plans import NODE_OPERATIONS, Operation, OperationPlan, QuorumView, make_p
 
 
 def answer_here(node: Node, operation: Operation, *, only_plan: bool, force: bool) -> OperationPlan:
-    """Plan or perform it here; the answer can be sent to another node."""
+    """Plan or perform the operation on this node. The result can be sent to another node."""
     found = plan_here(node, operation)
     if only_plan or found.is_done:
         return found
@@ -36,7 +37,7 @@ def answer_here(node: Node, operation: Operation, *, only_plan: bool, force: boo
 
 
 def plan_here(node: Node, operation: Operation) -> OperationPlan:
-    """The plan as this node sees it. Raises NotLeaderError if only the leader can make it."""
+    """Plan the operation on this node. Raises NotLeaderError if it needs the leader."""
     is_about_a_node = operation.name in NODE_OPERATIONS and operation.node_id != ETCD
     if node.config.engine == ETCD and not is_about_a_node:
         return OperationPlan("", _(OWN_TOOLS))
@@ -54,7 +55,8 @@ def plan_here(node: Node, operation: Operation) -> OperationPlan:
         view = replace(view, problem=_problem_at(node, operation))
     found = make_plan(view, operation)
     if found.is_done and state.is_leader and state.configuration.index > state.commit_index:
-        # It is in force as soon as it is stored, but another leader may still replace it.
+        # A membership change takes effect as soon as it is stored, but until it is committed, a new
+        # leader may overwrite it.
         raise UnavailableError(
             noop("The last change of the members is not committed yet. Try again in a moment.")
         )
@@ -62,12 +64,12 @@ def plan_here(node: Node, operation: Operation) -> OperationPlan:
 
 
 def note_event(node: Node, operation: Operation, text: str) -> None:
-    """Record the operation as an event of this node, which ran it or received it."""
+    """Record the operation in the journal of this node, which ran it or received it."""
     node.journal.note("operator", subject=operation.node_id, detail=text, user=operation.user)
 
 
 def view_of(node: Node) -> QuorumView:
-    """Query every member: the leader alone would still count one that died a moment ago."""
+    """Query every member: the leader's own view still includes one that has just died."""
     observed = combine(node, query_others(node), trial=False, with_rollouts=False)
     sound = [facts for facts in observed.survivors if not facts.is_rolled_back]
     return QuorumView(
@@ -84,7 +86,7 @@ def view_of(node: Node) -> QuorumView:
 
 
 def _problem_at(node: Node, operation: Operation) -> str:
-    """Why the node cannot be reached at this URL, or cannot be added; "" if it can."""
+    """Return why the node cannot be reached at this URL or added; "" if nothing is wrong."""
     if operation.node_id == node.node_id:
         if (failure := ping(node, node.node_id, operation.address)) is None:
             return ""
@@ -105,11 +107,11 @@ def _problem_at(node: Node, operation: Operation) -> str:
 
 
 def _carry_out(node: Node, operation: Operation) -> int:
-    """Do it; return the index of its entry, 0 if there is none."""
+    """Perform the operation. Return the index of its log entry, or 0 if it has none."""
     node_id, seconds = operation.node_id, node.config.write_timeout_seconds
     match operation.name:
         case "add":
-            # With its incarnation, so that no other database can take its place.
+            # Record the new node's incarnation, so that no other database can take its place.
             incarnation = query_facts(node, node_id, operation.address).incarnation
             newcomer = AddLearner(node_id, operation.address, incarnation, operation.promote)
             return add_learner(require_raft(node), newcomer).index

@@ -1,14 +1,14 @@
 """How a node finds its cluster, and how the cluster learns where the node is.
 
-    JOIN     a new node asks the member at that URL to be added, as a learner first (thesis §4.2.1)
-    PEERS    these nodes form a cluster; but if one of them has a cluster already, they join that
-    URL      a member that has moved tells the others
+    JOIN     a new node asks the member at that URL to add it, as a learner first (thesis §4.2.1)
+    PEERS    these nodes found a cluster, or join the one that one of them already belongs to
+    URL      a member that has moved announces its new URL
 
 Two clusters of the same nodes would both accept changes, and the new one would serve the defaults.
 So a node without a log campaigns only once every node in PEERS has answered that it is empty too.
-There is no timeout: a node that is down, or refuses us, may be the one with the settings. They also
-wait while the settings are in a node's former database. A node that holds changes never forgets
-them by itself.
+There is no timeout: a node that is down, or that rejects our messages, may be the one with the
+settings. The nodes also wait while the settings are in a node's former database. A node that has
+stored changes never discards them automatically.
 """
 
 from __future__ import annotations
@@ -51,13 +51,13 @@ class PeerSurvey:
     """What the other nodes in PEERS have answered."""
 
     answered: dict[str, Facts]
-    """By URL."""
+    """The facts of the peers that answered, by URL."""
     unknown: dict[str, PeerAnswer]
-    """Those that are silent or refuse us, by id."""
+    """The peers that did not answer or rejected the request, by node id."""
 
     @property
     def founded(self) -> dict[str, Facts]:
-        """Those that have a cluster, by URL."""
+        """The facts of the peers that belong to a founded cluster, by URL."""
         return {url: facts for url, facts in self.answered.items() if facts.has_cluster}
 
 
@@ -76,7 +76,7 @@ def _joining_of(node: RaftNode) -> Joining:
 
 
 class Joining:
-    """How a node joins its cluster; for the process that drives it."""
+    """Takes a node through the steps of joining its cluster. Used by the node's driver."""
 
     def __init__(self, node: RaftNode) -> None:
         self._node = node
@@ -89,10 +89,10 @@ class Joining:
         node.before_founding = self._may_found
 
     def run_next_step(self) -> bool:
-        """Return whether this node is a member."""
+        """Take the next step towards joining. Return whether this node is a member."""
         node, state = self._node, self._node.state
         if state.node_id != node.node_id and may_take_another_id(node.config.database):
-            # The machine has run as a single site, under the default id, before it got its own.
+            # This machine ran as a single site under the default id before it got a NODE_ID.
             _begin_again(node, node.first_state(), unused=state)
             return False
         if not state.configuration.members:
@@ -118,13 +118,13 @@ class Joining:
             logger.log(level, "%s", text)
 
     def _ask_to_be_added(self, state: NodeState) -> bool:
-        """As a new node, ask the member at JOIN, or those in PEERS that have the same cluster."""
+        """Ask the member at JOIN, or the peers in the awaited cluster, to add this node."""
         config, generation = self._node.config, state.configuration.generation
         urls = [config.join]
         if not config.join:
             peers = self._query_peers()
             if any(answer.other_node == config.node_id for answer in peers.unknown.values()):
-                # The members would accept the database of the one that asks first, for good.
+                # The members would permanently accept the database of the node that asks first.
                 text = f"Node {config.node_id} does not join: two nodes in PEERS have this NODE_ID"
                 self._log_once(logging.WARNING, text)
                 return False
@@ -150,7 +150,10 @@ class Joining:
         return False
 
     def _member_at(self, url: str, generation: str) -> str:
-        """The id of the node there. JOIN may be out of date after `raft_recover --join`."""
+        """Return the id of the node at `url`, if it is in the expected cluster.
+
+        JOIN may be out of date after `raft_recover --join`.
+        """
         member_id = self._node.transport.identify(url)
         if generation and query_facts(self._node, member_id, url).generation != generation:
             raise MembershipError(
@@ -189,7 +192,7 @@ class Joining:
         return PeerSurvey(answered, unknown)
 
     def _log_waiting(self, unknown: dict[str, PeerAnswer]) -> None:
-        """Log which peers this node waits for, and why. One that is starting causes no warning."""
+        """Log which peers this node waits for, and why. Warn only if one rejects requests."""
         refuses = any(answer.refuses for answer in unknown.values())
         names = ", ".join(unknown)
         # Error messages vary, so a different message alone is not logged again.
@@ -221,7 +224,7 @@ class Joining:
         return self._node.monotonic() >= self._pause_deadline and self._found_or_join(state)
 
     def _found_or_join(self, state: NodeState) -> bool:
-        """Join a cluster that others have; return whether this node may found one instead."""
+        """Join the peers' cluster if there is one. Return whether this node may found one."""
         node, members = self._node, state.configuration.by_id
         first = node.first_state()
         if first.configuration.by_id.keys() != members.keys():
@@ -260,9 +263,9 @@ class Joining:
         return not peers.unknown
 
     def _join_one_of(self, peers: PeerSurvey, state: NodeState) -> None:
-        """Join the one cluster that is in use; if none is, that of the first node by name.
+        """Join the only cluster in use or, if none is in use, that of the lowest node id.
 
-        `state` is that of this node when the others were queried.
+        `state` is this node's state at the time when the peers were queried.
         """
         node = self._node
         own = state.configuration.generation
@@ -289,7 +292,7 @@ class Joining:
         )
 
     def _announce_url(self) -> None:
-        """Tell the cluster the node's URL; once, so that an operator may set another one later."""
+        """Announce this node's URL. Only once, so that an operator can change it later."""
         node, state = self._node, self._node.state
         url, own = node.config.url, state.configuration.by_id.get(node.node_id)
         if self._is_url_known or not url or own is None:
@@ -297,11 +300,13 @@ class Joining:
         if own.address == url:
             self._is_url_known = True
             return
-        self._retry_at = node.monotonic() + PAUSE_SECONDS  # it gets no changes meanwhile
+        # retry sooner: the node receives no changes until its URL is updated
+        self._retry_at = node.monotonic() + PAUSE_SECONDS
         try:
             if state.is_leader:
                 add_joining_node(node, node.node_id, url, state.incarnation)
-            # The same request would add a node again that was removed while it was down.
+            # Check membership first: this request would re-add a node that was removed while it was
+            # down.
             elif (leader := _find_leader(node, state)) and node.node_id in leader.members:
                 ask_to_be_added(node, leader.node_id, node.address_of(leader.node_id))
         except RaftConfigError as error:
@@ -310,7 +315,7 @@ class Joining:
 
 
 def _find_leader(node: Node, state: NodeState) -> Facts | None:
-    """Ask the members who leads: no leader's message reaches a node that has moved."""
+    """Query the members for the leader, whose messages do not reach a node that has moved."""
     found = [answer.facts for answer in query_others(node).values() if answer.facts]
     ours = state.configuration.generation
     leaders = [facts for facts in found if (facts.role, facts.generation) == ("leader", ours)]
@@ -318,7 +323,7 @@ def _find_leader(node: Node, state: NodeState) -> Facts | None:
 
 
 def ask_to_be_added(node: Node, member_id: str, url: str, seconds: float = 0.0) -> int:
-    """Ask a member to add this node, or to note its new URL; return the entry's index."""
+    """Ask a member to add this node or update its URL. Return the entry's index."""
     config = node.config
     require_same_id(node.state.node_id, config.node_id)
     node.copies.require_original()
@@ -334,7 +339,7 @@ def ask_to_be_added(node: Node, member_id: str, url: str, seconds: float = 0.0) 
 
 
 def require_same_id(stored_id: str, node_id: str) -> None:
-    """Raise MembershipError if a node would be added under a name that it does not answer to."""
+    """Raise MembershipError if the node id in the database differs from NODE_ID."""
     if stored_id != node_id:
         raise MembershipError(
             noop(
@@ -371,9 +376,9 @@ def _begin_again(node: Node, state: NodeState, *, unused: NodeState | None) -> b
 def add_joining_node(
     node: RaftNode, node_id: str, address: str, incarnation: str, *, promote: bool = True
 ) -> Accepted | None:
-    """Add a new node as a learner, or note that a member has moved; None if nothing changes."""
+    """Add a new node as a learner, or update a member's URL. Return None if nothing changes."""
     state = node.state
-    if not state.is_leader:  # its list of members may be out of date
+    if not state.is_leader:  # a follower's list of members may be out of date
         raise NotLeaderError(state.leader_id, state.current_term)
     member = state.configuration.by_id.get(node_id)
     if member is not None and member.incarnation not in ("", incarnation):
@@ -387,7 +392,7 @@ def add_joining_node(
     if member is not None and member.address == address:
         return None
     if member is not None:
-        query_facts(node, node_id, address)  # raises unless that very node answers there
+        query_facts(node, node_id, address)  # raises unless the node with this id answers there
         seconds = node.config.write_timeout_seconds
         return node.change_members(ChangeAddress(node_id, address), timeout_seconds=seconds)
     try:
@@ -400,7 +405,7 @@ def add_joining_node(
 
 
 def add_learner(node: RaftNode, newcomer: AddLearner) -> Accepted:
-    """As leader, add a new node, if it can find this one; raises as `RaftNode.propose`."""
+    """As leader, add a learner, which needs the leader's URL. Raises as `RaftNode.propose`."""
     seconds = node.config.write_timeout_seconds
     own = node.state.configuration.by_id.get(node.node_id)
     if node.state.node_id != node.config.node_id:
@@ -411,7 +416,7 @@ def add_learner(node: RaftNode, newcomer: AddLearner) -> Accepted:
             ),
             node=node.state.node_id,
         )
-    if own is not None and not own.address:  # a node alone needs no URL
+    if own is not None and not own.address:  # a single node may not have recorded a URL
         if not node.config.url:
             raise MembershipError(
                 noop(

@@ -20,13 +20,17 @@ logger = logging.getLogger("raft_config")
 POLL_SECONDS = 0.01
 
 STOPPED, RESUMED = "driver stopped", "driver resumed"
-"""Events of the journal: they tell a drain by a stopping driver from one by an operator."""
+"""Journal events that distinguish a drain by a stopping driver from one by an operator."""
 
 _DRIVER_ID = uuid.uuid4().hex
-"""The children of a worker inherit it: they may still tick after the worker has begun to stop."""
+"""Identifies this driver.
+
+A worker's child processes share the id, because they may still tick after the worker has started to
+shut down.
+"""
 
 _missed_resumes: dict[str, float] = {}
-"""When a driver started without its database, by alias. The children of a worker inherit it."""
+"""When a driver started while its database was down, by alias. Child processes inherit this."""
 
 
 def transfer_to(node: Node, target: str) -> None:
@@ -42,7 +46,8 @@ def transfer_to(node: Node, target: str) -> None:
 
 
 def _wait_for_new_leader(node: Node, target: str) -> None:
-    # The core gives up after an election timeout. Then the new leader must reach this node.
+    # The core abandons a transfer after one election timeout. Allow extra time for the new leader
+    # to contact this node.
     deadline = time.monotonic() + 3 * node.config.timing.election_timeout_seconds
     while time.monotonic() < deadline:
         state = node.state
@@ -77,12 +82,12 @@ def transfer_leadership(node: Node) -> bool:
 
 
 def prepare_to_stop(node: Node) -> None:
-    """On SIGTERM of a driver: transfer leadership, then do not campaign until another one runs.
+    """Transfer leadership and drain the node until another driver runs. Called on SIGTERM.
 
-    Without this the others would wait for an election timeout before they elect a new leader. If no
-    other voter can take over, this node leads until its process ends.
+    Without this, the other nodes would wait for an election timeout before they elect a new leader.
+    If no other voter can take over, this node leads until its process ends.
     """
-    with suppress(*CANNOT_TAKE_PART):  # then it cannot lead anyway
+    with suppress(*CANNOT_TAKE_PART):  # a node that cannot take part cannot lead anyway
         state = node.state
         if state.is_only_voter or state.drained:
             return
@@ -93,15 +98,15 @@ def prepare_to_stop(node: Node) -> None:
 
 
 def resume(node: Node) -> None:
-    """On the start of a driver: end a drain.
+    """End the node's drain, if any. Called when a driver starts.
 
-    Otherwise a deploy that drains one node after the other, and forgets to end that, would leave a
+    Otherwise a deployment that drains each node in turn, and forgets to undrain them, would leave a
     cluster in which no node may lead.
     """
     try:
         if node.state.drained:
             _end_drain(node)
-    except CANNOT_TAKE_PART:  # after a reboot, the database may come later
+    except CANNOT_TAKE_PART:  # after a reboot, the database may start later than the driver
         _missed_resumes[node.config.database] = time.monotonic()
 
 
@@ -111,7 +116,7 @@ def resume_if_missed(node: Node) -> None:
     if started_at is None:
         return
     if node.state.drained:
-        # If another process has driven the node since, this is a later drain.
+        # If another process has driven the node since then, the drain is a newer one: keep it.
         age = version_file_of(node.config).driver_age()
         if age is None or time.monotonic() - age < started_at:
             _end_drain(node)

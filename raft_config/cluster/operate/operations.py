@@ -1,4 +1,4 @@
-"""Sends an operation from any node to the one that decides, and retries until the timeout."""
+"""Sends an operation from any node to the responsible node, and retries until the timeout."""
 
 from __future__ import annotations
 
@@ -31,9 +31,10 @@ def plan(operation: Operation, *, timeout_seconds: float | None = None) -> Opera
 def perform(
     operation: Operation, *, force: bool = False, timeout_seconds: float | None = None
 ) -> OperationPlan:
-    """Do it; `force` overrides a refusal where that is safe.
+    """Perform the operation. `force` overrides a refusal where that is safe.
 
-    Raises MembershipError (refused, nothing was done), InvalidCommandError, and as `plan`.
+    Raises MembershipError (refused, nothing was done), InvalidCommandError, and the errors of
+    `plan`.
     """
     found = _send_with_retries(
         operation, only_plan=False, force=force, timeout_seconds=timeout_seconds
@@ -58,14 +59,15 @@ def _send_with_retries(
     def attempt(seconds: float) -> OperationPlan:
         nonlocal operation
         if operation.name == "transfer" and not operation.node_id and first_leader:
-            # A new leader is the requested result. If we retried, it would transfer leadership too.
+            # If the leader has changed, the transfer has succeeded. Make the new leader the target,
+            # so that a retry does not transfer leadership a second time.
             leader_id = node.state.leader_id
             if leader_id not in (None, first_leader):
                 operation = replace(operation, node_id=str(leader_id))
         seconds = max(MIN_ATTEMPT_SECONDS, seconds)
         return _attempt(node, operation, only_plan=only_plan, force=force, seconds=seconds)
 
-    # Trying again is safe even if the operation was done: it is then found to be done.
+    # Retrying is safe: if an earlier attempt succeeded, the next one reports `is_done`.
     attempts = Attempts(node, time.monotonic() + timeout_seconds)
     try:
         found = attempts.run(attempt)
@@ -98,7 +100,7 @@ def _attempt(
 
 
 def _without_a_leader(node: Node) -> UnavailableError:
-    """The error that says how many voters are up, because nobody was found to decide."""
+    """Return the error for a cluster without a leader. It says how many voters are up."""
     view = view_of(node)
     sentence = noop(
         "There is no leader: %(up)d of %(voters)d voters are up, and %(needed)d are needed. Start "

@@ -1,7 +1,7 @@
-"""What an operation does to the quorum, in words, and why it is refused: pure functions.
+"""Pure functions that describe an operation's effect on the quorum, or why it is refused.
 
-`QuorumView` is what is known of the members; `PLANS` maps the name of an operation to the rule that
-plans it. `executor` builds the view and carries out the plan.
+`QuorumView` holds what is known about the members; `PLANS` maps the name of an operation to the
+function that plans it. `executor` builds the view and performs the operation.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ class Operation:
 
     name: str
     node_id: str = ""
-    """The node that it is about; "" lets `transfer` choose."""
+    """The target node. If it is "", `transfer` chooses one."""
     address: str = ""
     promote: bool = True
     """For `add`: whether the new node gets a vote as soon as it has caught up."""
@@ -31,7 +31,7 @@ class Operation:
 
 @dataclass(frozen=True, slots=True)
 class QuorumView:
-    """What the deciding node knows about the members."""
+    """What the node responsible for an operation knows about the members."""
 
     configuration: Configuration
     leader_id: str | None
@@ -65,7 +65,10 @@ class QuorumView:
 
 @dataclass(frozen=True, slots=True)
 class OperationPlan:
-    """What will be done, or why not. It is safe to override a refusal that `may_force`."""
+    """What an operation will do, or why it is refused.
+
+    If `may_force` is true, it is safe to override the refusal.
+    """
 
     text: str
     refusal: str = ""
@@ -73,7 +76,7 @@ class OperationPlan:
     is_done: bool = False
     """There is nothing left to do."""
     index: int = 0
-    """Once it was performed: the index of its entry, if it has made one."""
+    """After the operation was performed: the index of its log entry, or 0 if it has none."""
 
 
 Rule = Callable[[QuorumView, Operation], OperationPlan]
@@ -82,8 +85,8 @@ Rule = Callable[[QuorumView, Operation], OperationPlan]
 def make_plan(view: QuorumView, operation: Operation) -> OperationPlan:
     rule = PLANS[operation.name]
     if operation.name == "remove" and operation.node_id in view.configuration.removed:
-        # The first answer may have been lost, especially from a leader that removed itself. A
-        # second attempt must not look like a failure.
+        # The reply to the first attempt may have been lost, especially if the leader removed
+        # itself. A retry must not look like a failure.
         done = _("Node %(node)s is already removed.") % {"node": operation.node_id}
         return OperationPlan(done, is_done=True)
     if operation.name in MEMBER_OPERATIONS and operation.node_id not in view.configuration.by_id:
@@ -140,7 +143,7 @@ def _warning(after: QuorumView) -> str:
 
 
 def _unless_quorum_is_lost(text: str, after: QuorumView) -> OperationPlan:
-    """The plan, refused if too few voters would be up afterwards to commit anything."""
+    """Return an `OperationPlan`, with a refusal if the operation would lose the quorum."""
     if after.spare >= 0:
         return OperationPlan(text)
     refusal = _(
@@ -186,13 +189,13 @@ def _promote(view: QuorumView, operation: Operation) -> OperationPlan:
     text = f"{text} {quorum_text(view, after)}"
     if not (refusal := _why_not_ready(view, node_id)):
         return _unless_quorum_is_lost(text, after)
-    # Until it has caught up it cannot help to commit anything: the others must be enough.
+    # A member cannot help to commit until it has caught up, so the others must form a quorum.
     without = replace(after, up=after.up - {node_id})
     return OperationPlan(text, refusal, may_force=without.spare >= 0)
 
 
 def _why_not_ready(view: QuorumView, node_id: str) -> str:
-    """Why the member could neither vote nor lead usefully now; "" if it could."""
+    """Return why the member is not ready to vote or lead; "" if it is ready."""
     facts = {"node": node_id, "lag": view.lag(node_id)}
     if node_id not in view.up:
         return _("Node %(node)s does not answer. Start it first.") % facts
@@ -223,13 +226,16 @@ def _set_url(view: QuorumView, operation: Operation) -> OperationPlan:
     text = f"{text} {quorum_text(view)}"
     if taken := _owner_of(view, operation):
         return OperationPlan(text, taken)
-    # If it does not answer at the new URL, the cluster has to do without it.
+    # If the node does not answer at the new URL, the others must form a quorum without it.
     without = replace(view, up=view.up - {member.node_id})
     return OperationPlan(text, view.problem, may_force=bool(view.problem) and without.spare >= 0)
 
 
 def _owner_of(view: QuorumView, operation: Operation) -> str:
-    """Why the URL cannot be used: one node with two ids would count twice in a majority."""
+    """Return a refusal if another member has this URL; otherwise "".
+
+    One node with two ids would count twice in a majority.
+    """
     for member in view.configuration.members:
         is_other = member.node_id != operation.node_id
         if is_other and member.address.lower() == operation.address.lower():
@@ -239,7 +245,7 @@ def _owner_of(view: QuorumView, operation: Operation) -> str:
 
 
 def transfer_target(view: QuorumView, leader_id: str | None) -> str:
-    """The voter with the most complete log of those that can lead now; "" if there is none."""
+    """Return the eligible voter with the most complete log; "" if there is none."""
     found = [
         (view.match_index.get(node_id, 0), node_id)
         for node_id in view.up_voters - view.ineligible
@@ -310,4 +316,4 @@ PLANS: Mapping[str, Rule] = {
 }
 MEMBER_OPERATIONS = frozenset({"promote", "remove", "set_url", "drain", "undrain", "snapshot"})
 NODE_OPERATIONS = frozenset({"drain", "undrain", "snapshot"})
-"""The node that is named does these; the leader does the others."""
+"""The operations that run on the node they name. All others run on the leader."""

@@ -1,6 +1,6 @@
-"""A new start: from a backup, from a survivor of a lost majority, from a copy, or by joining again.
+"""Resets a node: restore a backup, recover from a lost majority, detach a copy, or rejoin.
 
-Each gives this node a new incarnation; the first three also begin a new generation of the cluster.
+Each gives this node a new incarnation; the first three also start a new generation of the cluster.
 Nodes of different generations accept nothing from each other, not even a higher term
 (`core.fencing`). So nodes of the old cluster can come back without doing harm.
 """
@@ -69,7 +69,7 @@ def restore_backup(node: Node, backup: Backup, *, user: str = "") -> NodeState:
     comment = RESTORED % {"node": backup.node_id, "index": backup.index}
     facts = {"event": "restored", "cluster": backup.cluster_id, "index": backup.index}
     entries, muted = _audit(node, state, facts, comment, user), _mark_after_restore(node)
-    watcher.listen()  # before the change, so that the listeners of this process hear it too
+    watcher.listen()  # before the change, so that this process's listeners are notified too
     begin_from_backup(node.config.database, state, backup.data, entries, muted=muted)
     _announce(node, state, comment, user)
     watcher.announce()
@@ -77,7 +77,7 @@ def restore_backup(node: Node, backup: Backup, *, user: str = "") -> NodeState:
 
 
 def _mark_after_restore(node: Node) -> str:
-    """The value of the MUTED record after a restore; "" if notifications go on.
+    """Return the value of the MUTED record after a restore; "" if it is not muted.
 
     A database that was sending notifications keeps sending them. Any other is muted, unless the
     site's settings show that it is the same site in a new place.
@@ -89,7 +89,7 @@ def _mark_after_restore(node: Node) -> str:
     sends = node.storage.values(BOOKMARKS + target.name for target in node.config.notify)
     if sends and not is_muted(node):
         return ""
-    mark = node.storage.values([MUTED]).get(MUTED)  # a detached copy stays one
+    mark = node.storage.values([MUTED]).get(MUTED)  # a detached copy stays muted
     return mark.text if mark else MUTED_UNLESS_MOVED
 
 
@@ -106,11 +106,11 @@ class Recovery:
     silent: Mapping[str, str]
     """The other members, and what is wrong with each."""
     refusal: str = ""
-    """Why there must be no new cluster, or not on this node."""
+    """Why recovery is refused, at least on this node; "" if it is allowed."""
 
     @property
     def words(self) -> str:
-        """What the operator has to type: it names the nodes that are left out."""
+        """The confirmation that the operator must type. It names the nodes left out."""
         others = sorted({*self.survivors, *self.silent} - {self.own.node_id})
         return " ".join([self.own.node_id, "without", *others])
 
@@ -134,7 +134,7 @@ class Recovery:
 
 
 def plan_recovery(node: Node) -> Recovery:
-    """Which members are left, and whether this is the node to continue with."""
+    """Find the surviving members, and decide whether to recover on this node."""
     _refuse_with_etcd(node)
     configuration = node.state.configuration
     answers = query_all(node)
@@ -157,7 +157,10 @@ def plan_recovery(node: Node) -> Recovery:
 
 
 def _settings_elsewhere(own: Facts, answered: Sequence[Facts]) -> str:
-    """A blank node must not begin a cluster beside one with settings: it would serve defaults."""
+    """Return a refusal if this node is blank and another cluster has settings; else "".
+
+    A cluster recovered from a blank node would serve the defaults.
+    """
     others = (facts for facts in answered if facts.generation != own.generation)
     names = ", ".join(facts.node_id for facts in others if facts.has_cluster and not facts.is_blank)
     if not (names and own.is_blank):
@@ -170,7 +173,7 @@ def _settings_elsewhere(own: Facts, answered: Sequence[Facts]) -> str:
 
 
 def _refusal(configuration: Configuration, own: Facts, left: Sequence[Facts]) -> str:
-    """Why there must be no new cluster, or not here; `left` has the most complete log first."""
+    """Return why recovery is refused here, or "". `left` has the most complete log first."""
     voters = {facts.node_id for facts in left if not facts.is_rolled_back} & configuration.voters
     best = left[0]
     if configuration.is_majority(voters):
@@ -201,7 +204,7 @@ def recover(
     found = plan_recovery(node)
     if found.refusal:
         raise MembershipError(noop("Refused: %(reason)s"), reason=found.refusal)
-    with override(None):  # the log is English
+    with override(None):  # comments in the log are always in English
         comment = f"Recovered on node {found.words}. {found.loss}"
     state = _continue_alone(node, "recovered", comment, user, on_progress)
     _announce(node, state, f"Recovered: {found.words}", user)
@@ -211,7 +214,7 @@ def recover(
 def _continue_alone(
     node: Node, event: str, comment: str, user: str, on_progress: ProgressListener
 ) -> NodeState:
-    """Begin a new cluster of one with all that the log holds."""
+    """Start a new cluster of one from all entries in this node's log."""
     node_id, muted = node.node_id, ""
     if event == "detached":
         muted = MUTED_AS_COPY
@@ -232,7 +235,10 @@ def _continue_alone(
 
 
 def plan_detaching(node: Node) -> Standing:
-    """Whether the database is a copy for certain. Raises MembershipError if it must stay."""
+    """Return whether the database is known to be a copy, as a `Standing`.
+
+    Raises MembershipError if it must not be detached.
+    """
     if node.config.engine == ETCD:
         raise MembershipError(
             noop(
@@ -241,8 +247,8 @@ def plan_detaching(node: Node) -> Standing:
             )
         )
     standing, state = node.copies.standing(), node.state
-    # With etcd only the database's place identifies a copy, so trust an operator who has removed
-    # ENGINE.
+    # With etcd, only the database's location can identify a copy. So trust an operator who has
+    # removed ENGINE.
     if standing is Standing.ORIGINAL and not (state.is_alone or ETCD in state.configuration.voters):
         raise MembershipError(
             noop(
@@ -257,7 +263,7 @@ def plan_detaching(node: Node) -> Standing:
 def detach(
     node: Node, *, user: str = "", on_progress: ProgressListener = ignore_progress
 ) -> NodeState:
-    """Make a copy a cluster of one, with its values and history. The original learns nothing."""
+    """Make a copy a cluster of one, with its values and history. The original is unaffected."""
     plan_detaching(node)
     comment = DETACHED % {"node": node.state.node_id}
     state = _continue_alone(node, "detached", comment, user, on_progress)
@@ -279,7 +285,7 @@ def confirm_move(node: Node, *, user: str = "") -> None:
 
 
 def plan_joining(node: Node, url: str) -> Facts:
-    """The member at `url`, if this node may forget what it has and join there.
+    """Return the facts of the member at `url`, if this node may be wiped and join there.
 
     Raises MembershipError, PeerError.
     """
@@ -323,14 +329,14 @@ def plan_joining(node: Node, url: str) -> Facts:
 
 
 def join_again(node: Node, url: str) -> int:
-    """Forget what this node has, and join the cluster of the member at `url`.
+    """Wipe this node, and join the cluster of the member at `url`.
 
-    It can be repeated until it succeeds. Raises MembershipError, PeerError, NotLeaderError.
+    It is safe to repeat this until it succeeds. Raises MembershipError, PeerError, NotLeaderError.
     """
     state = node.state
     found = plan_joining(node, url)
-    # The driver may be joining at the same time, and members accept only the database whose request
-    # came first. So a node that was waiting already keeps its own.
+    # The driver may be joining at the same time, and members accept only the incarnation whose
+    # request came first. So a node that was already waiting to join is not wiped again.
     waits_for = None if state.configuration.members else state.configuration.generation
     if waits_for not in ("", found.generation):
         is_new = not state.last_log_index and forget_all(node, found.generation, unused=state)
@@ -404,4 +410,4 @@ def _announce(node: Node, state: NodeState, text: str, user: str) -> None:
         logger.warning("%s", text, extra=facts)
     refresher_of(node.config).publish(state.last_applied, state.incarnation)
     node.journal.note("anew", term=state.current_term, detail=text, user=user)
-    node.tick()  # it elects itself
+    node.tick()  # the node elects itself

@@ -1,7 +1,7 @@
-"""Skips a command of a state machine that has stopped every node.
+"""Skips a state machine command that has halted every node.
 
-The skip is an entry of the log, so all nodes act on it alike. It needs a leader, but a node that
-has stopped does not lead, so that a healthy one can. Here this node leads anyway, briefly.
+The skip is a log entry, so all nodes apply it in the same way. Committing it needs a leader. A
+halted node normally leaves leadership to a healthy one, but for a skip it briefly leads anyway.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from ..report.survey import query_all
 
 
 def plan_skip(node: Node, index: int) -> SkipCommand:
-    """The command that would skip this entry. Raises InvalidCommandError if it must not be."""
+    """Return the command that skips this entry. Raises InvalidCommandError if not allowed."""
     state = node.state
     entries = node.storage.log.entries(index, max_entries=1, max_bytes=1)
     if not (node.storage.halted_by() and index == state.last_applied + 1 and entries):
@@ -46,7 +46,10 @@ def plan_skip(node: Node, index: int) -> SkipCommand:
 
 
 def _require_all_stopped(node: Node, index: int) -> None:
-    """A node that has applied the command may have given its result to a caller."""
+    """Raise InvalidCommandError unless all nodes have halted and this one can lead.
+
+    A node that has applied the command may have returned its result to a caller.
+    """
     state, others = node.state, list[Facts]()
     if isinstance(node, EtcdNode):
         announced = node.roster.read().announced
@@ -77,13 +80,13 @@ def _require_all_stopped(node: Node, index: int) -> None:
 def skip(
     node: Node, command: SkipCommand, *, user: str, comment: str, timeout_seconds: float | None
 ) -> None:
-    """Have every node skip the entry. Raises as `propose`."""
+    """Make every node skip the entry. Raises the errors of `propose`."""
     command = replace(command, note=note_of(user, comment, "cli"))
     node.journal.note("skipping", detail=str(command.index), user=user)  # lets this node lead
     submit(command, SKIP_SECONDS if timeout_seconds is None else timeout_seconds)
 
 
 def skipped(node: Node) -> list[dict[str, Any]]:
-    """The record of the latest skips, the oldest first. It is the same on every node."""
+    """Return the most recent skips, oldest first. The list is the same on every node."""
     value = node.storage.values([SKIPPED]).get(SKIPPED)
     return json.loads(value.text) if value else []

@@ -32,7 +32,8 @@ def check_availability(observed: Observation, probes: Probes) -> Finding:
         kind = findings.ETCD_ANSWERS if is_up else findings.ETCD_DOWN
         return kind("leader", problem=etcd.problem)
     quorum = _quorum(observed)
-    # A move needs a quorum, and a node that is behind may have missed that it was cancelled.
+    # Report an unfinished move only with a quorum, which a move needs, and only if this node is up
+    # to date: a node that is behind may have missed the cancellation of the move.
     is_current = observed.leader and observed.leader.last_applied <= observed.own.last_applied
     if observed.here.is_sealed and is_current and not quorum.stops_changes:
         return findings.MOVE_UNFINISHED("node", node=observed.own.node_id)
@@ -104,7 +105,10 @@ def not_a_member(observed: Observation, probes: Probes) -> Finding:
 
 
 def _waits_for_snapshot(observed: Observation) -> Finding | None:
-    """A node that the leader has added learns the members only from the snapshot or the log."""
+    """Return a finding if the leader has added this node, but not sent the members yet.
+
+    A new node learns the members only from the snapshot or the log.
+    """
     leader_id = observed.here.leader_id
     if not observed.here.hears_leader or leader_id == ETCD:
         return None

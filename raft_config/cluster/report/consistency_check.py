@@ -1,12 +1,15 @@
-"""The leader regularly compares what the nodes have applied; a difference is an alarm.
+"""The leader regularly compares what the nodes have applied, and raises an alarm if they differ.
 
-Every node keeps a hash of its values at last_applied, and the one of every 256th index. If two
-nodes have different hashes for the same index, one of the databases is damaged. Under steady writes
-the hash of the 256th index is the one that both know.
+Every node keeps two hashes of its values: at last_applied, and at the latest index that is a
+multiple of 256. If two nodes have different hashes for the same index, one of the databases is
+damaged. Under steady writes last_applied differs between nodes, so only the second hash can be
+compared.
 
-The same goes for the digests of the project's state machines, which each node renews here.
+The digests of the project's state machines are compared in the same way. Each node recomputes its
+own digests here.
 
-With etcd every node compares for itself, with the hash that the most advanced node has left there.
+With etcd, every node compares its own hash with the one that the most advanced node has stored in
+etcd.
 """
 
 from __future__ import annotations
@@ -36,13 +39,16 @@ logger = logging.getLogger("raft_config")
 INTERVAL_SECONDS: Final = 30.0
 
 DIGEST_SHARE: Final = 0.005
-"""The share of the time that may be spent on digests. Large ones are renewed less often."""
+"""The fraction of time that may be spent on digests. Slow ones are recomputed less often."""
 
 LONGEST_INTERVAL_SECONDS: Final = 600.0
 
 
 class ConsistencyCheck:
-    """One per process. It never waits: the answers are read on the next call."""
+    """The periodic comparison, one per process.
+
+    It never blocks: one call sends the queries, and a later call reads the answers.
+    """
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -84,7 +90,10 @@ class ConsistencyCheck:
 
 
 def _compares(node: Node) -> bool:
-    """The leader compares. So does a former leader with an alarm, which only it can clear."""
+    """Whether this node runs the comparison: the leader does, and every node with etcd.
+
+    So does a former leader that has raised an alarm, because no other node can clear it.
+    """
     state = node.state
     is_responsible = state.is_leader or ETCD in state.configuration.by_id
     return is_responsible or bool(node.journal.rings.disagreement())
@@ -98,7 +107,10 @@ def hashes_of(node: Node) -> dict[int, int]:
 def compare_hashes(
     node: Node, before: Mapping[int, int], answers: Mapping[str, PeerAnswer]
 ) -> None:
-    """Compare with the hashes from before and after the query; raise or clear the alarm."""
+    """Compare the peers' hashes with ours, and raise or clear the alarm.
+
+    `before` holds this node's hashes from before the query. Its current hashes are used too.
+    """
     ours = {**before, **hashes_of(node)}
     known = node.journal.rings.disagreement()
     generation = node.state.configuration.generation

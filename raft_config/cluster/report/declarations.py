@@ -1,6 +1,6 @@
-"""How the nodes declare their settings, which differs while two releases of a project run.
+"""Compares the nodes' declarations, which can differ while two releases of a project run.
 
-Only raft_doctor compares them: the list grows with the number of settings.
+Only raft_doctor compares them, because the list grows with the number of settings.
 """
 
 from __future__ import annotations
@@ -30,14 +30,14 @@ MOST_NAMED: Final = 20
 
 @dataclass(frozen=True, slots=True)
 class Declaration:
-    """What decides the value that a visitor gets for a stored one, or without one."""
+    """The parts of a setting's declaration that determine which value a visitor gets."""
 
     name: str
     type: str
     members: int
     """A checksum of the values of its Enum."""
     default: int
-    """A checksum; 0 for a secret, which could be guessed from it."""
+    """A checksum of the default; 0 for a secret, which could be guessed from its checksum."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +46,7 @@ class Declarations:
 
 
 def own_declarations() -> Declarations:
-    """Raises ConfigurationError."""
+    """Return this node's declarations. Raises ConfigurationError."""
     with override(None):  # a default may be a translation
         return Declarations(tuple(_declaration(*item) for item in declared().items()))
 
@@ -56,7 +56,7 @@ def _declaration(name: str, setting: Setting) -> Declaration:
     members = sorted(repr(member.value) for member in setting.enum or ())
     try:
         default = "" if setting.is_secret else setting.encode_plain(setting.default)
-    except SchemaError:  # the checks report it
+    except SchemaError:  # the system checks report it
         default = ""
     return Declaration(name, type_name, _checksum(" ".join(members)), _checksum(default))
 
@@ -83,14 +83,14 @@ class DeclarationComparison:
                 )
 
     def remedy_for_unreadable(self, name: str) -> str:
-        """Advice to wait, if another node may read the value; "" if none does."""
+        """Return advice to wait if another node may be able to read the value; else ""."""
         if any(name in differences for differences in self.differences.values()):
             return findings.FINISH_THE_DEPLOYMENT
         return "" if self.is_complete else findings.UNLESS_DURING_A_DEPLOYMENT
 
 
 def compare_declarations(node: Node, observed: Observation) -> DeclarationComparison:
-    """Query each other member."""
+    """Query the other members for their declarations, and compare them with ours."""
     differences, is_complete = {}, True
     for member in observed.others:
         node_id, facts = member.node_id, member.facts
@@ -102,7 +102,7 @@ def compare_declarations(node: Node, observed: Observation) -> DeclarationCompar
             reply = node.transport.call(node_id, url, "declarations", {}, seconds)
             theirs = read_reply(Declarations, node_id, reply)
             differences[node_id] = _differences(own_declarations(), theirs)
-        except RaftConfigError:  # of the network, or a wrong declaration: other findings say so
+        except RaftConfigError:  # a network or declaration error; other findings report it
             is_complete = False
         is_complete = is_complete and facts.release == observed.own.release
     return DeclarationComparison(differences, is_complete)
@@ -111,7 +111,7 @@ def compare_declarations(node: Node, observed: Observation) -> DeclarationCompar
 def _differences(ours: Declarations, theirs: Declarations) -> dict[str, str]:
     here, there = ({found.name: found for found in side.settings} for side in (ours, theirs))
     names = sorted(name for name in here.keys() | there.keys() if here.get(name) != there.get(name))
-    # Those that both declare come first: there, visitors get different values.
+    # List settings that both nodes declare first, because visitors get different values for them.
     names.sort(key=lambda name: name not in here or name not in there)
     return {name: _difference(here.get(name), there.get(name)) for name in names}
 

@@ -1,9 +1,9 @@
-"""Decides which findings are true, for the cluster page, raft_status and raft_doctor alike.
+"""Decides which findings apply, for the cluster page, raft_status and raft_doctor.
 
     Observation (the answers of all members)  --+
-    Probes (only raft_doctor takes the time)  --+-->  diagnose  -->  findings, a summary first
+    Probes (slow checks, only in raft_doctor) --+-->  diagnose  -->  findings, a summary first
 
-`availability_check` finds the summary, and `member_check` the findings about each member.
+`availability_check` produces the summary, and `member_check` the findings about each member.
 `findings` has their messages; `observation` and `doctor` collect the facts.
 """
 
@@ -58,7 +58,7 @@ def diagnose(observed: Observation, probes: Probes | None = None) -> list[Findin
     if observed.may_be_a_copy:
         return [_copy(observed)]
     if observed.own.is_rolled_back:
-        # Everything else is a consequence of that, or has to wait for it.
+        # Any other problem is a consequence of the rollback, or cannot be fixed before it.
         return [older_copy(observed, observed.own)]
     if observed.is_between_engines and not observed.own.write_fault:
         return _during_move(observed, probes)
@@ -92,9 +92,10 @@ def _of_cluster(observed: Observation, probes: Probes) -> list[Finding]:
 
 
 def _before_founding(observed: Observation, probes: Probes) -> list[Finding]:
-    """Why an empty node neither founds a cluster nor has joined one: see `operate.join`.
+    """Explain why an empty node has neither founded nor joined a cluster (`operate.join`).
 
-    Nothing after its first election, if all peers are empty too, or if one is in its own cluster.
+    Return [] after the node's first election, if all peers are empty too, or if a peer is in this
+    node's own cluster.
     """
     own = observed.own
     peers = [peer for peer in observed.peers if peer[0] in observed.config.peers]
@@ -128,7 +129,7 @@ def _before_founding(observed: Observation, probes: Probes) -> list[Finding]:
 
 
 def _outsiders(observed: Observation) -> Iterator[Finding]:
-    """The nodes in PEERS that are not members, and will not join by themselves."""
+    """Yield findings about nodes in PEERS that will not become members by themselves."""
     if not observed.voters:
         return  # this node is still joining
     for node_id, url, facts in other_clusters(observed):
@@ -173,9 +174,10 @@ def _during_move(observed: Observation, probes: Probes) -> list[Finding]:
 
 
 def _was_removed_by(leader: Facts, own: Facts) -> bool:
-    """Whether the leader has removed this node, rather than being a copy from before it joined.
+    """Whether the leader has really removed this node.
 
-    Such a copy does not list this node either, and joining it again would lose data.
+    A leader whose database is a copy from before this node joined does not list this node either,
+    but rejoining that leader would lose data.
     """
     is_older = leader.is_rolled_back or leader.last_log_index < own.commit_index
     return leader.has_removed(own.node_id, own.generation) and not is_older
@@ -186,7 +188,7 @@ def _was_removed_by(leader: Facts, own: Facts) -> bool:
 
 def _this_node(observed: Observation, probes: Probes) -> Iterator[Finding]:
     here = observed.here
-    yield from _own_url(observed, probes)  # first, because it is the cause of others
+    yield from _own_url(observed, probes)  # first, because it causes other findings
     if observed.leader_id and observed.leader_id != ETCD:
         term = observed.leader.term if observed.leader else here.term
         yield findings.LEADER("leader", leader=observed.leader_id, term=term)
@@ -202,13 +204,16 @@ def _this_node(observed: Observation, probes: Probes) -> Iterator[Finding]:
 
 
 def _freshness(observed: Observation) -> Iterator[Finding]:
-    """What `health/values` says. A node that has never caught up has findings about joining."""
+    """Yield what `health/values` reports, as findings.
+
+    A node that has never caught up gets findings about joining instead.
+    """
     found = observed.freshness
     since = local_time(found.since or observed.here.contact_at)
     has_stopped = not {Reason.NOT_FOLLOWING, Reason.NO_MEMBER}.isdisjoint(found.reasons)
     if has_stopped and observed.own.last_applied:
         yield findings.BEHIND("node", since=since)
-    elif observed.is_out_of_contact:  # the survey shows that a moment before the node's row does
+    elif observed.is_out_of_contact:  # the survey detects this slightly before the node's row does
         yield findings.MAY_BE_BEHIND("node", since=since)
 
 
@@ -223,7 +228,7 @@ def _own_url(observed: Observation, probes: Probes) -> Iterator[Finding]:
 
 
 def _silent_leader(observed: Observation) -> Finding:
-    """Why this node does not hear from the leader: a new database here, or else the network."""
+    """Explain why this node hears no leader: its database was replaced, or the network fails."""
     own, leader = observed.own, observed.leader
     if leader and leader.knows_another_database_of(own.node_id, own.incarnation):
         remedy, places = how_to_rejoin(observed, own.node_id)
@@ -232,7 +237,10 @@ def _silent_leader(observed: Observation) -> Finding:
 
 
 def _schedule(observed: Observation) -> Iterator[Finding]:
-    """Scheduled changes need a driver, or the web processes of a single node."""
+    """Yield a finding if a scheduled change is overdue, or nothing is running to apply it.
+
+    Scheduled changes need a driver, or the web processes of a single node.
+    """
     here = observed.here
     is_web_driven = observed.is_alone and observed.config.is_single_and_web_driven
     if here.next_change_in_seconds is None:
@@ -251,7 +259,10 @@ def _schedule(observed: Observation) -> Iterator[Finding]:
 
 
 def _clocks(observed: Observation) -> Iterator[Finding]:
-    """The clocks that are wrong. If this node differs from all others, it is this node's."""
+    """Yield findings about clock skew.
+
+    If all other clocks differ from this node's in the same direction, report this node's instead.
+    """
     others = [
         member for member in observed.others if member.facts is not None and member.node_id != ETCD
     ]

@@ -1,7 +1,8 @@
-"""What raft_doctor finds out beyond the cluster page, in a few seconds more.
+"""The slower checks that raft_doctor runs in addition to those of the cluster page.
 
-It runs the system checks, and inspects the driver, its queue, this node's own URL and the network
-from every peer back to this node. `diagnosis` turns that into findings.
+They take a few seconds. It runs the system checks, and inspects the driver, its queue, this node's
+own URL and the network from every peer back to this node. `diagnosis` turns the results into
+findings.
 """
 
 from __future__ import annotations
@@ -51,7 +52,7 @@ _SAID_BY_CHECKS: Final = {
     findings.VALUES_LEFT_BEHIND.code: "raft_config.W056",
     findings.OTHER_NODE_ID.code: "raft_config.E018",
 }
-"""The system checks that would only repeat the summary."""
+"""Maps the code of a summary finding to the system check that would only repeat it."""
 
 
 def examine_cluster(node: Node) -> list[Finding]:
@@ -67,10 +68,11 @@ def _examine(node: Node) -> list[Finding]:
     if may_be_a_copy(node):
         return diagnose(combine(node, {}))
     if not (node.config.may_have_peers or isinstance(node, EtcdNode) or node.storage.load()):
-        unused = NodeSummary(node.first_state())  # `node.state` would store it, and elect the node
+        # `node.state` would store this state and elect the node
+        unused = NodeSummary(node.first_state())
         found = diagnose(combine(node, {}, summary=unused), Probes(is_own_url_known=True))
         return _with_project(node, found, DeclarationComparison({}, is_complete=True))
-    with suppress(*CANNOT_TAKE_PART):  # the findings say so
+    with suppress(*CANNOT_TAKE_PART):  # reported as a finding
         node.lead_if_alone()
     node.wake_and_wait()
     observed = combine(node, query_others(node, members_and_peers(node)))
@@ -85,7 +87,7 @@ def _examine(node: Node) -> list[Finding]:
 def _with_project(
     node: Node, found: list[Finding], declarations: DeclarationComparison
 ) -> list[Finding]:
-    """Add what concerns the project's settings, rather than the cluster."""
+    """Add the findings about the project's settings to those about the cluster."""
     repeated = _SAID_BY_CHECKS.get(found[0].code)
     checks = (finding for finding in _check_project(node) if finding.code != repeated)
     values = *declarations.findings(), *_check_values(declarations)
@@ -95,7 +97,7 @@ def _with_project(
 def _check_project(node: Node) -> Iterator[Finding]:
     """The system checks: RAFT_CONFIG, declarations, the database's durability, the queue."""
     found = run_checks(tags=["raft_config"], databases=[node.config.database])
-    # `_check_values` reports unreadable values, with a remedy that knows the other nodes.
+    # `_check_values` reports unreadable values, with a remedy that considers the other nodes.
     found = [message for message in found if message.id != "raft_config.W059"]
     messages = [message for message in found if not message.is_silenced()]
     for message in messages:
@@ -109,10 +111,13 @@ def _check_project(node: Node) -> Iterator[Finding]:
 
 
 def _check_values(declarations: DeclarationComparison) -> Iterator[Finding]:
-    """What a read cannot load or decode. A missing key has a finding of its own."""
+    """Yield findings about values that cannot be loaded or decoded.
+
+    A missing encryption key is reported by a separate finding.
+    """
     try:
         loaded = latest()
-    except ConfigurationError:  # the checks report it
+    except ConfigurationError:  # the system checks report it
         return
     if (failure := loaded.refresher.problem) is not None:
         yield findings.VALUES_NOT_LOADED("node", problem=str(failure).partition("\n")[0])
@@ -141,14 +146,14 @@ def _check_values(declarations: DeclarationComparison) -> Iterator[Finding]:
 
 
 def _check_certificates(node: Node, observed: Observation) -> Iterator[Finding]:
-    """When the certificate of each member that answers expires, that of this node included."""
+    """Yield the certificate expiry of each member that answers, including this node."""
     if isinstance(node, EtcdNode) or not isinstance(node.transport, HttpTransport):
         return
     for member in observed.nodes:
         node_id, url = member.node_id, node.address_of(member.node_id)
         if member.facts is None or not url.lower().startswith("https:"):
             continue
-        with suppress(RaftConfigError):  # other findings say that it does not answer
+        with suppress(RaftConfigError):  # other findings report an unreachable member
             if expires_at := node.transport.certificate_expiry(node_id, url):
                 is_soon = expires_at - time.time() < CERTIFICATE_WARNING_SECONDS
                 kind = findings.CERTIFICATE_EXPIRES if is_soon else findings.CERTIFICATE
@@ -159,7 +164,7 @@ def _check_certificates(node: Node, observed: Observation) -> Iterator[Finding]:
 def _probe(node: Node, observed: Observation) -> Probes:
     configuration = node.state.configuration
     queue = None if node.state.is_only_voter else inspect_queue(node.config.queue)
-    if isinstance(node, EtcdNode):  # nobody calls a node that follows etcd
+    if isinstance(node, EtcdNode):  # nodes that follow etcd do not call each other
         return Probes(queue=queue, join=None if configuration.members else _query_etcd(node))
     addresses = {  # read here, because a thread of the pool would leave its connection open
         member.node_id: node.address_of(member.node_id)
@@ -215,7 +220,7 @@ def _query_etcd(node: EtcdNode) -> RaftConfigError | None:
 
 
 def _check_etcd(node: EtcdNode) -> Iterator[Finding]:
-    """The state of each endpoint, what the other nodes have announced, and the lag of this one."""
+    """Yield findings about etcd's endpoints, the other nodes, and this node's lag."""
     for url, state, problem in endpoints_of(node.etcd):
         kind = findings.ETCD_ENDPOINT_FAILS if problem else findings.ETCD_ENDPOINT
         yield kind(url, url=url, state=state, problem=problem)

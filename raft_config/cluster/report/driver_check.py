@@ -1,4 +1,4 @@
-"""What drives this node; if nothing does, whether the worker, beat or the broker is missing."""
+"""Checks this node's driver and, if none runs, whether the worker, beat or broker is missing."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from .finding_types import Finding
 from .status import ClusterStatus
 
 ANSWER_SECONDS = 1
-"""How long workers are given to say what they consume."""
+"""How long to wait for the workers to report their queues."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,7 +21,7 @@ class Queue:
 
     name: str
     consumers: tuple[str, ...] = ()
-    """Workers that use it."""
+    """The workers that consume from the queue."""
     waiting: int = 0
     """How many ticks wait: in the broker, or else in workers that have prefetched them."""
     problem: str = ""
@@ -29,7 +29,7 @@ class Queue:
 
 
 def inspect_queue(name: str) -> Queue | None:
-    """Query the broker; None if that is inside the driver, where no other process can reach it."""
+    """Query the broker. Return None for an in-memory broker, which only the driver can reach."""
     from celery import current_app  # noqa: PLC0415 - a page that shows the status needs no Celery
 
     if str(current_app.conf.broker_url or "memory:").startswith("memory:"):
@@ -59,7 +59,10 @@ def inspect_queue(name: str) -> Queue | None:
 
 
 def _prefetched_ticks(name: str, reserved: Mapping[str, Any]) -> int:
-    """A busy worker takes several messages for each of its processes out of the broker."""
+    """Count the ticks that workers have prefetched from the queue.
+
+    A busy worker takes several messages from the broker for each of its processes.
+    """
     tasks = [task for tasks in reserved.values() for task in tasks]
     return sum((task.get("delivery_info") or {}).get("routing_key") == name for task in tasks)
 

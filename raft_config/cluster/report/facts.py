@@ -1,4 +1,4 @@
-"""What a node says about itself to the other nodes; no setting is named."""
+"""What a node reports about itself to the other nodes. It includes no setting names."""
 
 from __future__ import annotations
 
@@ -27,12 +27,12 @@ FROM_STATUS = (
     *("snapshot_index", "log_entries", "log_bytes", "snapshot_bytes", "may_lead", "drained"),
     *("version", "is_driven", "is_late"),
 )
-"""The facts that `ClusterStatus` has under the same name."""
+"""The fields of `Facts` that are copied from `ClusterStatus`."""
 
 
 @dataclass(frozen=True, slots=True)
 class Facts:
-    """What a node says about itself, at the time `clock_ms` of its own clock."""
+    """What a node reports about itself, as of `clock_ms` on its own clock."""
 
     node_id: str
     incarnation: str
@@ -40,14 +40,14 @@ class Facts:
     role: str
     term: int
     leader_id: str
-    """"" if it knows of none."""
+    """Empty if the node knows of no leader."""
     last_log_index: int
     last_log_term: int
     commit_index: int
     last_applied: int
     snapshot_index: int
     is_newcomer: bool
-    """It has no log, and waits until the leader adds it."""
+    """The node has no log, and is waiting for the leader to add it."""
     may_lead: bool
     drained: bool
     halted_by: str
@@ -56,7 +56,7 @@ class Facts:
     clock_ms: int
     signs_with: str
     verifies: tuple[str, ...]
-    """The ids of its secrets."""
+    """The ids of the secrets whose signatures the node accepts."""
     members: tuple[NodeId, ...]
     up: tuple[NodeId, ...]
     """On the leader: the members that answered recently, itself included."""
@@ -71,17 +71,17 @@ class Facts:
     is_driven: bool = True
     """Whether a driver (raft_node, raft_tick or Celery) is running for it."""
     late_ms: int = 0
-    """How late its driver was at most, in the last half minute."""
+    """The driver's maximum delay in the last half minute."""
     is_late: bool = False
-    """So late that a leader could lose its leadership."""
+    """Whether the driver was late enough for a leader to lose its leadership."""
     is_rolled_back: bool = False
-    """Its database is an older copy of itself, so it takes no part in the cluster."""
+    """The node's database was replaced by an older copy, so it takes no part in the cluster."""
     member_incarnations: tuple[str, ...] = ()
-    """The incarnation by which it knows each of `members`; "" before the first answer."""
+    """The incarnation recorded for each of `members`; "" until that member first answers."""
     write_fault: str = ""
-    """What keeps it from writing to its database, a value of `WriteFault`; "" if it can."""
+    """Why the node cannot write to its database, as a value of `WriteFault`; "" if it can."""
     key_ids: tuple[str, ...] | None = None
-    """The fingerprints of its ENCRYPTION_KEYS; None if its release does not name them."""
+    """The fingerprints of its ENCRYPTION_KEYS; None if its release does not report them."""
     lacks_key: bool = False
     """It cannot decrypt a secret that is stored or scheduled."""
     approval_hash: int | None = field(default=None, metadata={"key": "guarded_hash"})
@@ -95,18 +95,18 @@ class Facts:
     release then takes a step.
     """
     without_tallies: tuple[str, ...] = ()
-    """For etcd: the nodes that run such a release."""
+    """For etcd: the nodes that run a release before 0.1.0."""
 
     has_changes: bool | None = None
     """Whether people or programs may have stored anything; None from an earlier release."""
     left_behind: str = ""
-    """Without changes: what the node's former database holds, a value of `LeftBehind`."""
+    """If the node has no changes: what its former database holds, as a `LeftBehind` value."""
     peers: tuple[NodeId, ...] = ()
     """The ids in its PEERS; none from an earlier release."""
 
     @property
     def has_cluster(self) -> bool:
-        """Whether it belongs to a cluster that has been founded, if only to one of its own."""
+        """Whether the node belongs to a founded cluster, even a cluster of one."""
         return bool(self.members and self.commit_index)
 
     @property
@@ -116,7 +116,7 @@ class Facts:
 
     @property
     def is_in_use(self) -> bool:
-        """Whether there is something to lose in the cluster of this node."""
+        """Whether this node's cluster has other members or stored data to lose."""
         return len(self.members) > 1 or self.values_hash != 0 or not self.is_blank
 
     @property
@@ -126,26 +126,27 @@ class Facts:
         return known if self.values_hash is None else {**known, self.last_applied: self.values_hash}
 
     def has_removed(self, node_id: str, generation: str) -> bool:
-        """Whether it leads the cluster of this generation, and that node is no longer a member."""
+        """Whether this node leads that generation, and `node_id` is not among its members."""
         is_same_cluster = self.generation == generation
         return self.role == "leader" and is_same_cluster and node_id not in self.members
 
     def is_ahead_of(self, leader: Facts) -> bool:
         """Whether the leader's database was replaced, and lacks entries that this node committed.
 
-        The incarnation is compared too: the two may have answered at different moments.
+        Indexes alone are not enough, because the two nodes may have answered at different moments.
+        So the incarnation is compared too.
         """
         is_replaced = self.knows_another_database_of(leader.node_id, leader.incarnation)
         return is_replaced and self.commit_index > leader.last_log_index
 
     def knows_another_database_of(self, node_id: str, incarnation: str) -> bool:
-        """Whether that member had another database when this node first heard from it."""
+        """Whether this node has recorded a different incarnation for that member."""
         known = dict(zip(self.members, self.member_incarnations, strict=False))
         return known.get(node_id, "") not in ("", incarnation)
 
     @property
     def log(self) -> tuple[int, int]:
-        """What decides whose log is the more complete one (Raft §5.4.1)."""
+        """The sort key that decides which of two logs is more complete (Raft §5.4.1)."""
         return self.last_log_term, self.last_log_index
 
 
@@ -164,12 +165,12 @@ def with_changes(node: Node, facts: Facts) -> Facts:
     found = left_behind(node.config.database)
     is_founding = node.config.peers and not (facts.has_cluster and len(facts.members) > 1)
     if found is LeftBehind.UNKNOWN and not is_founding:
-        found = LeftBehind.NOTHING  # nothing else waits for that database
+        found = LeftBehind.NOTHING  # only the founding of a cluster waits for the former database
     return replace(facts, has_changes=False, left_behind=found.value)
 
 
 def left_behind_by(nodes: Sequence[Facts]) -> list[Facts]:
-    """The nodes whose former database may have the settings, unless one of them has settings."""
+    """Return the nodes whose former database may have the settings, if all nodes are blank."""
     if not all(facts.is_blank for facts in nodes):
         return []
     return [facts for facts in nodes if facts.left_behind]
@@ -178,7 +179,7 @@ def left_behind_by(nodes: Sequence[Facts]) -> list[Facts]:
 def own_facts(
     node: Node, summary: NodeSummary, here: status.ClusterStatus, *, trial: bool
 ) -> Facts:
-    """The facts without `tallies` and those of `with_changes`, which cost queries."""
+    """Return the facts without `tallies` and the fields of `with_changes`, to save queries."""
     state = summary.state
     signer = signer_for(node.config)
     configuration = state.configuration
@@ -221,10 +222,11 @@ def has_stored_changes(node: Node) -> bool:
 
 
 def survivors(configuration: Configuration, found: Iterable[Facts]) -> list[Facts]:
-    """The members that still have their own database, the most complete log first.
+    """Return the members that still have their own database, most complete log first.
 
-    An older copy may have forgotten votes, so it cannot vote. Its log counts all the same: the
-    first of these logs has each committed entry that any of them has (Raft §5.4.1).
+    An older copy of a database may have forgotten votes, so it cannot vote. It is included anyway,
+    because its log still counts: the first log in the result has every committed entry that any of
+    the others has (Raft §5.4.1).
     """
     own = [facts for facts in found if has_known_database(configuration, facts)]
     own.sort(key=lambda facts: facts.node_id)
@@ -232,9 +234,10 @@ def survivors(configuration: Configuration, found: Iterable[Facts]) -> list[Fact
 
 
 def has_known_database(configuration: Configuration, found: Facts) -> bool:
-    """Whether its database is the one that the members know: neither wiped nor of another cluster.
+    """Whether the node's database is the one that the members know.
 
-    What it stores counts in the cluster only then.
+    Only then does its data count in the cluster. A wiped database does not, nor does that of
+    another cluster.
     """
     member = configuration.by_id.get(found.node_id)
     return (

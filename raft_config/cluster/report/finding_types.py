@@ -22,7 +22,7 @@ class Level(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """One thing that was examined; the remedy is "" where nothing has to be done."""
+    """The result of one check. `remedy` is "" if no action is needed."""
 
     code: str
     level: Level
@@ -33,7 +33,7 @@ class Finding:
     stops_changes: bool = False
     """No setting can be changed from this node while this lasts."""
     plain_text: str = ""
-    """The message without the system's error, where that only helps an administrator."""
+    """`text` without the underlying error, if that is useful only to an administrator."""
 
     def __str__(self) -> str:
         line = f"{self.level.value.upper():8}{self.code}: {self.text}"
@@ -55,7 +55,7 @@ class Finding:
 
 @dataclass(frozen=True, slots=True)
 class FindingType:
-    """A finding as it is defined in `findings`; called with the facts, it becomes a `Finding`."""
+    """A template for a finding, defined in `findings`. Call it to get a `Finding`."""
 
     level: Level
     code: str
@@ -66,7 +66,7 @@ class FindingType:
     """The cluster page shows `%(problem)s` only among its details."""
 
     def __call__(self, subject: str, *, remedy: str = "", **facts: object) -> Finding:
-        """Fill in the facts. `remedy` replaces the usual one."""
+        """Return a `Finding` with `facts` interpolated. `remedy` overrides the default one."""
         remedy = remedy or self.remedy
         plain = facts | {"problem": ""} if self.is_problem_a_detail else facts
         return Finding(

@@ -17,14 +17,14 @@ class Comparison:
     """The digests of one state machine that several nodes have taken at the same index."""
 
     machine: str
-    """Its name; "" for the settings."""
+    """The name of the state machine; "" for the settings."""
     index: int
     groups: list[list[str]]
-    """The nodes with equal digests, the largest group first."""
+    """The node ids, grouped by digest, with the largest group first."""
 
     @property
     def has_majority(self) -> bool:
-        """Whether one state is more common than each other one."""
+        """Whether one group is larger than every other group."""
         return len(self.groups) == 1 or len(self.groups[0]) > len(self.groups[1])
 
     @property
@@ -34,7 +34,7 @@ class Comparison:
         return sorted(node_id for group in groups for node_id in group)
 
     def finding(self) -> Finding:
-        """For a comparison that has found a difference."""
+        """Return the finding for a comparison that has found a difference."""
         return findings.MACHINE_DIFFERS(
             f"state machine {self.machine}",
             remedy="" if self.has_majority else findings.NO_COMMON_STATE,
@@ -47,10 +47,10 @@ class Comparison:
 def compare_machines(
     generation: str, own: Iterable[StateDigest], others: Iterable[Facts | None]
 ) -> list[Comparison]:
-    """One for each state machine that can be compared; a difference, if there is one."""
+    """Return one comparison per comparable state machine, preferring one that differs."""
     digests: dict[tuple[str, int], dict[str, str]] = {}
     theirs = (facts.machine_digests for facts in others if facts and facts.generation == generation)
-    # Its own come last: an etcd also names those that this node has announced earlier.
+    # This node's digests come last, to override the older ones that it has announced in etcd.
     for digest in chain(*theirs, own):
         digests.setdefault((digest.machine, digest.index), {})[digest.node_id] = digest.digest
     found = [

@@ -22,7 +22,7 @@ from .wrong_databases import (
 
 def check_member(observed: Observation, seen: MemberOverview, probes: Probes) -> Iterator[Finding]:
     if seen.node_id == ETCD:
-        return  # the summary is about it, and raft_doctor queries each endpoint
+        return  # the summary covers etcd, and raft_doctor queries each endpoint
     subject = observed.subject_of(seen.node_id)
     names = {"node": seen.node_id, "url": seen.member.address}
     facts = seen.facts
@@ -57,7 +57,7 @@ def check_condition(observed: Observation, facts: Facts, probes: Probes) -> Iter
     """The problems that a node reports about itself."""
     is_self = facts.node_id == observed.own.node_id
     subject, node_id = observed.subject_of(facts.node_id), facts.node_id
-    if facts.write_fault and not is_self:  # the summary is about this node's
+    if facts.write_fault and not is_self:  # this node's own fault is in the summary
         yield write_fault(facts, subject)
     is_in_summary = not observed.own.write_fault and facts in all_halted(observed)
     if facts.halted_by and not is_in_summary:
@@ -81,7 +81,7 @@ def check_condition(observed: Observation, facts: Facts, probes: Probes) -> Iter
 
 
 def _comparison(own: Facts, facts: Facts, subject: str) -> Iterator[Finding]:
-    """What has to be the same on all nodes, except during a deploy."""
+    """Compare the configuration that must match on all nodes, except during a deployment."""
     names = {"node": facts.node_id, "theirs": facts.release, "ours": own.release}
     is_same = facts.signs_with == own.signs_with and set(facts.verifies) == set(own.verifies)
     yield (findings.SAME_SECRETS if is_same else findings.OTHER_SECRETS)(subject, **names)
@@ -90,7 +90,7 @@ def _comparison(own: Facts, facts: Facts, subject: str) -> Iterator[Finding]:
     if len({facts.approval_hash, own.approval_hash} - {None}) > 1:
         yield findings.OTHER_APPROVALS(subject, **names)
     is_same = (facts.release, facts.version) == (own.release, own.version)
-    if facts.version != own.version:  # two builds may have the same number
+    if facts.version != own.version:  # two builds may have the same release number
         names["theirs"] = with_protocol(facts.release, facts.version)
         names["ours"] = with_protocol(own.release, own.version)
     yield (findings.SAME_RELEASE if is_same else findings.OTHER_RELEASE)(subject, **names)

@@ -1,4 +1,4 @@
-"""Whether the notifications arrive. The positions are replicated, so every node knows."""
+"""Checks that notifications are delivered. Any node can, because the positions are replicated."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from .finding_types import Finding
 
 MOST_FAILURES: Final = 2
 PATIENCE_SECONDS: Final = 120
-"""How long a notification may wait before that is reported: several of the sender's leases."""
+"""How long a notification may wait before it is reported. This spans several sender leases."""
 
 WRONG_ENTRIES: Final = "(wrong entry)"
 """The metric's label for invalid entries of NOTIFY, which may have no name."""
@@ -38,7 +38,8 @@ def check_notifications(node: Node) -> Iterator[Finding]:
         return
     with suppress(RaftConfigError):  # etcd does not answer, or a declaration is wrong
         older = node.older_members(REWRITE_VERSION).keys() - {node.node_id}
-        if older and node.state.last_applied:  # an empty database knows no member's release
+        # an empty database does not know the members' releases
+        if older and node.state.last_applied:
             yield _held_by(node, older)
             return
         known = positions(node)
@@ -60,7 +61,10 @@ def check_notifications(node: Node) -> Iterator[Finding]:
 
 
 def _held_by(node: Node, older: set[str]) -> Finding:
-    """A member that has never answered counts as the oldest release, but may run this one."""
+    """Return the finding about the members that hold up notifications.
+
+    A member that has never answered counts as running the oldest release, but may be up to date.
+    """
     members = node.state.configuration.members
     outdated = older - {member.node_id for member in members if not member.incarnation}
     kind = findings.NOTIFY_NEEDS_UPGRADE if outdated else findings.NOTIFY_NEEDS_ANSWER
@@ -68,7 +72,7 @@ def _held_by(node: Node, older: set[str]) -> Finding:
 
 
 def notification_gauges(node: Node) -> tuple[bool, dict[str, bool]]:
-    """Whether the node is muted, and by name whether a target fails. No other node is queried."""
+    """Return (is muted, {target name: is failing}), without querying other nodes."""
     failing = {WRONG_ENTRIES: True} if wrong_targets() else {}
     if not node.config.notify:
         return False, failing

@@ -1,8 +1,8 @@
-"""What is known about the cluster at one moment: from this node's own database and from the others.
+"""The state of the cluster at one moment, from this node's database and the others' answers.
 
-The leader decides who is up, so that every node says the same about the quorum. If it does not
-answer, the members that answered this node are up. A node whose database was replaced answers, but
-does not count.
+The leader decides which members are up, so that every node reports the same quorum. If the leader
+does not answer, the members that answered this node count as up. A node whose database was replaced
+does not count, even if it answers.
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ class MemberOverview(PeerAnswer):
 
 @dataclass(frozen=True)
 class Observation:
-    """All members at one moment: what findings, pages and the plans of operations are based on."""
+    """All members at one moment. Findings, pages and `OperationPlan`s are based on this."""
 
     config: RaftConfig
     here: ClusterStatus
@@ -67,18 +67,18 @@ class Observation:
     configuration: Configuration
     nodes: tuple[MemberOverview, ...]
     leader_id: str | None
-    """The node that says so in the highest term; otherwise the one that this node follows."""
+    """The node that claims to lead in the highest term; otherwise the one this node follows."""
     is_leader_slow: bool
     """The leader's heartbeats arrive, but it did not answer in time."""
     is_out_of_contact: bool
-    """Too few voters answer or are heard to know whether there are later changes."""
+    """Too few voters are reachable to know whether this node has missed changes."""
     rollouts: tuple[RolloutStatus, ...] = field(default=(), kw_only=True)
     freshness: Freshness = field(default_factory=Freshness, kw_only=True)
     """Whether this node's values are current, as the health URLs report it."""
     outsiders: Mapping[str, PeerAnswer] = field(default_factory=dict, kw_only=True)
     """The answers of the nodes in PEERS that are not members."""
     namesake: Facts | None = field(default=None, kw_only=True)
-    """If this database has the id of another node in PEERS: the answer of that node."""
+    """If this database carries the id of another node in PEERS: the facts of that node."""
     strangers: tuple[str, ...] = field(default=(), kw_only=True)
     """While this node has no settings: the nodes that keep calling it, but are not in PEERS."""
     lagging: frozenset[str] = field(default=frozenset(), kw_only=True)
@@ -119,7 +119,10 @@ class Observation:
 
     @property
     def is_unused(self) -> bool:
-        """A single site that has stored nothing. Its first change or operation will elect it."""
+        """Whether this is a single site that has stored nothing yet.
+
+        It elects itself on its first change or operation.
+        """
         is_single = self.is_alone and not (self.config.may_have_peers or self.config.engine == ETCD)
         return is_single and not self.own.term
 
@@ -129,11 +132,11 @@ class Observation:
 
     @property
     def is_between_engines(self) -> bool:
-        """This node's tables do not follow its ENGINE, or other members have left for etcd."""
+        """Whether this node's tables do not match its ENGINE, or members have moved to etcd."""
         voters = self.configuration.voters
         if voters and (voters == {ETCD}) != (self.config.engine == ETCD):
             return True
-        # A move begins a new term. A member in an earlier one has yet to move back from etcd.
+        # A move starts a new term. An etcd follower with an earlier term has not moved back yet.
         terms = [
             member.facts.term for member in self.others if member.facts and member.follows_etcd
         ]
@@ -160,7 +163,7 @@ class Observation:
         return [node_id for node_id in sound if node_id in self.configuration.voters]
 
     def subject_of(self, node_id: str) -> str:
-        """For a finding about this member; see `Finding.subject`."""
+        """Return the `Finding.subject` for a finding about this member."""
         return "node" if node_id == self.own.node_id else f"node {node_id}"
 
 
@@ -172,7 +175,7 @@ def combine(
     summary: NodeSummary | None = None,
     with_rollouts: bool = True,
 ) -> Observation:
-    """What this node knows now, together with the answers of the others."""
+    """Combine this node's current state with the other nodes' answers."""
     summary = summary or node.summary()
     here = status.from_summary(node, summary)
     own = own_facts(node, summary, here, trial=trial)
@@ -186,8 +189,8 @@ def combine(
         known = {*node.config.peers, *own.members, *found.configuration.removed}
         strangers = (node_id for node_id in node.journal.strangers() if node_id not in known)
         found = replace(found, strangers=tuple(strangers))
-    with suppress(ConfigurationError):  # of the declarations; the checks report it
-        if not found.is_alone:  # no change can pass a single node by
+    with suppress(ConfigurationError):  # invalid declarations; the system checks report them
+        if not found.is_alone:  # a single node cannot miss a change
             found = replace(found, freshness=freshness())
         if with_rollouts:
             found = replace(found, rollouts=tuple(under_way()))
@@ -195,10 +198,10 @@ def combine(
 
 
 def with_lagging(node: Node, observed: Observation, seconds: float = 0.0) -> Observation:
-    """Add the members that lack committed entries, and do not get them within `seconds`.
+    """Set `lagging` to the members that lack committed entries even after `seconds`.
 
-    They are always asked again: the first answers are of different moments, so under steady writes
-    a healthy member may seem to lack the latest entry.
+    They are always queried a second time: the first answers date from different moments, so under
+    steady writes a healthy member may seem to lack the latest entry.
     """
     if observed.leader is None or observed.leader_id == ETCD:
         return observed
@@ -233,7 +236,10 @@ def observe(
     answers: Mapping[str, PeerAnswer],
     configuration: Configuration,
 ) -> Observation:
-    """Decide who leads, is up and is behind. It is pure; `answers` has this node's facts too."""
+    """Work out the leader and which members are up or behind.
+
+    This is a pure function. `answers` includes this node's own facts.
+    """
     outside = config.peers.keys() - configuration.by_id.keys() - {here.node_id}
     outsiders = {node_id: answer for node_id, answer in answers.items() if node_id in outside}
     answers = {node_id: answer for node_id, answer in answers.items() if node_id not in outside}
@@ -250,7 +256,7 @@ def observe(
     heard = answers.get(leader_id or "", NO_ANSWER) if here.hears_leader else NO_ANSWER
     is_leader_slow = heard.is_silent
     up = _up(here, leader, facts, counting)
-    # Such a node may answer heartbeats, but it stores no change.
+    # A node with a write fault may answer heartbeats, but cannot store changes.
     up -= {node_id for node_id, report in facts.items() if report.write_fault}
     if is_leader_slow:
         up.add(str(leader_id))
@@ -297,7 +303,7 @@ def observe(
 def _leader(
     here: ClusterStatus, facts: Mapping[str, Facts], counting: Mapping[str, Facts]
 ) -> str | None:
-    """The leader of this cluster: one of another cluster, or with another database, is ignored."""
+    """Return the leader's id, ignoring nodes of another cluster or with a replaced database."""
     claims = [
         (report.term, node_id) for node_id, report in counting.items() if report.role == "leader"
     ]
@@ -321,7 +327,7 @@ def _up(
         return set(counting)
     up = set(leader.up)
     if leader.node_id == here.node_id:
-        # It may have just failed to reach a member that answered a moment ago.
+        # The leader may still list a member that has just failed to answer the survey.
         up &= facts.keys()
     ahead = {node_id for node_id, report in facts.items() if report.is_ahead_of(leader)}
     return up - ahead - (facts.keys() - counting.keys())

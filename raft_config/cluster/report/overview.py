@@ -64,7 +64,7 @@ class ClusterOverview(Observation):
 
     @property
     def doubt(self) -> str:
-        """That this node lacks changes, or may, and since when; "" if it is in contact."""
+        """The message that this node is or may be behind, and since when; otherwise ""."""
         return next((finding.text for finding in self.findings if finding.code in DOUBTS), "")
 
     @property
@@ -84,7 +84,7 @@ def read(*, trial: bool = True, may_write: bool = True) -> ClusterOverview:
     require_readable(node.config.database)
     summary, answers = _summary_if_alone(node, may_write=may_write), {}
     if summary is None:
-        with suppress(*CANNOT_TAKE_PART):  # the findings say so
+        with suppress(*CANNOT_TAKE_PART):  # reported as a finding
             node.lead_if_alone()
         if not may_be_a_copy(node, may_write=may_write, trial=trial):
             answers = recent_survey(node)
@@ -104,14 +104,14 @@ def _summary_if_alone(node: Node, *, may_write: bool) -> NodeSummary | None:
 
 
 def may_be_a_copy(node: Node, *, may_write: bool = True, trial: bool = True) -> bool:
-    """Whether the database may be a copy: the members are then not its peers."""
-    # Finding out writes, and would wait for a database that is locked.
+    """Whether the database may be a copy, in which case the members are not its peers."""
+    # The check writes to the database, so it would block if the database is locked.
     may_query = may_write and node.storage.write_fault(trial=trial) is None
     return node.copies.standing(may_query=may_query) is not Standing.ORIGINAL
 
 
 def overview_of(observed: Observation, *more: Finding) -> ClusterOverview:
-    """Add the findings; a pure function."""
+    """Add the findings to an observation. This is a pure function."""
     summary, *others = *diagnose(observed), *more
     if observed.may_be_a_copy:  # its members are those of another site
         return ClusterOverview(
@@ -123,7 +123,7 @@ def overview_of(observed: Observation, *more: Finding) -> ClusterOverview:
     has_peers = (
         observed.nodes and observed.config.engine != ETCD and not observed.is_between_engines
     )
-    if missing and has_peers:  # raft_doctor has W036 instead
+    if missing and has_peers:  # raft_doctor reports W036 instead
         others.append(PEERS_NOT_JOINED("node", nodes=", ".join(missing)))
     wrong = tuple(finding for finding in others if finding.level is not Level.OK)
     return ClusterOverview(**vars(observed), summary=summary, findings=wrong)

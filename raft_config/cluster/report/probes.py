@@ -30,4 +30,4 @@ class Probes:
     is_own_url_known: bool = False
     reverse_probes: Mapping[str, ReverseProbe] = field(default_factory=dict)
     join: Facts | RaftConfigError | None = None
-    """The member at RAFT_CONFIG['JOIN'] or one in PEERS, or why it or etcd does not answer."""
+    """The facts of the member at JOIN or in PEERS, or the error from querying it or etcd."""

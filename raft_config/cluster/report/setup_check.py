@@ -1,4 +1,4 @@
-"""Mistakes in setting up a cluster. Each is the cause of other findings, and so comes first."""
+"""Detects mistakes in a cluster's setup. They cause other findings, so they are reported first."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ _CONSEQUENCES: Final = {
         *(findings.NOT_A_MEMBER, findings.OTHER_CLUSTER),
     )
 }
-"""What these findings say would mislead until the mistake is corrected."""
+"""The findings that would be misleading until the setup mistake is corrected."""
 
 
 def with_mistake_first(observed: Observation, found: list[Finding]) -> list[Finding]:
-    """If there is a mistake, it takes the place of the summary in `found`."""
+    """Replace the summary in `found` with the first setup mistake, if there is one."""
     answered = {node_id: answer.facts for node_id, _, answer in observed.peers if answer.facts}
     mistakes = (
         *_other_node_ids(observed, answered),
@@ -35,7 +35,8 @@ def with_mistake_first(observed: Observation, found: list[Finding]) -> list[Find
     if not mistakes:
         return found
     if mistakes[0].code == findings.OTHER_NODE_ID.code and mistakes[0].subject == "node":
-        return [mistakes[0]]  # the others confuse this node with the one whose database it has
+        # other findings would confuse this node with the owner of its database
+        return [mistakes[0]]
     others = (
         finding for finding in found if finding.code not in _CONSEQUENCES and finding != mistakes[0]
     )
@@ -43,7 +44,7 @@ def with_mistake_first(observed: Observation, found: list[Finding]) -> list[Find
 
 
 def _other_node_ids(observed: Observation, answered: dict[str, Facts]) -> Iterator[Finding]:
-    if not observed.config.has_peers:  # a single node goes on under its first id
+    if not observed.config.has_peers:  # a single node keeps running under its original id
         return
     nodes = {observed.config.node_id: observed.own, **answered}
     for node_id, facts in nodes.items():

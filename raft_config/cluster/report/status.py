@@ -19,7 +19,7 @@ from ...storage.summary import NodeSummary
 
 LATEST_SAMPLES = 3
 LATE_SHARE = 0.5
-"""A driver that is later than this share of an election timeout can cause an election."""
+"""A driver that is late by more than this fraction of an election timeout can cause an election."""
 DRIVER_SECONDS = LATEST_SAMPLES * SAMPLE_SECONDS
 """A driver that was not seen for this long is not running."""
 
@@ -55,13 +55,13 @@ class ClusterStatus:
     halted_by: str
     members: tuple[MemberStatus, ...]
     may_lead: bool
-    """False while this node does not answer at its own URL: its peers could not reach it."""
+    """False while this node does not answer at its own URL, since peers could not reach it."""
     drained: bool
     version: int
     """The protocol version."""
     values_hash: int
     leader_since: float | None
-    """When this node learned who leads, or that nobody does; None if that was long ago."""
+    """When this node last saw the leader change or disappear; None if that was long ago."""
     heard_seconds: float | None
     """Time since the leader's last message; None without a leader, and on the leader itself."""
     hears_leader: bool
@@ -72,9 +72,9 @@ class ClusterStatus:
     driver_age_seconds: float | None
     """Time since the driver was last seen; None if it never was."""
     lateness_seconds: float
-    """How late the driver was at most, in the last half minute."""
+    """The driver's maximum delay in the last half minute."""
     is_late: bool
-    """So late that a leader could lose its leadership."""
+    """Whether the driver was late enough for a leader to lose its leadership."""
     disagreement: str
     """The node whose values were found to differ from the others'; "" if there is none."""
     next_change_in_seconds: float | None = None
@@ -82,7 +82,7 @@ class ClusterStatus:
     is_sealed: bool = False
     """A move between engines has stopped changes."""
     contact_at: float | None = None
-    """When this node last heard a leader, or as leader a majority. It may lack later changes."""
+    """The last contact with a leader or, as leader, a majority. Later changes may be missing."""
     standing: str = Standing.ORIGINAL.value
     """"original", "copy", or "unproven" while it is not known whether the database is a copy."""
 
@@ -108,7 +108,8 @@ def from_summary(node: Node, summary: NodeSummary) -> ClusterStatus:
     heard_seconds = max(0.0, now - heard_at) if heard_at and state.leader_id else None
     samples = [] if summary.driven_at is None else node.journal.rings.samples(now)
     latest = [sample for sample in samples if sample.ticks][-LATEST_SAMPLES:]
-    # An idle node stores samples once a minute, so a late one may long remain among the last.
+    # An idle node stores a sample only once a minute, so a late one could stay among the latest for
+    # a long time. Ignore late samples once they are old.
     latest = [
         sample for sample in latest if not sample.late_ticks or now - sample.at < DRIVER_SECONDS
     ]
@@ -168,10 +169,10 @@ def is_copy() -> bool:
 
 
 def _driver_age(node: Node, driven_at: float | None, now: float) -> float | None:
-    """Time since the driver was last seen on this machine, or by the database on another one."""
+    """Return the seconds since a driver was last seen, on this machine or in the database."""
     here = version_file_of(node.config).driver_age()
     if here is not None and driven_at is not None and driven_at <= now - here:
-        return here  # the last sample is of this machine's driver, whose age is known exactly
+        return here  # the last sample came from this machine's driver, whose exact age is known
     anywhere = None if driven_at is None else max(0.0, now - driven_at - IDLE_SECONDS)
     return min((age for age in (here, anywhere) if age is not None), default=None)
 
@@ -184,7 +185,7 @@ def _member_status(member: Member, state: NodeState, now: float, silence: float)
         match_index, is_up = state.last_log_index, True
     elif isinstance(state.role, Leader) and member.node_id in state.role.progress:
         progress = state.role.progress[member.node_id]
-        if progress.version != UNKNOWN_VERSION:  # a new leader assumes that it stores nothing
+        if progress.version != UNKNOWN_VERSION:  # before the first answer, match_index is a guess
             match_index = progress.match_index
         last_contact = max(0.0, now - progress.contact_at)
         is_up = abs(now - progress.contact_at) < silence  # the clock may have been set back

@@ -37,12 +37,12 @@ class PeerAnswer:
     facts: Facts | None = None
     error: Exception | None = None
     offset_seconds: float | None = None
-    """By how much its clock is ahead of ours, give or take `uncertain_seconds`."""
+    """How far the member's clock is ahead of ours, give or take `uncertain_seconds`."""
     uncertain_seconds: float = 0.0
 
     @property
     def is_silent(self) -> bool:
-        """It did not answer in time, but may be running."""
+        """Whether the member did not answer in time, but may be running."""
         is_unreachable = isinstance(self.error, PeerUnreachableError)
         return isinstance(self.error, PeerUnavailableError) and not is_unreachable
 
@@ -52,7 +52,7 @@ class PeerAnswer:
 
     @property
     def other_node(self) -> str:
-        """The node that has answered in its place; "" if none has."""
+        """The id of a different node that answered at the member's URL; "" if none did."""
         cause = self.error and self.error.__cause__
         return str(cause.caller.node_id) if isinstance(cause, MisdirectedError) else ""
 
@@ -69,7 +69,7 @@ def query_facts(node: Node, node_id: str, address: str) -> Facts:
 
 
 def ping(node: Node, node_id: str, url: str) -> RaftConfigError | None:
-    """Why that node does not answer at this URL; None if it does."""
+    """Ping the node at this URL. Return the error, or None if it answers."""
     try:
         node.transport.call(node_id, url, "ping", {}, node.config.rpc_timeout_seconds)
     except RaftConfigError as error:
@@ -88,7 +88,7 @@ def _query_timed(node: Node, node_id: str, address: str, seconds: float) -> Peer
 def begin_survey(
     node: Node, seconds: float, urls: Mapping[str, str] | None = None
 ) -> dict[str, Future[PeerAnswer]]:
-    """Query every other member, or the nodes at `urls`; `collect` has the answers."""
+    """Start querying every other member, or the nodes at `urls`. Pass the result to `collect`."""
     if urls is None:
         urls = {node_id: node.address_of(node_id) for node_id in node.state.configuration.by_id}
     peers = {node_id: url for node_id, url in urls.items() if node_id != node.node_id}
@@ -107,7 +107,7 @@ def begin_survey(
 def collect(
     futures: Mapping[str, Future[PeerAnswer]], seconds: float | None = None
 ) -> dict[str, PeerAnswer]:
-    """What was answered within that time, or what went wrong; None waits for every answer."""
+    """Wait up to `seconds`, or without limit if None. Return each node's answer or error."""
     done, _late = wait(futures.values(), timeout=seconds)
     answers: dict[str, PeerAnswer] = {}
     for node_id, future in futures.items():
@@ -132,7 +132,7 @@ def members_and_peers(node: Node) -> dict[str, str]:
     members = {node_id: node.address_of(node_id) for node_id in state.configuration.by_id}
     if config.engine == ETCD or ETCD in members:
         return members
-    # Until there is a log, no URL has been agreed on.
+    # Without a log no URLs have been agreed on, so those in PEERS take precedence.
     return {**config.peers, **members} if state.last_log_index else {**members, **config.peers}
 
 
@@ -160,7 +160,8 @@ def recent_survey(node: Node) -> dict[str, PeerAnswer]:
     """The answers of `members_and_peers`, at most a second old; takes less than a second."""
     with _last.lock:  # concurrent callers get the same answers
         if _last.node is not node or time.monotonic() - _last.at > REPEAT_SECONDS:
-            if node.storage.writes.fault() is None:  # waking writes, and would wait for a lock
+            # `wake` writes, and would block on a locked database
+            if node.storage.writes.fault() is None:
                 node.wake()
             futures = begin_survey(node, PAGE_SECONDS, members_and_peers(node))
             _last.answers = collect(futures, PAGE_SECONDS)

@@ -1,9 +1,9 @@
-"""Whether a node's tables match its own log, and those of its peers.
+"""Checks that a node's tables match its own log and the data of its peers.
 
-Everything is read as of one instant and checked afterwards. The state machine in memory derives the
-values, schedules, history and answers again from the snapshot and the log after it. An abridged
-snapshot has no history, but checksums of it. Nothing is repaired here: a node with wrong tables has
-to join again.
+All data is read as of one instant, and checked afterwards. An in-memory state machine rebuilds the
+values, schedules, history and answers from the snapshot and the log after it. An abridged snapshot
+holds checksums in place of the history. Nothing is repaired here: a node with wrong tables has to
+rejoin the cluster.
 """
 
 from __future__ import annotations
@@ -130,9 +130,10 @@ def _wrong_log(found: Examined) -> Iterator[str]:
         if entry.term < term:
             terms = {"index": entry.index, "high": term, "low": entry.term}
             yield _("the term decreases from %(high)d to %(low)d at entry %(index)d") % terms
-        if entry.command and entry.index > found.state.last_applied:  # the others are replayed
+        # applied entries are checked by the replay
+        if entry.command and entry.index > found.state.last_applied:
             try:
-                with suppress(UnknownCommandError):  # that of a newer release is not damage
+                with suppress(UnknownCommandError):  # a command from a newer release is not damage
                     decode_command(entry.command)
             except InvalidCommandError as problem:
                 yield _("the log cannot be replayed: %s") % localized_message(problem)
@@ -167,7 +168,8 @@ def _history_check(found: Examined) -> Iterator[tuple[str, list[str], str]]:
     if not found.stored.is_abridged or any(_wrong_snapshot(found)):
         return
     expected, actual = found.stored.checksums, found.checksums
-    # Only a full history loses its oldest entries. The newest may not have a checksum yet.
+    # The oldest entries may be missing only if the history is full and has been trimmed. The newest
+    # may not have a checksum yet.
     first = min(actual, default=NO_END) if found.history_entries >= HISTORY_ENTRIES else 0
     last = max(expected, default=0)
     compared = sorted(index for index in {*expected, *actual} if first <= index <= last)
@@ -219,9 +221,10 @@ def _wrong_tables(found: Examined, on_progress: ProgressListener) -> Iterator[st
 def replay(
     found: Examined, through: int, on_progress: ProgressListener = ignore_progress
 ) -> MemoryStateMachine:
-    """The state machine at that index, from the snapshot and the log after it.
+    """Return the state machine at index `through`, rebuilt from the snapshot and the log.
 
-    Raises InvariantViolatedError if the log does not contain that index, and as the machine does.
+    Raises InvariantViolatedError if the log does not contain that index, and the errors of the
+    state machine.
     """
     machine = MemoryStateMachine()
     machine.restore(found.stored.content)
@@ -264,7 +267,7 @@ def _keyed(rows: Any) -> dict[str, Any]:
 
 def check_peers(node: Node, found: Examined) -> list[Finding]:
     """Compare with each peer, at the index that it has applied."""
-    # An etcd applies nothing, and nodes that follow it do not speak to each other.
+    # Skip etcd: it applies nothing, and the nodes that follow it do not call each other.
     peers = found.state.configuration.by_id.keys() - {node.node_id, ETCD}
     seconds = node.config.rpc_timeout_seconds + (READING_SECONDS if found.stored.is_abridged else 0)
     return [_check_peer(node, peer, seconds) for peer in sorted(peers)]
@@ -299,7 +302,10 @@ def _check_peer(node: Node, peer: str, seconds: float) -> Finding:
 
 
 def _digest_at(alias: str, own: Examined, index: int) -> str:
-    """The digest that a peer must have. The history before an abridged snapshot is in the table."""
+    """Return the digest that a peer must have at `index`.
+
+    The history before an abridged snapshot is read from its table.
+    """
     machine = replay(own, index)
     left_out = own.state.snapshot_index if own.stored.is_abridged else 0
 
@@ -313,7 +319,7 @@ def _digest_at(alias: str, own: Examined, index: int) -> str:
 
 
 def check_machines(node: Node) -> Iterator[Finding]:
-    """Compare the project's state machines. Peers have renewed their digests for `check_peers`."""
+    """Compare the project's state machines. `check_peers` has refreshed the peers' digests."""
     names = names_of_machines()
     if not names or node.state.is_alone:
         return

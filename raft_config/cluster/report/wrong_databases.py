@@ -1,6 +1,7 @@
-"""The findings about a node whose database does not count: wiped, older, or of another cluster.
+"""Findings about a node whose database was wiped, is an older copy, or belongs to another cluster.
 
-Which remedy is safe depends on who else still has the settings. None may cost their only copy.
+Which remedy is safe depends on which other nodes still have the settings. No remedy may destroy the
+only copy.
 """
 
 from __future__ import annotations
@@ -20,7 +21,8 @@ def wrong_database(observed: Observation, seen: MemberOverview, facts: Facts) ->
     if seen.follows_etcd:
         return findings.MOVE_UNFINISHED(subject, **names)
     if (facts.is_newcomer and not facts.generation) or (facts.members and not facts.last_log_index):
-        # It is empty, and has no cluster yet. With another generation, it will ask to join ours.
+        # The node is empty and has no cluster yet. If its generation differs, it will ask to join
+        # ours.
         is_newcomer = facts.is_newcomer or facts.generation != observed.own.generation
         facts = replace(facts, generation=observed.own.generation, is_newcomer=is_newcomer)
     if facts.generation != observed.own.generation:
@@ -32,7 +34,7 @@ def wrong_database(observed: Observation, seen: MemberOverview, facts: Facts) ->
         return findings.DATABASE_REPLACED(subject, remedy=remedy, **places)
     leader = observed.leader
     if leader and not seen.is_up and facts.commit_index > leader.last_log_index:
-        # Most databases were wiped, and the new majority must not remove the node that was not.
+        # Most databases were wiped. The new majority must not remove the node that still has data.
         return findings.UNKNOWN_CHANGES(subject, **names)
     return None
 
@@ -43,7 +45,10 @@ def older_copy(observed: Observation, facts: Facts) -> Finding:
 
 
 def other_cluster(observed: Observation, node_id: str, url: str, facts: Facts) -> Finding:
-    """Two clusters. The nodes of both name the same one to keep, or all say to compare them."""
+    """Return the finding for a node that belongs to another cluster.
+
+    The nodes of both clusters recommend keeping the same one, or all advise comparing the two.
+    """
     own, remedy, joining = observed.own, "", observed.own.node_id
     if _should_join(observed, facts):
         remedy = findings.REJOIN_AFTER_RECOVERY
@@ -72,7 +77,10 @@ def other_clusters(observed: Observation) -> list[tuple[str, str, Facts]]:
 
 
 def _own_facts(observed: Observation) -> Facts:
-    """With the leader that the members confirm: a node without a driver does not miss its own."""
+    """Return this node's facts, with the leader that the members confirm.
+
+    A node without a driver does not notice when its leader is gone.
+    """
     return replace(observed.own, leader_id=observed.leader_id or "")
 
 
@@ -84,19 +92,20 @@ def _should_join(observed: Observation, facts: Facts) -> bool:
 
 
 def _gives_way(facts: Facts, *, to: Facts) -> bool:
-    """Whether the first of two clusters can be given up for the other; never true both ways."""
+    """Whether the cluster of `facts` should be abandoned for `to`. Never true both ways."""
     if not to.has_cluster:
         return False
     if facts.is_blank != to.is_blank:
         return facts.is_blank
-    if facts.is_blank:  # nothing to lose, so let the fewest nodes move
+    if facts.is_blank:  # neither has data to lose, so move as few nodes as possible
         first, second = ((bool(f.leader_id), len(f.members), f.generation) for f in (facts, to))
         return first < second
     if facts.values_hash == to.values_hash and facts.leader_id and to.leader_id:
-        # The same backup was restored on both. Those that are alone join the first by name.
+        # The same backup was restored on both. A single node joins the larger cluster or, in a tie,
+        # the lower node id.
         size, other_size = ((len(f.members), f.last_log_index) for f in (facts, to))
         return len(facts.members) == 1 and (size, to.node_id) < (other_size, facts.node_id)
-    # The first one has ended, and the other was recovered from it.
+    # The first cluster has lost its leader, and the other one was recovered from it.
     return bool(to.leader_id) and not facts.leader_id and to.last_log_index >= facts.last_log_index
 
 
@@ -108,7 +117,7 @@ def _how_to_join_another(observed: Observation) -> tuple[str, dict[str, str]] | 
 
 
 def how_to_rejoin(observed: Observation, node_id: str) -> tuple[str, dict[str, str]]:
-    """The next step for a node whose database does not count."""
+    """Return the remedy and its parameters for a node whose database does not count."""
     address = {peer.node_id: peer.member.address for peer in observed.nodes}
     places = {"node": node_id, "own": node_id}
     if observed.is_alone:
@@ -129,14 +138,14 @@ def how_to_rejoin(observed: Observation, node_id: str) -> tuple[str, dict[str, s
 
 
 def how_to_recover(observed: Observation) -> tuple[str, dict[str, str]]:
-    """The next step if too few voters are left."""
+    """Return the remedy and its parameters for a cluster with too few voters left."""
     down = ", ".join(peer.node_id for peer in observed.voters if peer.facts is None)
     survivor = next(iter(observed.survivors), observed.own)
     places = {"down": down, "survivor": survivor.node_id}
     if step := _how_to_join_another(observed):
         return step[0], {**places, **step[1], "own": observed.own.node_id}
     if not all(facts.is_blank for *_, facts in other_clusters(observed)):
-        return findings.OTHER_CLUSTER.remedy, places  # a recovery would make a third one
+        return findings.OTHER_CLUSTER.remedy, places  # a recovery would create a third cluster
     if not survivor.last_log_index:
         return findings.NOTHING_TO_RECOVER, places
     return findings.NO_QUORUM.remedy if down else findings.RECOVER, places
