@@ -119,7 +119,7 @@ class TerminalCommand(TranslatedCommand):
         except OSError as error:
             if not _is_closed_pipe(error):
                 raise
-            # Python would flush the rest at exit, and fail with a traceback.
+            # Otherwise Python would flush the remaining output at exit, and print a traceback.
             os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
             code = Exit.UNREAD
         if code:
@@ -130,7 +130,8 @@ class TerminalCommand(TranslatedCommand):
         try:
             with (
                 nullcontext() if reason is None else without_approval(reason),
-                revealing_unknown(is_allowed=True),  # a shell can read the database too
+                # a user with a shell can read the database anyway
+                revealing_unknown(is_allowed=True),
             ):
                 return self.run(terminal, options)
         except AwaitingApprovalError as waiting:
@@ -141,7 +142,10 @@ class TerminalCommand(TranslatedCommand):
 
 
 def _is_closed_pipe(error: OSError) -> bool:
-    """Windows reports it as an invalid argument. For a bad path, that error has a file name."""
+    """Whether the error means that the output pipe was closed.
+
+    Windows reports that as EINVAL. It does so for a bad path too, but then with a file name.
+    """
     is_invalid = error.errno == errno.EINVAL and error.filename is None
     return isinstance(error, BrokenPipeError) or (sys.platform == "win32" and is_invalid)
 
@@ -165,9 +169,10 @@ def _validation_text(error: ValidationError) -> str:
 
 @contextmanager
 def one_version() -> Iterator[Loaded]:
-    """Like `config.pinned()`, but it raises the database's error.
+    """Like `config.pinned()`, but raise the database's error if it is unavailable.
 
-    Without its database a node reads the declared defaults. A script must not take them for values.
+    Without its database, a node reads the declared defaults. A script must not mistake them for the
+    current values.
     """
     stored_version(get_config().database)
     with config.pinned() as loaded, for_everybody():
@@ -184,8 +189,8 @@ def require_setting(name: str) -> Setting:
 def require_own_tables() -> None:
     """Raise CommandError if the tables are missing, or belong to another node.
 
-    With another node's tables, this node would vote in its name. A database that does not answer
-    now is not an error: the driver tries again until it does.
+    With another node's tables, this node would vote in that node's name. An unavailable database is
+    not an error here: the driver retries until it answers.
     """
     config, table = get_config(), Node._meta.db_table  # noqa: SLF001 -- Django's API
     with suppress(DatabaseFailure):

@@ -44,10 +44,11 @@ def copy_values(
     notes: Sequence[str] = (),
     has_rules: bool = False,
 ) -> Exit:
-    """Copy the values by name; an error in place of a value is why it cannot be copied.
+    """Copy the values in `stored`, which maps each name to a value or an error.
 
-    `notes` say what is different here, or is left behind. If the app `has_rules`, each value
-    replaces the rules here too; otherwise only the value for everybody else.
+    An error explains why that value cannot be copied. `notes` list what behaves differently here,
+    or is not copied. If the other app `has_rules`, each value also replaces the setting's rules
+    here; otherwise it replaces only the value for everybody else.
     """
     catch_up(options)
     with config.pinned() as loaded:
@@ -95,9 +96,10 @@ def copy_values(
 
 
 def declarations_to_paste(sources: Mapping[str, str]) -> list[str]:
-    """Lines that add to keys of RAFT_CONFIG; `sources` has the Python code for each key.
+    """Return Python lines that extend RAFT_CONFIG. `sources` maps each key to its code.
 
-    They must keep what the project has: a node would lose its name, its peers and its settings.
+    The lines must keep the project's existing keys, or a node would lose its id, its peers and its
+    settings.
     """
     given = given_keys()
     lines = ["    **RAFT_CONFIG,"] if given else []
@@ -115,10 +117,10 @@ def declare_first(
     is_dry: bool,
     notes: Sequence[str] = (),
 ) -> Exit:
-    """Nothing can be copied before the settings are declared: say how."""
+    """Show the declarations that the project must add before anything can be copied."""
     names = list(undeclared)
     title = _("Not declared yet: %s. Add this to the Django settings:") % ", ".join(names)
-    # As comments, so that everything below the title can be pasted.
+    # Print the notes as comments, so that everything below the title can be pasted.
     comments = [f"# {one_line(note)}" for note in notes]
     data = {"undeclared": names, "paste": "\n".join(snippet), "notes": list(notes)}
     terminal.answer(data, [title, "", *snippet, *comments])
@@ -126,7 +128,7 @@ def declare_first(
 
 
 def not_declared(names: Iterable[str]) -> dict[str, SchemaError]:
-    """For `copy_values` with --partial, which leaves these out."""
+    """Return an error for each name, so that `copy_values` skips it with --partial."""
     problem = noop("it is not declared; without --partial, this command prints the lines to add")
     return {name: SchemaError(problem) for name in names}
 
@@ -134,7 +136,7 @@ def not_declared(names: Iterable[str]) -> dict[str, SchemaError]:
 def _plan(
     stored: Mapping[str, Any], loaded: Loaded, present: Mapping[str, Any]
 ) -> tuple[ChangePlan, dict[str, str]]:
-    """The values that differ, and why others cannot be copied."""
+    """Return a plan with the values that differ, and why other values cannot be copied."""
     problems = {
         name: localized_message(raw)
         for name, raw in stored.items()

@@ -25,7 +25,7 @@ from .terminal import one_line
 
 
 def value_text(setting: Setting, value: Any) -> str:
-    """The string that `set` takes for this value."""
+    """Return the value as a string that `set` accepts."""
     if setting.is_secret:
         return MASK
     if value and setting.checks_items and setting.items.kind in ITEM_KINDS:
@@ -34,7 +34,7 @@ def value_text(setting: Setting, value: Any) -> str:
 
 
 def value_line(setting: Setting, value: Any) -> str:
-    """A value within a line: in quotes if it is empty or has several lines; a file by its name."""
+    """Format a value for one line: quoted if it is empty or multiline; a file by its name."""
     if isinstance(value, Conditional):
         return value.written(lambda plain: value_line(setting, plain))
     if isinstance(value, StoredFile):
@@ -49,7 +49,7 @@ def text_line(name: str, text: str | None) -> str:
 
 
 def present_line(name: str, loaded: Loaded) -> str:
-    """The setting as it is now, with its conditions."""
+    """Format the setting's current value as one line, with its conditions."""
     stored = loaded.stored_value(name)
     if stored and name in loaded.off:
         return f"{name} = {text_line(name, stored.text)}"
@@ -70,7 +70,7 @@ def text_data(name: str, text: str) -> Any:
 
 
 def difference_lines(differences: Iterable[Difference]) -> list[str]:
-    """The sentences of the history, with each value in full and as `set` takes it."""
+    """Describe each difference as the history does, with full values as `set` accepts them."""
     style = Style(value_line, width=sys.maxsize, max_clauses=sys.maxsize, arrow="->")
     return [
         one_line(f"{name}: {summarize(name, old, new, style)}") for name, old, new in differences
@@ -82,7 +82,7 @@ def difference_data(differences: Iterable[Difference]) -> dict[str, dict[str, An
 
 
 def pair_data(old: str, new: str, difference: Difference) -> dict[str, Any]:
-    """Both values under these keys; a key is missing where nothing is set."""
+    """Return the two values under the keys `old` and `new`, omitting one that is not set."""
     texts = {old: difference.old, new: difference.new}
     return {
         key: text_data(difference.name, text) for key, text in texts.items() if text is not None

@@ -1,4 +1,4 @@
-"""move: from one engine to the other, node after node."""
+"""move: migrate from one engine to the other, one node at a time."""
 
 from __future__ import annotations
 

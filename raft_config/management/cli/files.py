@@ -27,7 +27,7 @@ def read_input(path: str) -> bytes:
         size = file.stat().st_size
         if size > MAX_IMPORT_BYTES:
             raise too_large(size)
-        with file.open("rb") as opened:  # a pipe does not say its size
+        with file.open("rb") as opened:  # limit the read too, because a pipe reports no size
             return opened.read(MAX_IMPORT_BYTES + 1)
     except OSError as error:
         facts = {"path": path, "error": error.strerror or error}
@@ -35,7 +35,7 @@ def read_input(path: str) -> bytes:
 
 
 def read_standard_input() -> bytes:
-    """Everything that arrives, undecoded: the encoding of the terminal is not that of a file."""
+    """Read standard input as bytes: piped data need not be in the terminal's encoding."""
     if sys.stdin is None:  # closed by the caller
         return b""
     if not hasattr(sys.stdin, "buffer"):  # replaced by a program that calls the command
@@ -56,7 +56,7 @@ def write_text(path: str, text: str, *, for_owner_only: bool = False) -> None:
 
 
 def write_last_backup(node: Node) -> Path:
-    """Write all that this node has to a new file in the current folder, before it forgets it."""
+    """Back up this node to a new file in the current folder, before it is wiped."""
     path = Path.cwd() / f"{node.node_id}-{time.strftime('%Y%m%d-%H%M%S')}.backup"
     write_backup(path, lambda folder: take_last_backup(node, folder))
     return path
@@ -65,9 +65,10 @@ def write_last_backup(node: Node) -> Path:
 def write_backup(
     path: Path, take: Callable[[Path], Backup], on_progress: ProgressListener = ignore_progress
 ) -> Backup:
-    """Write a file for its owner only: complete or not at all, and never over another one.
+    """Write a backup atomically, readable only by its owner. Never overwrite a file.
 
-    `take` gets the folder for its temporary file: that of the system may be in memory.
+    `take` is passed the folder for its temporary file, because the system's temporary folder may be
+    in memory.
     """
     part = path.with_name(f"{path.name}.part")
     try:

@@ -1,4 +1,4 @@
-"""history, revert, restore: what was changed, and going back."""
+"""history, revert, restore: list past changes, and undo them."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ def _change_line(change: Change, *, names_node: bool) -> str:
     return f"{change.index}  {when}  {one_line(who)}  {difference}{comment}"
 
 
-# -- going back
+# -- revert and restore
 
 
 def _restore_arguments(parser: ArgumentParser) -> None:
@@ -124,7 +124,8 @@ def _revert(terminal: Terminal, options: Namespace) -> Exit:
         return _possible(plan)
 
     planned = plan_at(options.index)
-    if not (planned and planned.replaced):  # a plan that comes back keeps its own reason
+    # a scheduled change that is restored keeps its original comment
+    if not (planned and planned.replaced):
         options.comment = options.comment or title
     return write_plan(terminal, options, make_plan, title)
 

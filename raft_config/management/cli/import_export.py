@@ -1,4 +1,4 @@
-"""diff, export, import: the settings here against the defaults, the past, or a file."""
+"""diff, export, import: compare the settings, and write them to or read them from a file."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ def _export(terminal: Terminal, options: Namespace) -> Exit:
         options.names or None, is_selection=bool(options.names), with_secrets=options.with_secrets
     )
     for omission in omissions:
-        terminal.notify(omission.in_words())  # the file may go to standard output
+        terminal.notify(omission.in_words())  # on stderr, because the export may go to stdout
     if options.output is None:
         # Escape non-ASCII characters if PowerShell or an old code page might corrupt them.
         text = import_export.to_text(data, ascii_only=not terminal.writes_unicode)

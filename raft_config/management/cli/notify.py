@@ -1,4 +1,4 @@
-"""notify: the targets of notifications, and what waits for them."""
+"""notify: show the notification targets and their pending messages."""
 
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ def _test(terminal: Terminal, node: Node, targets: list[Target]) -> Exit:
     from ...notify.muting import is_muted
 
     found = [findings.NOTIFY_WRONG("notifications", problem=problem) for problem in wrong_targets()]
-    if is_muted(node):  # staging must not write to the chat of production, even for a test
+    if is_muted(node):  # staging must not post to production's chat, even as a test
         found.append(findings.NOTIFY_MUTED("notifications"))
         problems = [_("muted")] * len(targets)
     else:

@@ -1,4 +1,4 @@
-"""What an import from waffle or constance cannot copy: the code that a person must change."""
+"""Finds the code that has to be changed by hand after an import from waffle or constance."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from ...checks.project_names import FLAG_WORDS, WAFFLE, FlagUse, flags_read_in
 
 @dataclass
 class CodeReview:
-    """What the project's code does with the old app."""
+    """The uses of the old app in the project's code."""
 
     flags: list[FlagUse] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)

@@ -1,4 +1,4 @@
-"""What the commands about the cluster share: show the plan, confirm, act, report.
+"""Shared steps of the cluster commands: describe the operation, confirm, perform, report.
 
 Their exit codes: 0 done, or nothing to do; 1 refused, with the reason; 2 wrong usage, or not
 confirmed; 3 no leader, no majority or no answer, so try again; 4 the outcome is unknown, so repeat
@@ -76,9 +76,9 @@ def confirm_by_typing(text: str, words: str, given: str | None) -> None:
 
 
 def _prompt(plan: str, question: str, option: str = "--yes") -> str:
-    """What a person at the terminal types. Raises CommandError where there is none."""
+    """Prompt at the terminal and return the input. Raises CommandError without a terminal."""
     if not sys.stdin.isatty():
-        # That nothing happened comes first, because the plan reads like a report.
+        # Say first that nothing was done, because the description reads as if it had been.
         problem = _(
             "Nothing was done, because there is no terminal for a prompt. Add %(option)s to "
             "confirm: %(plan)s"
@@ -94,7 +94,7 @@ def _prompt(plan: str, question: str, option: str = "--yes") -> str:
 def report(
     terminal: Terminal, findings: Sequence[Finding], only_in_json: Collection[str] = ()
 ) -> Exit:
-    """Answer with each finding and a summary. The exit code is 1 if there is an error."""
+    """Print each finding and a summary. The exit code is 1 if there is an error."""
     errors = sum(finding.level is Level.ERROR for finding in findings)
     warnings = sum(finding.level in (Level.WARNING, Level.UNKNOWN) for finding in findings)
     if errors:

@@ -1,4 +1,4 @@
-"""A progress bar on one line of a terminal; a pipe gets nothing."""
+"""A one-line progress bar, shown only on a terminal."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ _CLEAR_THE_REST: Final = "\x1b[K"
 
 
 class ProgressLine:
-    """Shown within a `with` block. `text` is the first step; a step may report how far it is."""
+    """Shown within a `with` block. `text` names the first step; `part` reports progress."""
 
     def __init__(self, err: OutputWrapper, text: str, steps: int) -> None:
         self._err = err

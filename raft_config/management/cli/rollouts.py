@@ -1,4 +1,4 @@
-"""rollout: start one, see how far it is, move it on or take it back."""
+"""rollout: start a roll-out, show its progress, advance it or take it back."""
 
 from __future__ import annotations
 
@@ -109,7 +109,8 @@ def _lines(found: RolloutStatus) -> Iterator[str]:
     if found.is_over:  # the setting may not have the value of the roll-out
         facts = {"name": found.name, "value": found.value}
         title = _("The roll-out of %(name)s to %(value)s") % facts
-        index = found.changes[-1].index if found.changes else found.index  # a reset leaves none
+        # a setting that was reset has no index
+        index = found.changes[-1].index if found.changes else found.index
         yield one_line(f"{title}: {found} (index {index})")
     else:
         yield one_line(f"{found.name} = {found.value}: {found} (index {found.index})")

@@ -1,4 +1,4 @@
-"""schedule, timeline, edit, cancel, end, keep: what is planned, and changing a plan."""
+"""schedule, timeline, edit, cancel, end, keep: show and modify scheduled changes."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ def _timeline_line(timeline: Timeline) -> str:
     return one_line(timeline_in_words(timeline))
 
 
-# -- changing a plan
+# -- modifying a scheduled change
 
 
 def _id_arguments(parser: ArgumentParser) -> None:

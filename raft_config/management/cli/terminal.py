@@ -30,9 +30,9 @@ class Exit(enum.IntEnum):
     OUTCOME_UNKNOWN = 4
     CONFLICT = 5
     FOUND = 6  # `diff` and `stale`: a difference must not look like an error
-    REQUESTED = 7  # a script must not take a request for a change
-    INTERRUPTED = 130  # like any program that Ctrl-C ends
-    UNREAD = 141  # like any program whose reader has gone: `| head`
+    REQUESTED = 7  # a script must not mistake a request for approval for a completed change
+    INTERRUPTED = 130  # the usual code after Ctrl-C (SIGINT)
+    UNREAD = 141  # the usual code after a closed pipe (SIGPIPE), as with `| head`
 
 
 class Terminal:
@@ -46,10 +46,10 @@ class Terminal:
     def answer(
         self, data: object, lines: Iterable[str], code: Exit = Exit.DONE, *, exact: bool = False
     ) -> Exit:
-        """Write `data` as one line of JSON, or the lines for people. Return `code`.
+        """Write `data` as one line of JSON, or `lines` as text. Return `code`.
 
-        Only a pipe gets `exact` lines as they are: a terminal would obey the control characters in
-        a value that somebody has saved.
+        With `exact`, the lines are written unescaped, but only if the output is not a terminal: a
+        terminal would interpret the control characters in a value that a user has saved.
         """
         if self.as_json:
             text = json.dumps(data, ensure_ascii=not self.writes_unicode)
@@ -59,13 +59,13 @@ class Terminal:
         if not exact or self.out.isatty():
             text = without_controls(text)
         if not exact and not self.writes_unicode:
-            # An error here would report a change as refused after it was made.
+            # An encoding error here would report a successful change as refused.
             text = text.encode(self.out.encoding, "backslashreplace").decode(self.out.encoding)
         self.out.write(text, ending="")
         return code
 
     def notify(self, text: str) -> None:
-        """Report progress separately from the answer, so that a script does not read it."""
+        """Write a status message to stderr, so that it stays out of a script's input."""
         self.err.write(text, style_func=str)
 
     @property
@@ -78,14 +78,14 @@ class Terminal:
         return ProgressLine(self.err, text, steps)
 
 
-# -- text by users
+# -- escaping user-supplied text
 
 _CONTROLS: Final = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
 """Escape sequences, and characters that change the text direction; not tab or newline."""
 
 
 def without_controls(text: str) -> str:
-    """The text with control characters written out as in JSON, so that no terminal obeys them."""
+    """Escape control characters as JSON does, so that a terminal does not interpret them."""
     return _CONTROLS.sub(lambda found: f"\\u{ord(found[0]):04x}", text)
 
 
@@ -94,7 +94,7 @@ def one_line(text: str) -> str:
     return without_controls(text.replace("\n", "\\n"))
 
 
-# -- times, questions, and the option for scripts
+# -- times, prompts and the --json option
 
 
 def local_time(seconds: float) -> str:
@@ -108,17 +108,17 @@ def utc_time(seconds: float) -> str:
 
 
 def prompt(question: str) -> str:
-    """What a person types. Raises EOFError."""
+    """Prompt for a line of input. Raises EOFError."""
     if sys.stdout.isatty():
         return input(question)
-    # Where the output goes to a file or a script, the person would not see the question.
+    # Standard output is redirected, so the user would not see a prompt there.
     sys.stderr.write(question)
     sys.stderr.flush()
     return input("")
 
 
 def json_option(parser: ArgumentParser) -> None:
-    # Without a default: that of an action would override an option given before its name.
+    # No default, because a subcommand's default would override a --json given before its name.
     parser.add_argument(
         "--json",
         action="store_true",

@@ -1,4 +1,4 @@
-"""unused: settings that the code does not name, flags that nobody switches, and wrong names."""
+"""unused: find unreferenced settings, flags that have not changed lately, and invalid names."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ def _notes(files: ProjectFiles, *, has_unused: bool) -> list[str]:
 
 
 def _settled(loaded: Loaded) -> Iterator[tuple[str, int]]:
-    """The flags with one value for everybody and no scheduled change, and for how many days."""
+    """Yield (name, age in days) for flags with one value for all and no scheduled change."""
     planned = {name for schedule in history.scheduled() for name in schedule.values}
     last = history.latest()
     oldest = Change.objects.using(get_config().database).aggregate(at=Min("changed_at"))["at"]
@@ -97,7 +97,7 @@ def _settled(loaded: Loaded) -> Iterator[tuple[str, int]]:
         )
         if not isinstance(value, bool) or differs or name in planned or setting.is_from_environment:
             continue
-        # A stored value whose change is forgotten is older than all of the history.
+        # A stored value whose change was trimmed from the history predates the oldest entry.
         at = last[name].note.changed_at if name in last else loaded.index_of(name) and oldest
         if at:
             yield name, int(time.time() - at) // DAY_SECONDS

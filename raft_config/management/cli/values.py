@@ -110,7 +110,7 @@ def _get(terminal: Terminal, options: Namespace) -> Exit:
     if options.linearizable:
         config.read(options.name, consistency="linearizable")
     with one_version() as loaded:
-        # Scripts read a password that is not declared secret, as Python does.
+        # Mask only declared secrets: like Python code, a script can read other passwords.
         text = MASK if setting.secret else setting.write(config[options.name])
         if problem := loaded.problem_of(options.name):
             terminal.err.write(one_line(problem))
@@ -216,7 +216,8 @@ def _set(terminal: Terminal, options: Namespace) -> Exit:
     stored = {name: state_in(name, new) for name, _old, new in outcome.differences}
     data, lines = {}, []
     for name in [*filter(stored.__contains__, values), *sorted(stored.keys() - values)]:
-        is_plain = outcome.apply_at and not options.when  # it does not repeat the kept conditions
+        # omit the conditions, which stay unchanged
+        is_plain = outcome.apply_at and not options.when
         value = stored[name].value if is_plain else stored[name].given
         data[name] = json_value(require_setting(name), value)
         lines.append(f"{name} = {value_line(require_setting(name), value)}")
@@ -280,7 +281,7 @@ def given_text(setting: Setting, name: str, text: str | None) -> str:
 
 
 def _with_file_content(setting: Setting, text: str) -> str:
-    """The file's content if a file setting is given a path; otherwise the string itself."""
+    """Return a data URL if a file setting is given a path; otherwise return `text`."""
     # Path.is_file() raises an error for a string that is too long for a path, such as a data URL.
     is_path = setting.kind.stored == "file" and os.path.isfile(text)  # noqa: PTH113
     return _data_url_of(text) if is_path else text
@@ -301,7 +302,7 @@ def _typed_text(setting: Setting, name: str) -> str:
 
 
 def _parsed(settings: Mapping[str, Setting], texts: Mapping[str, str]) -> dict[str, Any]:
-    """The values. Raises ValidationError, for all that are not valid."""
+    """Parse the values. Raises one ValidationError for all invalid ones."""
     values: dict[str, Any] = {}
     errors: dict[str, ValidationError] = {}
     for name, text in texts.items():

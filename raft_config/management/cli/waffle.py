@@ -44,7 +44,7 @@ from .terminal import Exit, Terminal, one_line
 
 
 class Relation(NamedTuple):
-    """A field of the project's own Flag model, and the attribute of visitors that it lists."""
+    """A field of the project's own Flag model, and the visitor attribute that it maps to."""
 
     lookup: str
     """As in a query: `customers` for their ids, or `customers__slug`."""
@@ -124,7 +124,7 @@ def _declaration_of_row(name: str, stored: models.Model) -> str:
 
 
 def _declaration_of_use(use: FlagUse) -> str:
-    """Its default is what waffle answers without a row."""
+    """Return the flag's declaration, with the default that waffle uses without a row."""
     kind = next((kind for kind in ("switch", "sample") if kind in use.reader), "flag")
     default = bool(_waffle_setting(f"{kind.upper()}_DEFAULT"))
     return f'"{use.name}": ({default}, ""),  # {one_line(use.place)}'
@@ -149,7 +149,7 @@ def _relation(text: str) -> Relation:
 
 
 def _stored() -> dict[str, list[models.Model]]:
-    """All that waffle has, by the name of its setting."""
+    """Return waffle's flags, switches and samples, grouped by setting name."""
     if not apps.is_installed("waffle"):
         raise CommandError(
             _("django-waffle is not in INSTALLED_APPS. Its flags can only be read while it is.")
@@ -189,7 +189,7 @@ def _value_of(stored: Any, relations: Sequence[Relation]) -> Any:
     if stored.everyone is not None:
         return stored.everyone
     for field in _own_fields(stored, relations):
-        # The rows that point to a flag with a foreign key may be anything, such as its history.
+        # Ignore reverse foreign keys: those rows may be anything, such as the flag's history.
         if (field.many_to_many or field.many_to_one) and _listed(stored, field.name):
             problem = noop(
                 "its field %(field)s is not empty. Add --relation %(field)s=ATTRIBUTE to copy it, "
@@ -198,7 +198,7 @@ def _value_of(stored: Any, relations: Sequence[Relation]) -> Any:
             return SchemaError(problem, field=field.name)
     when = dict.fromkeys(_conditions(stored, relations), True)
     if stored.percent:
-        if _has_usual_cookie():  # waffle has drawn lots, and each browser remembers its own
+        if _has_usual_cookie():  # keep the random result that waffle stored in each browser
             when |= {
                 str(Clause(WAFFLE_COOKIE, "is", (f"{stored.name}={is_on}",))): is_on
                 for is_on in (True, False)
@@ -216,7 +216,10 @@ def _has_usual_cookie() -> bool:
 
 
 def _languages(flag: Any) -> tuple[list[str], list[str]]:
-    """Those that can decide in waffle, which reads `request.LANGUAGE_CODE`, and the others."""
+    """Split the flag's languages into those that can match in waffle, and the rest.
+
+    Waffle compares them with `request.LANGUAGE_CODE`.
+    """
     named = [language.strip() for language in flag.languages.split(",") if language.strip()]
     possible = site_languages() if has_locale_middleware() else {}
     return [language for language in named if language in possible], [
@@ -225,7 +228,7 @@ def _languages(flag: Any) -> tuple[list[str], list[str]]:
 
 
 def _conditions(flag: Any, relations: Sequence[Relation]) -> Iterator[str]:
-    """In the order in which waffle evaluates them."""
+    """Yield the flag's conditions in the order in which waffle evaluates them."""
     languages, _others = _languages(flag)
     if languages:
         # Here "de" includes "de-ch", but not in waffle.
@@ -248,7 +251,7 @@ def _conditions(flag: Any, relations: Sequence[Relation]) -> Iterator[str]:
 
 
 def _usual_relations(flag: Any, given: Sequence[Relation]) -> list[Relation]:
-    """Its users and groups by their names, unless the options say something else."""
+    """Return the default relations for users and groups, unless --relation overrides them."""
     usual = [
         Relation(f"users__{get_user_model().USERNAME_FIELD}", "user"),
         Relation("groups__name", "group"),

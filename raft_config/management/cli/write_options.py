@@ -141,7 +141,7 @@ def author_of(options: Namespace, origin: str = Origin.CLI) -> Author:
 
 
 def catch_up(options: Namespace) -> None:
-    """Call this before reading the values that decide what there is to do."""
+    """Apply the latest changes. Call this before reading the values that a plan depends on."""
     catch_up_to_plan(options.request_id, options.timeout)
 
 
@@ -167,9 +167,10 @@ def _with_times(options: Namespace, plan: ChangePlan | Cancellation) -> ChangePl
 
 
 def consequence_lines(outcome: Outcome) -> list[str]:
-    """The consequences as lines. The timeline says which value returns.
+    """Format the consequences as lines, omitting those that the output already shows.
 
-    If the change was made, its times are left out: the caller has already printed them.
+    The timeline shows which value returns. If the change was made, the caller has already printed
+    its times.
     """
     already_printed = (
         ConsequenceKind.RETURNS,
@@ -187,9 +188,10 @@ def write_plan(
     origin: str = Origin.CLI,
     skipped: ChangePlan | None = None,
 ) -> Exit:
-    """Write, show what has changed, and say `done`; or show what a dry run would change.
+    """Write the plan, and print the changes and `done`. A dry run only prints the changes.
 
-    `skipped` is the plan, if it is known in a retry too: the answer says what it leaves out.
+    Pass the plan as `skipped` if it was built in advance, and so is known in a retry too. The
+    output then lists the settings that it skips.
     """
 
     @cache
@@ -218,7 +220,7 @@ def write_plan(
 def answer_cancellation(
     terminal: Terminal, outcome: Outcome, schedule_id: int, title: str = ""
 ) -> Exit:
-    """`title` has a place for the number."""
+    """Print the result of a cancellation. `title` has a %d for the schedule id."""
     line = _("Nothing was changed: this is a dry run")
     if outcome.index:
         line = with_index((title or _("Cancelled %d")) % schedule_id, outcome.index)

@@ -40,7 +40,7 @@ from ..cli.old_app import review_code
 from ..cli.terminal import Exit, Terminal
 
 PASTED = {"SETTINGS": "CONFIG", "FIELDS": "ADDITIONAL_FIELDS", "FIELDSETS": "CONFIG_FIELDSETS"}
-"""Keys of RAFT_CONFIG -> the settings of constance that they take unchanged."""
+"""Maps keys of RAFT_CONFIG to the constance settings that they accept unchanged."""
 
 
 class Command(TerminalCommand):
@@ -99,9 +99,9 @@ def _snippet(constance: ModuleType, uploads: Mapping[str, str]) -> list[str]:
 
 
 def _replace_path(stored: dict[str, Any], name: str, default: object) -> list[str]:
-    """Put the file in place of its path, or why it cannot be read; return notes.
+    """Replace the path in `stored` with the file, or with the read error. Return notes.
 
-    The default of constance is copied too, because the default of a file is None here.
+    Constance's default is copied too, because the default of a file setting is None here.
     """
     path = stored.pop(name, default)
     if isinstance(path, SchemaError):
@@ -132,9 +132,9 @@ def _constance() -> ModuleType:
 
 
 def _stored(constance: ModuleType) -> dict[str, Any]:
-    """The stored values by name; a SchemaError in place of a value that constance cannot read.
+    """Return the stored values by name, with a SchemaError for each unreadable one.
 
-    They are read one by one: for all at once, constance returns nothing if its table is missing.
+    They are read one by one, because constance's bulk read returns nothing if its table is missing.
     """
     try:
         backend = import_string(constance.BACKEND)()

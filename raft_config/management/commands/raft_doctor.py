@@ -22,7 +22,7 @@ class Command(TerminalCommand):
         "every peer, and say what to do. It changes nothing. Exit code: 0 no error, 1 errors."
     )
 
-    # It reports what the system checks find. They must not keep it from running.
+    # This command reports the system checks itself, so their errors must not stop it.
     requires_system_checks = ()
 
     def run(self, terminal: Terminal, options: Namespace) -> Exit:  # noqa: ARG002 - the same for every command

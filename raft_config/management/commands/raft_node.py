@@ -26,12 +26,15 @@ POLLING_SECONDS = 0.05
 """How often the memory broker polls for messages. Its default of 1 s would delay ticks."""
 
 INTERVALS = 10
-"""How many tick intervals one task drives. This worker has no other tasks that would wait for it,
-and sending a task takes more of the processor than a resting node needs in a second."""
+"""How many tick intervals one task covers.
+
+A long task delays nothing, because this worker has no other tasks. Sending a task takes more CPU
+time than a resting node uses in a second.
+"""
 
 
 def private_schedule() -> dict[str, dict[str, Any]]:
-    """The first tick is due at once."""
+    """Return the beat schedule of this process. The first tick is due immediately."""
     seconds = INTERVALS * seconds_between_beats()
     schedule = SteadySchedule(seconds)
     entry = {
@@ -48,7 +51,7 @@ def make_app() -> Celery:
     """A Celery app for this process alone: one queue, one thread, the memory broker."""
     app = Celery("raft_config", broker=BROKER, set_as_current=False)
     app.conf.update(
-        # Celery prefers the project's CELERY_BROKER_URL in the environment to all but these two.
+        # CELERY_BROKER_URL in the environment overrides every broker setting except these two.
         broker_read_url=BROKER,
         broker_write_url=BROKER,
         beat_schedule=private_schedule(),
@@ -64,8 +67,8 @@ def make_app() -> Celery:
 class PatientScheduler(Scheduler):
     """Sleeps until the next beat is due.
 
-    Celery's own scheduler wakes up 10 ms early and polls until then, which would add a fifth
-    to what a resting node needs.
+    Celery's own scheduler wakes up 10 ms early and then polls, which would add a fifth to the CPU
+    time of a resting node.
     """
 
     def adjust(self, n: float, drift: float = 0.0) -> float:  # noqa: ARG002 - Celery's signature
@@ -81,8 +84,8 @@ class Command(TranslatedCommand):
 
     def handle(self, *_: Any, **__: Any) -> None:
         require_own_tables()
-        os.environ.setdefault("CELERY_SKIP_CHECKS", "1")  # the worker would run all of them
-        # Methods of the project's app: `current_app` is a proxy, which will stand for another.
+        os.environ.setdefault("CELERY_SKIP_CHECKS", "1")  # the worker would run all system checks
+        # Bind the methods of the project's app now: the `current_app` proxy is about to change.
         set_current, set_default = current_app.set_current, current_app.set_default
         app = make_app()
         worker = app.Worker(
@@ -93,8 +96,8 @@ class Command(TranslatedCommand):
             without_heartbeat=True,
             loglevel="WARNING",
         )
-        # A new worker makes its app the one that `shared_task` uses. Tasks that receivers start
-        # would then go to the broker in memory, and be lost.
+        # A new worker makes its own app the one that `shared_task` uses. Restore the project's app,
+        # or tasks started by signal receivers would go to the in-memory broker and be lost.
         set_current()
         set_default()
         beat = Service(app, scheduler_cls=PatientScheduler)

@@ -137,7 +137,7 @@ KEEP_VISITORS_AWAY = noop(
 
 
 def as_data(found: Recovery) -> dict[str, Any]:
-    """For scripts."""
+    """Return the recovery report as data for --json."""
     return {
         "survivors": {node_id: facts.last_log_index for node_id, facts in found.survivors.items()},
         "silent": dict(found.silent),
@@ -148,7 +148,7 @@ def as_data(found: Recovery) -> dict[str, Any]:
 
 
 def as_lines(found: Recovery) -> list[str]:
-    """For people: which nodes are left, with which log, and what may be lost."""
+    """Return the recovery report as text: the survivors, their logs, and what may be lost."""
     ordered = sorted(found.survivors.items(), key=lambda item: item[1].log, reverse=True)
     lines = [
         _("%(node)s: log through index %(last)d of term %(term)d, committed %(committed)d")

@@ -42,7 +42,7 @@ class Command(TerminalCommand):
             terminal.answer(as_data(found), as_lines(found))
             if not options.watch:
                 break
-            terminal.out.flush()  # otherwise a pipe would get it minutes later
+            terminal.out.flush()  # otherwise a pipe would buffer the output for minutes
             try:
                 time.sleep(WATCH_SECONDS)
             except KeyboardInterrupt:
@@ -51,7 +51,7 @@ class Command(TerminalCommand):
 
 
 def as_data(found: ClusterOverview) -> dict[str, Any]:
-    """For scripts."""
+    """Return the status as data for --json."""
     return {
         **asdict(found.here),
         "leader_id": found.leader_id,
@@ -76,7 +76,7 @@ def _member(seen: MemberOverview, leader_id: str | None) -> dict[str, Any]:
 
 
 def as_lines(found: ClusterOverview) -> list[str]:
-    """For people: a few lines, a table, and what is wrong."""
+    """Return the status as text: a summary, a table of members, and the warnings."""
     here, warnings = found.here, [f"! {warning}" for warning in found.warnings]
     if is_single_site() and not found.may_be_a_copy:
         is_well = found.health is Health.HEALTHY

@@ -36,7 +36,7 @@ class Command(TranslatedCommand):
         interval = get_config().tick_interval_seconds
         node = get_node()
         end = None if seconds is None else node.monotonic() + seconds
-        # A script that gives --seconds learns of a failure by the exit code.
+        # With --seconds, raise errors, so that a script sees a failure in the exit code.
         run = drive if seconds is None else drive_or_raise
         try:
             resume(node)
