@@ -1,11 +1,11 @@
-"""The admin's pages: `settings`, `history` and `cluster`. The modules beside them are shared.
+"""The admin's pages: `settings`, `history` and `cluster`, and the modules that they share.
 
-`model_admins` has what a site registers: the URLs, and who may open them. Every process imports it,
-but most never show a page, so a page's code is imported with its first request.
+`model_admins` contains what a site registers: the URLs and their permissions. Every process imports
+that module, but most never show a page, so a page's code is imported on its first request.
 
-That request passes `PageAdmin.serve`, which checks the CSRF token and the login, and decrypts the
-secrets that the last page has carried. Every change is a `ChangePlan`, described by `ChangePreview`
-and saved by `SavingView`.
+Every request goes through `PageAdmin.serve`, which checks the CSRF token and the login, and
+decrypts the secrets in the hidden fields of the previous page. Every change is a `ChangePlan`,
+described by `ChangePreview` and saved by `SavingView`.
 
 Who may see and change which setting is decided in `raft_config.permissions`.
 The message of an error, such as a conflict, is in `raft_config.exceptions`; `problems` adds advice.

@@ -63,14 +63,17 @@ class Tab(NamedTuple):
     name: str
     is_here: bool
     waiting: int = 0
-    """How many requests wait for this user."""
+    """The number of approval requests that are waiting for this user."""
 
 
 class PageResponse(TemplateResponse):
-    """Django renders it after the view has returned, and the templates write values too."""
+    """A response that keeps masking values while its template is rendered.
+
+    Django renders the template after the view has returned, and templates format values too.
+    """
 
     after_failure: Callable[[DatabaseFailure], PageResponse] | None = None
-    """Makes the page to send instead, if a query of the template fails."""
+    """Builds the page to send instead if a query fails while the template is rendered."""
 
     @hides_secrets
     def render(self) -> Any:
@@ -85,7 +88,7 @@ class PageResponse(TemplateResponse):
 
 
 class PageAdmin:
-    """The pages below one entry of the admin's index. `model_admins` has their URLs."""
+    """The pages below one entry of the admin's index. Their URLs are in `model_admins`."""
 
     def __init__(self, model_admin: ReadOnlyAdmin) -> None:
         self.model_admin = model_admin
@@ -98,7 +101,7 @@ class PageAdmin:
 
     @hides_secrets
     def serve(self, request: HttpRequest, view: View, **captured: Any) -> HttpResponseBase:
-        """Run `view` for a user who may see something here. A POST must pass the CSRF check."""
+        """Run `view` if the user may view these pages. A POST must pass the CSRF check."""
 
         def checked(request: HttpRequest) -> HttpResponseBase:
             if not self.model_admin.has_view_or_change_permission(request):
@@ -116,7 +119,8 @@ class PageAdmin:
 
         if problem := read_form(request, is_trusted=self.admin_site.has_permission(request)):
             request.current_app = self.admin_site.name
-            sidebar = {"is_nav_sidebar_enabled": False}  # django-unfold's fails without a user
+            # django-unfold's sidebar fails without a user.
+            sidebar = {"is_nav_sidebar_enabled": False}
             return self.render(request, "problem", _("Not possible"), problem=problem, **sidebar)
         refusal = csrf_refusal(request)
         if refusal and not lacks_only_token(request):
@@ -147,7 +151,10 @@ class PageAdmin:
     def _database_failure_page(
         self, request: HttpRequest, writes: list[Write], error: DatabaseFailure
     ) -> PageResponse:
-        """Say whether the form may be stored, and offer it again. This needs none of our tables."""
+        """Build the page that says whether the change may be stored, and offers to resend it.
+
+        This must not query any of the app's tables.
+        """
         if not database_failures.is_outage(error):
             raise error
         logger.error("The database failed in the admin, at %.300r: %s", request.path, error)
@@ -197,7 +204,8 @@ class PageAdmin:
     ) -> HttpResponse:
         """Render a page in the admin's layout. A `problem` also sets the HTTP status.
 
-        A page that knows how many requests the user could approve saves queries with `to_approve`.
+        A caller that has already counted the requests that the user could approve passes the count
+        as `to_approve`, which avoids querying them again.
         """
         if not request.POST:
             show_notices(request)
@@ -217,14 +225,15 @@ class PageAdmin:
         context: dict[str, Any],
         status: int,
     ) -> PageResponse:
-        """The parts of the layout that work without the settings' database."""
+        """Build the response with the parts of the layout that need no settings database."""
         query = self.list_query(request)
         frame = {
             **self.admin_site.each_context(request),
             "title": title,
             "opts": self.opts,
             "breadcrumbs": self._breadcrumbs(request),
-            # A project may unregister any page, so a link to another model's asks this first.
+            # A project may unregister any page, so templates check this before they link to another
+            # model's page.
             "site_has": {name: bool(self.entry(model)) for name, model in ENTRIES.items()},
             "breadcrumbs_are_a_list": django.VERSION >= (6, 1),  # as in the admin's own pages
             "widget_media": media_of(
@@ -239,7 +248,7 @@ class PageAdmin:
         return PageResponse(request, path, {**frame, **context}, status=status)
 
     def list_url(self, request: HttpRequest, name: str = "") -> str:
-        """The list of settings as the user left it: with its filters, and at this setting's row."""
+        """The URL of the settings list, with the user's filters and this setting's anchor."""
         query = self.list_query(request)
         row = f"#row-{quote(name)}" if name else ""
         url = self.link(StoredValue, "changelist") or self.url("changelist")
@@ -255,7 +264,10 @@ class PageAdmin:
         return cluster_problem()
 
     def _tabs(self, request: HttpRequest, to_approve: int | None) -> list[Tab]:
-        """Only the pages that tabs lead to have them. A setting would seem to own them."""
+        """The navigation tabs, which appear only on the pages that they link to.
+
+        On the page of a single setting, the tabs would seem to belong to that setting.
+        """
         names = {
             StoredValue: _("Settings"),
             Change: _("History"),
@@ -279,7 +291,7 @@ class PageAdmin:
         return tabs
 
     def _breadcrumbs(self, request: HttpRequest) -> list[tuple[str, str]]:
-        """The pages above this one: address and name."""
+        """The URL and title of each page above this one."""
         site, app = self.admin_site.name, apps.get_app_config(self.opts.app_label)
         above = [
             (reverse(f"{site}:index"), _("Home")),
@@ -293,7 +305,10 @@ class PageAdmin:
 def _carried_fields(
     request: HttpRequest, problem: PageProblem
 ) -> tuple[list[tuple[str, str]], PageProblem]:
-    """The posted fields for the next page, and the problem with advice if uploads do not fit."""
+    """Return the posted fields for the next page, and the problem to show there.
+
+    If the fields are too large, uploads are dropped and the problem says to choose them again.
+    """
     fields = fields_of(request.POST)
     is_stranger = request.user.is_anonymous
     typed = list(sealed(fields, all_values=is_stranger))
@@ -304,7 +319,7 @@ def _carried_fields(
 
 
 def _form_after_failure(request: HttpRequest, *, may_be_stored: bool) -> dict[str, Any]:
-    """The context of a page that sends the same form again, and so the same request id."""
+    """The context of a page that resubmits the same form, and so reuses its request id."""
     problem = database_failures.MAY_BE_STORED if may_be_stored else database_failures.NOT_STORED
     typed, problem = _carried_fields(request, problem)
     if request.FILES.keys() - request.POST.keys():  # a file to import

@@ -1,8 +1,9 @@
 """Carries form input from page to page: to a review, a conflict, an error or a new login.
 
-A page carries it in hidden fields, so any process of any node can take the next request. An upload
-is carried as a string. A secret is carried encrypted, and never appears in HTML. A password that
-is not declared secret may have no key: it then goes back in Base64, to the person who typed it.
+The input travels in hidden fields, so any process of any node can handle the next request. An
+upload is carried as a string. A secret is encrypted, and never appears in the HTML as plain text.
+For a password that is not declared secret, there may be no encryption key. It is then encoded in
+Base64, and returned to the person who typed it.
 """
 
 from __future__ import annotations
@@ -24,16 +25,16 @@ from .forms.settings import VALUE
 SEALED: Final = "sealed-"
 UNENCRYPTED: Final = "base64:"
 IMPORTED: Final = "text"
-"""The field with the content of an imported file, which may have secrets in it."""
+"""The name of the field with the content of an imported file, which may contain secrets."""
 
 SPARE_BYTES: Final = 20_000
-"""Room in a form for what is typed on the next page."""
+"""The part of a form's size limit that is reserved for what the user types on the next page."""
 
 Fields = Iterable[tuple[str, str]]
 
 
 def fields_of(posted: QueryDict) -> list[tuple[str, str]]:
-    """What a form has sent, without its token and its button."""
+    """The posted fields, except the CSRF token and buttons (names that start with "_")."""
     return [
         (name, value)
         for name, values in posted.lists()
@@ -43,9 +44,10 @@ def fields_of(posted: QueryDict) -> list[tuple[str, str]]:
 
 
 def sealed(fields: Fields, *, all_values: bool = False) -> Iterator[tuple[str, str]]:
-    """The fields with the secrets among them encrypted, or left out if there is no key.
+    """Yield the fields, with secrets encrypted. Without a key, declared secrets are left out.
 
-    `all_values` is for a stranger, who must not learn which names are secrets.
+    `all_values` encrypts the value of every setting. It is for anonymous users, who must not learn
+    which settings are secret.
     """
     secrets = {VALUE + name for name, setting in declared().items() if setting.is_secret}
     encrypted = {VALUE + name for name, setting in declared().items() if setting.secret}
@@ -53,7 +55,8 @@ def sealed(fields: Fields, *, all_values: bool = False) -> Iterator[tuple[str, s
     for name, value in fields:
         is_private = name in secrets or name == IMPORTED or (all_values and name.startswith(VALUE))
         if value and is_private and can_encrypt:
-            # With its name, so that neither a stored secret nor another field's can be put here.
+            # Encrypt the field's name too, so that a stored secret or another field's ciphertext
+            # cannot be submitted in its place.
             yield SEALED + name, encrypt(f"{name}\n{value}")
         elif name not in secrets:
             yield name, value
@@ -62,7 +65,10 @@ def sealed(fields: Fields, *, all_values: bool = False) -> Iterator[tuple[str, s
 
 
 def unseal(request: HttpRequest) -> bool:
-    """Decrypt what `sealed` has encrypted, unless it was typed again. False if some is lost."""
+    """Decrypt the fields that `sealed` encrypted, unless the user has typed a new value.
+
+    Return False if a field cannot be decrypted.
+    """
     posted, is_whole = request.POST.copy(), True
     for key in request.POST:
         name = key.removeprefix(SEALED)
@@ -86,7 +92,7 @@ def _opened(token: str) -> str:
 
 
 def fits(fields: Fields) -> bool:
-    """Whether Django accepts a form with these fields."""
+    """Whether a form with these fields stays within DATA_UPLOAD_MAX_MEMORY_SIZE."""
     limit: int | None = settings.DATA_UPLOAD_MAX_MEMORY_SIZE
     # A browser sends each line end as two bytes.
     size = sum(len(name) + len(value.encode()) + value.count("\n") for name, value in fields)
@@ -99,7 +105,7 @@ def is_upload(text: str) -> bool:
 
 
 def take_uploads(request: HttpRequest) -> None:
-    """Replace the string that a file field submits with its upload (see FileWidget)."""
+    """Replace each file field's string in `request.POST` with its upload (see FileWidget)."""
     uploads = {name: upload for name, upload in request.FILES.items() if name in request.POST}
     if not uploads:
         return
@@ -112,6 +118,6 @@ def take_uploads(request: HttpRequest) -> None:
 
 def _text_of(upload: UploadedFile) -> str:
     name = upload.name or ""
-    if (upload.size or 0) > MAX_FILE_BYTES:  # the form refuses it, and names the size
+    if (upload.size or 0) > MAX_FILE_BYTES:  # the form rejects the file, and reports its size
         return f"data:;name={quote(name)};size={upload.size},"
     return as_data_url(upload.content_type or "", name, upload.read())

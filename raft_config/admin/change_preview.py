@@ -1,4 +1,4 @@
-"""Describes for the pages what an unsaved change will do, and when."""
+"""Describes what an unsaved change will do, and when, for display in the admin."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ class EffectsInWords:
         consequences: Iterable[Consequence],
         times: Sequence[object],
     ) -> None:
-        """`times` are its start and its end."""
+        """`times` holds the start and the end of the change."""
         self.consequences, self.is_temporary = list(consequences), bool(times[1])
         if any(times) and (problem := missing_driver()):
             self.consequences.append(Consequence(ConsequenceKind.NOT_ON_TIME, "", problem))
@@ -69,7 +69,7 @@ class EffectsInWords:
 
     @property
     def warnings(self) -> list[str]:
-        """The warnings, except the one about a muted node: `SavingView.report` adds that."""
+        """The warnings, except the one about a muted node, which `SavingView.report` adds."""
         found = (one for one in self.consequences if one.kind is not ConsequenceKind.MUTED)
         return [one.text for one in found if one.is_warning]
 
@@ -91,7 +91,8 @@ class EffectsInWords:
     def sentence(self) -> str:
         """The consequences other than warnings; "" for a permanent change that applies at once."""
         timelines = [one.timeline for one in self.consequences if one.timeline]
-        # Without another plan, the period and the returning value are the whole timeline.
+        # If nothing else is scheduled, the period and the value that returns afterwards already
+        # describe the whole timeline.
         is_involved = any(line.plans[1:] and line.spans[1:] for line in timelines)
         left_out = _IN_TIMELINE if is_involved else {ConsequenceKind.TIMELINE}
         return " ".join(
@@ -103,12 +104,15 @@ class EffectsInWords:
 
 
 def without_replaced(consequences: Iterable[Consequence]) -> list[Consequence]:
-    """For the author of a change, who knows which plan it replaces."""
+    """Omit the notes about cancelled scheduled changes: the author knows what is replaced."""
     return [one for one in consequences if one.kind is not ConsequenceKind.CANCELS]
 
 
 def said_once(consequences: Sequence[Consequence]) -> list[Consequence]:
-    """For a page: a bar takes the place of the sentences about it, and overlaps share a warning."""
+    """Remove repetition from the consequences that a page shows.
+
+    A timeline bar replaces the sentences that say the same, and all overlaps share one warning.
+    """
     bars = [one.bar for one in consequences if one.timeline]
     has_all = bars and all(0 < len(bar) < MAX_SPANS for bar in bars)
     overlaps = [one for one in consequences if one.kind in OF_OVERLAPS]
@@ -133,7 +137,7 @@ class ChangePreview(EffectsInWords):
 
     @property
     def is_scheduled_already(self) -> bool:
-        """Whether saving it would only put a copy of a scheduled change into the schedule."""
+        """Whether saving would only duplicate an existing scheduled change."""
         kind = ConsequenceKind.STILL_SCHEDULED
         repeated = {one.name for one in self.consequences if one.kind is kind}
         return not isinstance(self.plan, Replacement) and repeated == set(self.plan.names)

@@ -1,4 +1,4 @@
-"""Changes as people read them, past or planned. The strings are for display, and mask secrets."""
+"""Past and scheduled changes, prepared for display. All strings have secrets masked."""
 
 from __future__ import annotations
 
@@ -69,12 +69,12 @@ MAX_STEPS: Final = 20
 class Step:
     """One setting before and after a change.
 
-    `old` and `new` are written on first use: a value may be long, and few pages show it whole.
+    `old` and `new` are formatted lazily: a value may be long, and few pages show it in full.
     """
 
     name: str
     texts: tuple[str | None, str | None] = field(repr=False)
-    """The stored strings that `old` and `new` display. No template may show them."""
+    """The encoded values behind `old` and `new`. Templates must never show them."""
     _display: Callable[[str | None], str]
     style: HtmlStyle
     is_temporary: bool = False
@@ -101,7 +101,7 @@ class Step:
 
     @property
     def has_rules(self) -> bool:
-        """Whether it is more than one value in place of another."""
+        """Whether the old or the new value has conditions or is switched off."""
         states = (state_in(self.name, text) for text in self.texts)
         return any(state.is_off or state.conditional for state in states)
 
@@ -116,7 +116,7 @@ class Step:
 
     @property
     def cells(self) -> tuple[list[Part], list[Part]]:
-        """Like `columns`, beside `marked`: without what a switch-off keeps, which that says."""
+        """Like `columns`, but without the value that a switch-off keeps: `marked` shows that."""
 
         def cell(parts: list[Part], text: str | None) -> list[Part]:
             state = state_in(self.name, text)
@@ -131,7 +131,7 @@ class Step:
 
     @property
     def stays(self) -> str:
-        """The value, for a step that does not change it."""
+        """The value to show if the step leaves it unchanged."""
         return shorten(self.new, self.style.width)
 
     @property
@@ -181,34 +181,34 @@ class Author:
 
 @dataclass(frozen=True, slots=True)
 class ChangeRow:
-    """What one entry of the log has changed, planned or cancelled, as far as a user may see it."""
+    """What one log entry changed, scheduled or cancelled, limited to what the user may see."""
 
     kind: RowKind
     index: int
     author: Author
     steps: Sequence[Step]
     may_change: bool = False
-    """Whether the user may undo it or, if it is still to come, cancel it."""
+    """Whether the user may undo the change or, if it is still pending, cancel it."""
     starts_at: datetime | None = None
-    """None if only the end of a temporary change was planned or cancelled."""
+    """None if the entry only scheduled or cancelled the end of a temporary value."""
     ends_at: datetime | None = None
     is_pending: bool = False
-    """Whether it is in the schedule now."""
+    """Whether the change is currently in the schedule."""
     more: int = 0
     """How many changed settings are left out of `steps`."""
     is_edit: bool = False
-    """Whether it has taken the place of another plan."""
+    """Whether the entry replaced another scheduled change."""
     can_undo: bool = False
-    """Whether the user can set its values back, or bring back the plan that it has replaced."""
+    """Whether the user can revert its values, or restore the scheduled change that it replaced."""
 
     def until(self, end: datetime | None) -> ChangeRow:
-        """The row of a change that has this end, if any."""
+        """Return a copy of the row with this end time; None means that it is permanent."""
         steps = [replace(step, is_temporary=bool(end)) for step in self.steps]
         return replace(self, steps=steps, ends_at=end)
 
     @property
     def is_over(self) -> bool:
-        """Whether it was temporary, and has undone itself."""
+        """Whether the change was temporary and has expired."""
         return self.ends_at is not None and self.ends_at.timestamp() <= get_node().clock()
 
     @property
@@ -226,7 +226,7 @@ class ChangeRow:
 
 @dataclass(frozen=True, slots=True)
 class RequestRow(ChangeRow):
-    """An entry that filed a request for approval, or closed it; `author` is who did that."""
+    """An entry that filed or closed a request for approval; `author` is who did so."""
 
     number: int = 0
     status: str = ""
@@ -237,7 +237,7 @@ class RequestRow(ChangeRow):
 def request_rows(
     events: Iterable[tuple[int, ChangeRequest]], user: Any, only: Collection[str] | None = None
 ) -> Iterator[RequestRow]:
-    """The events about settings that the user may see, or about those of them in `only`."""
+    """One row per event about settings that the user may see. `only` limits the settings."""
     for index, request in events:
         names = [n for n in requests.visible_names(user, request) if only is None or n in only]
         if names:
@@ -256,7 +256,7 @@ def request_rows(
 def made_rows(
     found: Iterable[records.Change], user: Any, plans: Iterable[Plan]
 ) -> Iterator[ChangeRow]:
-    """One row for each entry among these changes. `plans` has what those entries have planned."""
+    """One row per log entry in `found`. `plans` holds what those entries scheduled."""
     changeable = permissions.changeable(user)
     too_late = {plan.index for plan in plans if is_too_late_to_undo(plan)}
     for index, group in groupby(found, key=lambda change: change.index):
@@ -306,7 +306,7 @@ def _is_undoable(plan: Plan, present: State, user: Any) -> bool:
 
 
 def scheduled_rows(stored: Mapping[str, Value], user: Any) -> list[ChangeRow]:
-    """One row for each plan: the running temporary values, then what is to come."""
+    """One row per pending change: running temporary values first, then scheduled changes."""
     visible, rows = permissions.visible_names(user), []
     state = State(dict(stored), {}, {row.schedule_id: row for row in records.scheduled()})
     for firing in forecast(stored, state.scheduled.values(), get_node().clock()):
@@ -343,7 +343,7 @@ def author_of(note: Note, changed_name: str = "") -> Author:
 
 
 def named(names: Iterable[str]) -> str:
-    """The first few settings, for a title."""
+    """The labels of the first few settings, for a page title."""
     return labels_of(sorted(names), MAX_NAMED)
 
 

@@ -1,10 +1,10 @@
 """Distinguishes a form with an outdated CSRF token from a cross-site request.
 
-A login in another tab changes the token. Django would answer with an error page, and the input
-would be lost. `PageAdmin.serve` offers to send such a form again instead.
+Logging in from another tab rotates the token. Django would answer with an error page, and the input
+would be lost. `PageAdmin.serve` offers to resubmit the form instead.
 
-Only a page that is marked with `@accepts_continuation` gets that form without the current token.
-Any other page needs a second "Continue", so a page that forgets about `_edit` is still safe.
+Only a view decorated with `@accepts_continuation` receives the resubmitted form without the current
+token. Any other view needs a second "Continue", so a view that ignores `_edit` is still safe.
 """
 
 from __future__ import annotations
@@ -31,10 +31,11 @@ def accepts_continuation(page: Page) -> Page:
 
 
 class Continuation:
-    """Lets the button "Continue" work at the first press, although a login has changed the token.
+    """Makes the "Continue" button work on the first click, although the token was rotated.
 
-    Its form repeats a cookie, as the token does, but a login leaves this cookie alone. That form is
-    only shown again (`_edit`): saving it needs the new token.
+    The button's form repeats the value of a cookie, like the CSRF token, but a login does not
+    rotate this cookie. Such a request only redisplays the form (`_edit`); saving requires the new
+    token.
     """
 
     def __init__(self, request: HttpRequest) -> None:
@@ -43,7 +44,7 @@ class Continuation:
         self.key = request.COOKIES.get(COOKIE) or get_random_string(32)
 
     def may_reach(self, page: Callable[..., HttpResponseBase]) -> bool:
-        """Whether the request comes from that button, and this page only shows its form again."""
+        """Whether the request comes from "Continue", and `page` will only redisplay its form."""
         posted = self.request.POST
         is_sent = "_edit" in posted and constant_time_compare(posted.get("_resumed", ""), self.key)
         return is_sent and getattr(page, "accepts_continuation", False)
@@ -56,7 +57,7 @@ class Continuation:
 
 
 def is_confirmation(request: HttpRequest) -> bool:
-    """Whether a form was sent to be acted on. One with `_edit` is only to be shown again."""
+    """Whether a form was submitted to be acted on. With `_edit`, it is only redisplayed."""
     return request.method == "POST" and "_edit" not in request.POST
 
 
@@ -68,14 +69,14 @@ def renew_token(request: HttpRequest) -> None:
 
 
 def csrf_refusal(request: HttpRequest) -> HttpResponse | None:
-    """Django's answer to a request that fails its check; None if it passes."""
+    """Django's response to a request that fails the CSRF check, or None if it passes."""
     check = CsrfViewMiddleware(_no_view)
     check.process_request(request)
     return check.process_view(request, _no_view, (), {})
 
 
 def lacks_only_token(request: HttpRequest) -> bool:
-    """Whether a refused form would pass with today's token: its origin is this site."""
+    """Whether a rejected form would pass with the current token, so its origin is this site."""
     token, renewed = get_token(request), copy(request)
     renewed.COOKIES = {**request.COOKIES, settings.CSRF_COOKIE_NAME: request.META["CSRF_COOKIE"]}
     renewed.POST = QueryDict(f"csrfmiddlewaretoken={token}")

@@ -1,6 +1,6 @@
-"""What a page says when the database fails, and how it offers a form again.
+"""The messages for a database failure, and helpers for offering to resubmit the form.
 
-Nothing here may need the settings' database.
+Nothing in this module may depend on the settings database.
 """
 
 from __future__ import annotations
@@ -53,19 +53,19 @@ NOT_SHOWN: Final = PageProblem(
 
 
 def is_outage(error: DatabaseFailure) -> bool:
-    """Whether waiting may help. A bug or a missing migration keeps its traceback."""
+    """Whether retrying later may help. A bug or a missing migration keeps its traceback."""
     return is_fault_of_database(error) and fault_of(error) is not WriteFault.NO_TABLES
 
 
 def buttons_of(request: HttpRequest) -> dict[str, str]:
-    """The fields that `fields_of` leaves out: they say what the user has asked for."""
+    """The posted buttons, which `fields_of` omits. They identify the requested action."""
     return {name: str(request.POST[name]) for name in request.POST if name.startswith("_")}
 
 
 def input_in_words(request: HttpRequest) -> list[tuple[str, str]]:
     """What the user has changed in the form, each with its label. Secrets are masked."""
     rows: list[tuple[str, str]] = []
-    with suppress(DatabaseFailure):  # a field of the project may make queries
+    with suppress(DatabaseFailure):  # a project's custom field may query the database
         rows.extend(_changes_in_words(request))
     if comment := request.POST.get("comment"):
         rows.append((str(_("Comment")), comment))

@@ -24,7 +24,7 @@ ARROW: Final = (
 
 
 class HtmlStyle(Style):
-    """Writes the summary of a change as HTML. Everything except a SafeString is escaped."""
+    """Renders the summary of a change as HTML. Everything except a SafeString is escaped."""
 
     def fill(self, template: str, **facts: str) -> str:
         escaped = {key: conditional_escape(fact) for key, fact in facts.items()}

@@ -13,7 +13,7 @@ from django.utils.functional import lazy
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy
 
-# Generic for the type checker alone: Django's own class is not.
+# Django's ModelAdmin is generic only for the type checker, not at runtime.
 if TYPE_CHECKING:
     ModelAdmin = admin.ModelAdmin[models.Model]
 else:
@@ -33,18 +33,18 @@ class ReadOnlyAdmin(ModelAdmin):
         return reverse(full, kwargs=captured, current_app=self.admin_site.name)
 
     def entry(self, model: type[models.Model]) -> ReadOnlyAdmin | None:
-        """Our ModelAdmin of another model; None if the project has unregistered or replaced it."""
+        """Our ModelAdmin for `model`, or None if the project has unregistered or replaced it."""
         site = self.admin_site
         found = site.get_model_admin(model) if site.is_registered(model) else None
         return found if isinstance(found, ReadOnlyAdmin) else None
 
     def link(self, model: type[models.Model], name: str, **captured: Any) -> str:
-        """The URL of a page of another model; "" if this site lacks its pages."""
+        """The URL of another model's page, or "" if its pages are not on this admin site."""
         entry = self.entry(model)
         return entry.url(name, **captured) if entry else ""
 
     def lookup_allowed(self, lookup: str, value: Any, request: HttpRequest | None = None) -> bool:
-        """Allow none: filtering on values would let a user guess a secret, letter by letter."""
+        """Allow no lookups, which would let a user guess a secret letter by letter."""
         return False
 
     def has_add_permission(self, request: HttpRequest) -> bool:
@@ -66,10 +66,10 @@ class Request(models.Model):  # noqa: DJ008 - there are no instances
     """A placeholder model that gives the requests for approval an entry in the admin's index."""
 
     objects = _NoRows()
-    """It has no table, but tools query each model that the admin has."""
+    """Returns no rows: the model has no table, but some tools query every model in the admin."""
 
     class Meta:
-        """In a registry of its own, it gets no migration, no content type and no permissions."""
+        """A separate app registry avoids a migration, a content type and permissions."""
 
         apps = Apps()
         app_label = "raft_config"
@@ -78,7 +78,10 @@ class Request(models.Model):  # noqa: DJ008 - there are no instances
 
 
 def _cluster_page_name() -> str:
-    """Every page of the admin shows it, so a site that nobody can join loads no node for it."""
+    """The name of the cluster page: "status" on a single site, otherwise "cluster".
+
+    Every admin page shows this name, so avoid loading the node on a site that cannot have peers.
+    """
     from ..conf import ETCD, get_config  # noqa: PLC0415 - not needed at startup
 
     config = get_config()

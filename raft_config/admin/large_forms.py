@@ -1,8 +1,9 @@
-"""Reads a form that is larger than Django's limits, or says what the limit is.
+"""Parses a form that exceeds Django's limits, or tells the user what the limit is.
 
-A thousand rules are two thousand fields. A value of 512 KiB is sent with what the page had shown,
-and a browser writes most bytes as three. Django's limits protect the site from strangers, and stay
-as they are: only our pages read more, and only from somebody who may use the admin.
+A thousand rules need two thousand fields. A value of 512 KiB is posted together with the value that
+the page showed, and URL encoding turns most bytes into three. Django's limits protect the site from
+untrusted clients, so they stay unchanged: only our pages accept more, and only from users who may
+access the admin.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from .problems import PageProblem, not_stored
 
 MAX_FIELDS: Final = 20_000
 VALUES_IN_A_FORM: Final = 32
-"""A form may have so many times the bytes of the largest value."""
+"""The size limit of a form, as a multiple of the size of the largest possible value."""
 
 _PLAIN: Final = "application/x-www-form-urlencoded"
 
@@ -50,14 +51,14 @@ def _djangos_limit() -> Limit:
 
 
 def _own_limit() -> Limit:
-    """For a form without files. It is never less than what the site allows."""
+    """The limit for a form without files. It is never lower than the site's own limit."""
     own = MAX_FIELDS, VALUES_IN_A_FORM * get_config().timing.max_command_bytes
     pairs = zip(_djangos_limit(), own, strict=True)
     return Limit(*(usual and max(usual, ours) for usual, ours in pairs))
 
 
 def limits_for_script() -> str:
-    """admin.js keeps a form that is too large from being sent, so that the input is not lost."""
+    """The limits as JSON. admin.js blocks an oversized form, so that its input is not lost."""
     limits = {"plain": _own_limit(), "multipart": _djangos_limit()}
     return json.dumps({key: {**it._asdict(), "message": it.message} for key, it in limits.items()})
 

@@ -44,9 +44,9 @@ class Route(NamedTuple):
 
     pattern: str
     name: str
-    """The end of the URL's name."""
+    """The suffix of the URL pattern's name."""
     method: str = ""
-    """The method of the pages that answers, if it has another name."""
+    """The `PageAdmin` method that handles the URL, if it differs from `name`."""
     arguments: dict[str, Any] | None = None
 
 
@@ -57,15 +57,15 @@ DJANGO_ROUTES: Final = {
 
 
 def _forbidden(_request: HttpRequest, **_captured: str) -> NoReturn:
-    """Django's own page of a row would show what is stored, even a value that is masked."""
+    """Replaces Django's per-object views, which would reveal stored values, even masked ones."""
     raise PermissionDenied
 
 
 class RoutedAdmin(ReadOnlyAdmin):
-    """An entry of the index that leads to our own pages, and not to Django's change list."""
+    """An entry of the admin's index that leads to our pages instead of Django's change list."""
 
     pages: ClassVar[str]
-    """The dotted path of a `PageAdmin`, which the first request imports."""
+    """The dotted path of a `PageAdmin` subclass, which is imported on the first request."""
     routes: ClassVar[tuple[Route, ...]] = ()
 
     def get_urls(self) -> list[URLPattern]:
@@ -85,10 +85,10 @@ class RoutedAdmin(ReadOnlyAdmin):
 
     def _view(self, method: str) -> Callable[..., HttpResponseBase]:
         @exempt_from_atomic_requests
-        # `serve` checks the login and the token itself, so that what was typed is not lost.
+        # `serve` checks the login and the CSRF token itself, so that the input is not lost.
         @login_not_required
         @csrf_exempt
-        @sensitive_post_parameters()  # what was typed may be a secret
+        @sensitive_post_parameters()  # the input may contain a secret
         @wraps(RoutedAdmin.page_view)  # admindocs imports each view by its name
         def view(request: HttpRequest, **captured: Any) -> HttpResponseBase:
             return self.page_view(request, method, **captured)
@@ -138,7 +138,7 @@ class RequestsAdmin(SettingsViewerAdmin):
 
     def get_model_perms(self, request: HttpRequest) -> dict[str, bool]:
         is_used = any(setting.approval for setting in schema.declared().values())
-        has_pages = self.admin_site.is_registered(StoredValue)  # the page of a request is there
+        has_pages = self.admin_site.is_registered(StoredValue)  # it serves each request's page
         return super().get_model_perms(request) if is_used and has_pages else {}
 
 
@@ -172,7 +172,7 @@ class ClusterAdmin(RoutedAdmin):
 
 
 def _column(name: str, title: Any, *, is_flag: bool = False) -> Callable[[Any], str | bool]:
-    """A list column for a model field. The models' fields have no translated titles."""
+    """A `list_display` column with a translated title, which the models' fields lack."""
 
     @admin.display(description=title, ordering=name, boolean=is_flag)
     def value(row: Any) -> Any:
@@ -186,7 +186,7 @@ TERM = _column("term", gettext_lazy("term"))
 
 
 class RaftTableAdmin(ReadOnlyAdmin):
-    """Reached from the cluster page, and not listed beside the settings."""
+    """A table of Raft's state. It is linked from the cluster page, and hidden in the index."""
 
     def get_queryset(self, request: HttpRequest) -> QuerySet[Model]:
         from ..conf import get_config  # noqa: PLC0415 - not needed at startup

@@ -1,4 +1,4 @@
-"""What the review asks if a change has two readings, or would not hold for its whole period."""
+"""The choices on the review page, if a change is ambiguous or would not last its whole period."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from .change_preview import WORDING, ChangePreview, said_once, without_replaced
 from .saving import WITHOUT_APPROVAL
 
 CHOSEN_OFFER: Final = "_offer"
-"""The name of the buttons. Each sends the key of its offer."""
+"""The `name` of the offers' submit buttons. Each button's value is the key of its offer."""
 
 CORRECT: Final = "correct"
 INTERRUPT: Final = "interrupt"
@@ -31,23 +31,26 @@ class Offer(NamedTuple):
     """Another way to save a change."""
 
     key: str
-    """It differs if the offer does, so a page that is out of date chooses none."""
+    """Changes whenever the offer does, so that an outdated page cannot select a different offer."""
     label: str
     plan: ChangePlan
     explanation: str = ""
     consequences: Sequence[Consequence] = ()
-    """These two are for an offer that is shown with its own timeline."""
+    """`explanation` and `consequences` are set only if the offer is shown with its own timeline."""
 
 
 def chosen_key(posted: QueryDict) -> str:
-    """The key of the offer whose button was pressed, or "". A reading has one for emergencies."""
+    """The key of the offer whose button was pressed, or "".
+
+    "Correct it" and "Interrupt it" also have an emergency button, which skips the approval.
+    """
     if posted.get(WITHOUT_APPROVAL) in (CORRECT, INTERRUPT):
         return str(posted[WITHOUT_APPROVAL])
     return posted.get(CHOSEN_OFFER, "")
 
 
 def readings_of(preview: ChangePreview, stored: Mapping[str, Value], user: object) -> list[Offer]:
-    """The two meanings of a change that may correct a temporary value or interrupt it; or none."""
+    """The offers to correct or to interrupt a temporary value; [] if the change is unambiguous."""
     if not preview.plan.nests:
         return []
     correction = as_correction(preview.plan, Present(stored))
@@ -73,7 +76,7 @@ def readings_of(preview: ChangePreview, stored: Mapping[str, Value], user: objec
 
 
 def offers_for(preview: ChangePreview) -> list[Offer]:
-    """The offers to begin after the temporary value that it would end, and to replace a plan."""
+    """The offers to start after a conflicting temporary value, or replace scheduled changes."""
     plan, clashes, offers = preview.plan, preview.clashes, []
     ends = [clash.plan.until for clash in clashes if clash.plan.until]
     if ends and plan.apply_at and not plan.expires_at:
@@ -81,7 +84,8 @@ def offers_for(preview: ChangePreview) -> list[Offer]:
         later = replace(plan, apply_at=datetime_of(max(ends)))
         offers.append(Offer(f"after {max(ends)}", label, later))
     rivals = {schedule_id for clash in clashes for schedule_id in clash.rivals}
-    # A plan with other settings is not offered: they would lose their change too.
+    # Do not offer to replace a scheduled change that includes other settings: their changes would
+    # be lost too.
     rows = [row for row in history.scheduled() if row.schedule_id in rivals] if rivals else []
     if ids := [row.schedule_id for row in rows if row.values.keys() <= {*plan.names}]:
         label = ngettext(

@@ -1,7 +1,7 @@
-"""A planned change: show what it would do, and on confirmation propose exactly that, as one entry.
+"""Shows what a plan would do and, once confirmed, proposes exactly that plan as one entry.
 
-An undo, a restore and an import are all plans. The plan is made again for each request, from what
-is in force then.
+An undo, a restore and an import are all plans. The plan is rebuilt on each request, from the values
+that are current at that time.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ from .unanswered_saves import saving
 
 @dataclass
 class PlanReview(SavingView):
-    """One request to a page that shows a plan and saves it."""
+    """Handles one request to a page that shows a plan and saves it."""
 
     page: PageAdmin
     request: HttpRequest
@@ -65,7 +65,8 @@ class PlanReview(SavingView):
                 raise PageError(_not_current(error)) from error
         if not self.is_confirmed or "expected" not in posted:
             suggested = "" if self.review_of(self.plan.names) else self.comment
-            suggested = getattr(self.plan, "reason", "") or suggested  # of a plan that comes back
+            # A restored scheduled change keeps its reason.
+            suggested = getattr(self.plan, "reason", "") or suggested
             self.form = CommentForm(initial={"comment": posted.get("comment", suggested)})
             return self.show()
         if not permissions.changeable(self.request.user):
@@ -96,12 +97,12 @@ class PlanReview(SavingView):
         return self.form.request_id(self.request.get_full_path(), self.request.POST["expected"])
 
     def review_of(self, names: Sequence[str]) -> Review | None:
-        """Leave out settings that are only switched off: that needs no reason and no approval."""
+        """Exclude settings that are only switched off, which needs no reason or approval."""
         changed = {*self.plan.values, *self.plan.texts, *self.plan.reset}
         return super().review_of([n for n in names if n in changed or not self.plan.switch.get(n)])
 
     def undo_url(self, outcome: Outcome) -> str | None:
-        """An undo is about one entry, so it cannot take back a plan that took several."""
+        """No link for a `Rescheduling`: it may take several entries, and an undo reverts one."""
         return None if isinstance(self.plan, Rescheduling) else super().undo_url(outcome)
 
     def effect(self, effects: EffectsInWords) -> str:
@@ -116,7 +117,10 @@ class PlanReview(SavingView):
         return self.show(CHANGED_MEANWHILE)
 
     def _catch_up(self) -> bool:
-        """Return whether this node was behind. Then plan again: too much may have been left out."""
+        """Catch up with the leader, and return whether this node was behind.
+
+        If it was, rebuild the plan: based on stale values, it may have left out too much.
+        """
         catch_up_to_plan()
         was_behind = latest().version != self._version
         if was_behind:
@@ -147,7 +151,7 @@ class PlanReview(SavingView):
         return json.dumps(self.plan.expected, sort_keys=True)
 
     def _when_in_words(self) -> str:
-        """The table of old and new values would suggest that a scheduled change is made now."""
+        """Say when a scheduled change starts; the table alone would suggest that it is now."""
         start, end = self.preview.period
         if start is None:
             return ""

@@ -33,11 +33,11 @@ class PageProblem:
     advice: str | Promise
     status: int
     is_of_cluster: bool = False
-    """The cluster could not answer. The page then shows its condition instead of the detail."""
+    """Whether the cluster could not answer. The page then shows its state instead of `detail`."""
 
 
 class PageError(Exception):
-    """A page cannot be shown; the problem is shown instead."""
+    """Raised when a page cannot be shown. `problem` is shown instead."""
 
     def __init__(self, problem: PageProblem) -> None:
         super().__init__(problem.headline)
@@ -56,7 +56,7 @@ OUTDATED: Final = not_stored(
     _("Check what is below, and save again."),
     HTTPStatus.BAD_REQUEST,
 )
-"""The hidden fields of the page are wrong: it is from another release, or was made by hand."""
+"""For invalid hidden fields: the page is from another release, or the request was handcrafted."""
 CHANGED_MEANWHILE: Final = not_stored(
     _("Somebody has changed one of these settings since you opened this page."),
     _("Below is what would be changed now. Check it, and press the button again."),
@@ -80,7 +80,7 @@ NEW_LOGIN: Final = PageProblem(
     HTTPStatus.FORBIDDEN,
 )
 NOT_SAVED_YET: Final = not_stored("", _("Check what is below, and press the button again."))
-"""For a form that is shown again after a login, which could be mistaken for a saved one."""
+"""For a form that is redisplayed after a login, which the user might think was saved."""
 FORBIDDEN: Final = PageProblem(
     _("You may not do this."),
     "",
@@ -96,7 +96,7 @@ OUTCOME_UNKNOWN: Final = PageProblem(
 
 
 def message_of(error: RaftConfigError) -> str:
-    """The error in the reader's language, with each setting as the pages call it."""
+    """The error's message in the user's language, with labels in place of setting names."""
     labels = {
         key: labels_of(str(fact).split(", "))
         for key, fact in error.facts.items()
@@ -129,7 +129,7 @@ def not_found(detail: str) -> PageError:
 
 
 def bad_request(advice: str) -> PageProblem:
-    """The message for a URL that no page links to."""
+    """The message for an invalid URL, which no page links to."""
     return PageProblem(_("This cannot be shown."), "", advice, HTTPStatus.BAD_REQUEST)
 
 
@@ -150,7 +150,7 @@ def error_page_if_forgotten() -> Iterator[None]:
 
 
 def visible_errors(error: ValidationError, user: Any) -> Iterator[tuple[str, str]]:
-    """The errors with the name of their setting, or ""; hidden settings are not named."""
+    """Yield (setting name or "", message) pairs, without revealing hidden settings."""
     if not hasattr(error, "error_dict"):
         yield "", " ".join(error.messages)
         return

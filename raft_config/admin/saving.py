@@ -1,4 +1,4 @@
-"""The base view of the pages that save settings: it proposes, and reports the result."""
+"""The base view of the pages that save settings: it proposes a change and reports the result."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ WITHOUT_APPROVAL: Final = "_without_approval"
 
 
 class Review(NamedTuple):
-    """What a page has to say about a change that needs a reason."""
+    """What a page needs to know about a change that requires a reason."""
 
     needing_approval: Sequence[str]
     """The labels of the settings that need an approval as well."""
@@ -52,15 +52,18 @@ class Review(NamedTuple):
 
 
 class SavingView:
-    """One request to a page with a form. A save that fails shows the page again, as it was sent."""
+    """Handles one request to a page with a form. A failed save redisplays the submitted form."""
 
     origin: str = Origin.ADMIN
     asks_for_reason = True
     """False if the page never requires a comment, even for a setting with `review`."""
     may_wait = True
-    """False if what the page saves never becomes a request."""
+    """False if this page's changes never become requests for approval."""
     fixed_request_id = ""
-    """For a page whose subject is gone after a save, so that a retry cannot derive the id again."""
+    """A request id computed in advance, for a page whose object no longer exists after the save.
+
+    A retry could not derive the id from that object again.
+    """
 
     def __init__(self, page: PageAdmin, request: HttpRequest) -> None:
         self.page = page
@@ -69,7 +72,7 @@ class SavingView:
 
     @property
     def is_confirmed(self) -> bool:
-        """Whether the form was sent to be acted on, and not only to be shown again."""
+        """Whether the form was submitted to be acted on, rather than only redisplayed."""
         return bool(self.request.POST) and is_confirmation(self.request)
 
     def respond(self) -> HttpResponseBase:
@@ -112,7 +115,7 @@ class SavingView:
         return False
 
     def refused(self, error: RaftConfigError | ValidationError) -> HttpResponseBase:
-        """The page after an error of `propose`."""
+        """Return the page to show after `propose` has raised `error`."""
         if not isinstance(error, ValidationError):
             return self.show(problem_of(error))
         errors = visible_errors(error, self.request.user)
@@ -128,7 +131,7 @@ class SavingView:
         self, make_plan: Callable[[], Writable], names: Sequence[str], request_id: str
     ) -> HttpResponseBase:
         """Write, then redirect; or show the page again with the error."""
-        if not self.is_confirmed:  # it may have come without a valid CSRF token
+        if not self.is_confirmed:  # an unconfirmed form may lack a valid CSRF token
             raise PermissionDenied
         if not self.has_reason(names):
             return self.show(INVALID)
@@ -158,7 +161,10 @@ class SavingView:
         return plan.effects(self.request.user, WORDING)
 
     def repeated(self, request_id: str) -> HttpResponseBase | None:
-        """The response if this form was saved before; for a page that plans before it saves."""
+        """The response to a retry of a form that is already saved, otherwise None.
+
+        This is for pages that build their plan before they call `save`.
+        """
         try:
             may_wait = WITHOUT_APPROVAL not in self.request.POST
             outcome = earlier_outcome(request_id, self._describe, may_wait=may_wait)
@@ -217,7 +223,7 @@ class SavingView:
         messages.success(self.request, _with_link(saved.strip(), url, undo, is_undo=True))
 
     def undo_url(self, outcome: Outcome) -> str | None:
-        """None unless an undo would bring back the timeline from before the change."""
+        """The undo link, or None unless an undo would restore the previous timeline."""
         url = self.page.link(Change, "revert", index=outcome.index)
         return url if url and can_undo(outcome.index, self.request.user) else None
 
@@ -229,11 +235,11 @@ class SavingView:
         return effects
 
     def effect(self, effects: EffectsInWords) -> str:
-        """What follows the list of changes."""
+        """The text that follows the list of changes in the success message."""
         return effects.sentence()
 
 
 def _with_link(text: str, url: str | None, label: str, *, is_undo: bool = False) -> str:
-    """There is no URL if the project has hidden that page, or if it would not help."""
+    """Append a link to the text. `url` is empty if the page is hidden or would not help."""
     markup = '{} <a class="raft-undo" href="{}">{}</a>' if is_undo else '{} <a href="{}">{}</a>'
     return format_html(markup, text, url, label) if url else text

@@ -35,5 +35,5 @@ def in_words(at: datetime | None) -> str:
 
 
 def with_zone(at: float | None) -> str:
-    """Like `in_words`, with the time zone: the time's author may be in another one."""
+    """Like `in_words`, with the time zone, because the author may be in a different zone."""
     return f"{in_words(moment(at))} ({get_current_timezone_name()})"

@@ -1,7 +1,7 @@
 """Keeps track of saves whose outcome is unknown. The save itself is `saving.SavingView.save`.
 
-A change that the cluster did not answer in time may still take effect. The lists show the old value
-meanwhile, as if the change had been lost. So later pages say what happened to it.
+A change that the cluster did not confirm in time may still take effect. Meanwhile the lists show
+the old value, as if the change had been lost. So later pages report what happened to the change.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ from ..writing import delivery, gate
 
 SESSION_KEY: Final = "raft_config_unanswered"
 UNANSWERED: Final = "_unanswered"
-"""A hidden field of a form that may have been stored before. The session may be unwritable then."""
+"""A hidden field that marks a form as possibly saved already, in case the session is unwritable."""
 NOTICE_SECONDS: Final = 600.0
 """How long pages mention a change that is still not applied."""
 
@@ -44,8 +44,9 @@ NOTICE_SECONDS: Final = 600.0
 def saving(request: HttpRequest, names: Iterable[str], request_id: str) -> Iterator[None]:
     """Wrap a proposal that changes these settings; remember it if its outcome is unknown.
 
-    Without a majority it raises UnavailableError at once, instead of waiting in vain. If the same
-    request was sent before without an answer, a failure does not prove that nothing was stored.
+    Without a quorum, raise UnavailableError immediately instead of waiting for the timeout. If the
+    same request was sent before and got no answer, a failure does not prove that nothing was
+    stored.
     """
     was_sent = UNANSWERED in request.POST or request.session.get(SESSION_KEY, [""])[0] == request_id
     try:
@@ -63,24 +64,24 @@ def saving(request: HttpRequest, names: Iterable[str], request_id: str) -> Itera
 
 
 def remember(request: HttpRequest, names: Iterable[str], request_id: str) -> None:
-    """Note a save whose outcome the user cannot be told now."""
+    """Record in the session that the outcome of this save is not known yet."""
     request.session[SESSION_KEY] = [request_id, labels_of(names), time.time()]
-    with suppress(DatabaseFailure, UpdateError):  # it may be in the database that has failed
-        request.session.save()  # Django does not, after a response of 503
+    with suppress(DatabaseFailure, UpdateError):  # sessions may be in the failed database
+        request.session.save()  # Django does not save the session after a 503 response
 
 
 def has_unanswered_save(request: HttpRequest) -> bool:
-    """Whether this form may be the repetition of a save whose outcome is unknown."""
+    """Whether this form may be a retry of a save whose outcome is unknown."""
     return UNANSWERED in request.POST or SESSION_KEY in request.session
 
 
 def forget(request: HttpRequest) -> None:
-    """The user is told the outcome of their last save."""
+    """Clear the record, because the user is being told the outcome of their last save."""
     request.session.pop(SESSION_KEY, None)
 
 
 def cluster_problem() -> Finding | None:
-    """What is wrong with the cluster. Other nodes are queried only if this one is in doubt."""
+    """The cluster's main problem, if any. Peers are queried only if this node is in doubt."""
     here = health.check_state()
     if here.is_ready and not here.warnings:
         return None
@@ -95,7 +96,7 @@ def cluster_problem() -> Finding | None:
 
 
 def show_notices(request: HttpRequest) -> None:
-    """Show on this page what is known now about a change that got no answer."""
+    """Add a message with the current status of a change that got no answer."""
     if SESSION_KEY not in request.session:
         return
     request_id, names, at = request.session[SESSION_KEY]

@@ -1,1 +1,1 @@
-"""The cluster as this node sees it, what an operator does to it, and the tables of Raft."""
+"""The admin pages for the cluster's status, operations on it, and Raft's tables."""

@@ -28,7 +28,7 @@ PART_OF_URL = re.compile(r"(?<=/)(?=[^/])|(?<=\.)(?=[a-zA-Z])")
 GRAPH_WIDTH, GRAPH_HEIGHT = 300, 72
 HOUR = SAMPLES * SAMPLE_SECONDS
 MAX_GAP_SECONDS = 3 * SAMPLE_SECONDS
-"""A longer silence breaks the line."""
+"""A longer gap between two samples breaks the line of a graph."""
 
 
 # -- the nodes and the links between them
@@ -42,7 +42,7 @@ class Spot:
     x: float
     y: float
     kind: str
-    """leader, voter, learner, unsure or down: what it looks like."""
+    """How the node is drawn: leader, voter, learner, unsure or down."""
     role: str
     detail: str
 
@@ -57,13 +57,13 @@ class Spot:
 
     @property
     def address_parts(self) -> list[str]:
-        """Its URL, cut where a line may break: after slashes, and between the names of a host."""
+        """The node's URL, split where a line may break: after slashes and dots in host names."""
         return [part for part in PART_OF_URL.split(self.seen.member.address) if part]
 
 
 @dataclass(frozen=True, slots=True)
 class Link:
-    """Between the leader and another node, from edge to edge."""
+    """The line between the leader and another node, from the edge of one circle to the other."""
 
     x1: float
     y1: float
@@ -161,7 +161,7 @@ class Graph:
     name: str
     title: str
     lines: tuple[str, ...]
-    """Each the `d` of a path; a gap in what is known begins another one."""
+    """The `d` attribute of each SVG path. A gap in the samples starts a new path."""
     area: tuple[str, ...]
     caption: str
 
@@ -197,12 +197,12 @@ def _milliseconds(seconds: float) -> str:
 
 
 def _short(number: float) -> str:
-    """A number with three digits, or all digits of a larger whole number."""
+    """Format a number with three significant digits, or as a whole number from 100 up."""
     return f"{number:.0f}" if number >= 100 else f"{number:.3g}"  # noqa: PLR2004
 
 
 def _steps(samples: Iterable[Sample], column: str) -> Iterator[tuple[float, int, float]]:
-    """By how much a column grew from each sample to the next, and in how many seconds."""
+    """Yield each sample's time, the column's growth since the previous one, and the interval."""
     for before, sample in pairwise(samples):
         if before.at < sample.at:
             yield (
@@ -238,7 +238,7 @@ def _graph(
 
 
 def _runs(points: Iterable[Point]) -> Iterator[list[Point]]:
-    """Points that follow each other closely enough to be joined."""
+    """Split the points into runs that are close enough in time to be joined by a line."""
     run: list[Point] = []
     for point in points:
         if run and point[0] - run[-1][0] > MAX_GAP_SECONDS:
@@ -251,7 +251,7 @@ def _runs(points: Iterable[Point]) -> Iterator[list[Point]]:
 
 def _path(run: Sequence[Point], now: float, top: float) -> str:
     places = [(_x(at, now), _y(value, top)) for at, value in run]
-    if len(places) == 1:  # a line of no length shows nothing
+    if len(places) == 1:  # a zero-length line would be invisible
         x, y = places[0]
         places = [(x - 1, y), (x + 1, y)]
     return "M" + " L".join(f"{x:.1f} {y:.1f}" for x, y in places)

@@ -99,7 +99,7 @@ def lines(entries: list[LogEntry], commit_index: int, user: Any) -> list[Line]:
 
 def _line(entry: LogEntry, commit_index: int, visible: Collection[str] | None) -> Line:
     text, by, command = summary(entry, visible), "", None
-    with suppress(RaftConfigError):  # the summary says what is wrong with it
+    with suppress(RaftConfigError):  # `summary` already reports the decoding error
         command = decode_command(bytes(entry.command)) if entry.command else None
     if isinstance(command, Command):
         by, values = command.note.user, sorted(command.values.items())

@@ -38,7 +38,7 @@ def headline(found: ClusterOverview) -> str:
 
 
 def warnings(found: ClusterOverview) -> list[SafeString]:
-    """What is wrong and what to do, below the headline. Errors of the system are details."""
+    """The problems and remedies to show below the headline, without low-level error details."""
     others = [finding for finding in found.findings if finding.code not in DOUBTS]
     texts = [
         found.summary.remedy,
@@ -48,7 +48,7 @@ def warnings(found: ClusterOverview) -> list[SafeString]:
 
 
 def whether_to_stop(found: ClusterOverview, seen: MemberOverview) -> str:
-    """Whether the node's machine may be switched off; "" if it does not run anyway."""
+    """Whether it is safe to stop the node's machine, in words; "" if the node is down."""
     if found.is_alone:
         return _("No, it is the only one.")
     if not seen.is_up:

@@ -43,7 +43,7 @@ class OperationLabels:
     done: str | Promise
     """The success message. It omits how many nodes are up, because the page has newer figures."""
     inputs: tuple[str, ...] = ()
-    """What has to be typed: node_id, address."""
+    """The fields that the user must fill in: node_id, address."""
     is_destructive: bool = False
     promote: bool = True
 
@@ -109,7 +109,7 @@ ACTIONS: Final = {
 
 
 def operate(page: PageAdmin, action: OperationLabels, request: HttpRequest) -> HttpResponseBase:
-    """Show what it would do; on POST, do it."""
+    """Show what the operation would do, and perform it on a confirmed POST."""
     if not permissions.operates(request.user):
         raise PermissionDenied
     operation = Operation(

@@ -1,8 +1,8 @@
 """The cluster page: this node's status, and that of the other nodes that answer within a second.
 
-`cluster.report` gets the facts, `headlines` sums them up, `charts` draws them, and `event_text`
-puts events and entries into sentences. Here they become a page, and the part of it that refreshes
-itself.
+`cluster.report` collects the facts, `headlines` summarizes them, `charts` draws them, and
+`event_text` describes events and entries. This module builds the page from them, and the fragment
+that refreshes itself.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ class ClusterPages(PageAdmin):
         return TemplateResponse(request, template, context, headers=headers)
 
     def banner(self, _request: HttpRequest) -> HttpResponseBase:
-        """The banner of the other pages; empty unless a node is down or behind, or changes stop."""
+        """The banner for other pages; empty unless a node is down or behind, or writes fail."""
         found = _overview(may_write=False)
         is_well = all(member.is_up for member in found.nodes) and not found.summary.stops_changes
         headline = "" if is_well else headlines.headline(found)
@@ -71,7 +71,8 @@ class ClusterPages(PageAdmin):
 
     def _context(self, request: HttpRequest) -> dict[str, Any]:
         node = get_node()
-        # A member of a cluster writes all the time. A single site's page leaves its database alone.
+        # A cluster member writes constantly anyway. On a single site, viewing this page must not
+        # write to the database.
         is_single = is_single_site()
         may_write = not is_single
         found = _overview(may_write=may_write)

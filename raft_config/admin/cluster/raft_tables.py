@@ -1,4 +1,4 @@
-"""A row of the log in words. It shows no value, and no name of a hidden setting."""
+"""Summarizes a log entry, without showing any value or the name of a hidden setting."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ SHOWN_CHARACTERS = 300
 
 
 def summary(entry: LogEntry, visible: Collection[str] | None) -> str:
-    """What an entry does, with the names of its settings in `visible`, or all if that is None."""
+    """Describe an entry, naming only the settings in `visible` (all of them if it is None)."""
     if entry.configuration:
         members = (member["node_id"] for member in json.loads(entry.configuration)["members"])
         text = _("members: %s") % ", ".join(members)

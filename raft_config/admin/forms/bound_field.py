@@ -1,7 +1,7 @@
 """Keeps a project's widget from making the browser require a value.
 
-An empty input that nobody has touched would block the whole form. `novalidate` is no way out: the
-browser would then send half a date as an empty one.
+An empty, untouched input would otherwise block the whole form. `novalidate` does not solve this:
+the browser would then submit an incomplete date as an empty one.
 """
 
 from __future__ import annotations
@@ -21,12 +21,12 @@ _QUOTED_OR_REQUIRED: Final = re.compile(r"""("[^"]*"|'[^']*')|\srequired(?:="\w*
 
 
 class NeverRequiredBoundField(forms.BoundField):
-    """Removes the attribute from the HTML, because a widget's template may have it too."""
+    """Strips `required` from the rendered HTML, because a widget's template may add it too."""
 
     def as_widget(
         self, widget: Any = None, attrs: Any = None, *args: Any, **kwargs: Any
     ) -> SafeString:
-        """A name for a group of checkboxes goes to the group: each has a label of its own."""
+        """For radio buttons and checkboxes, put `aria-label` on a group: each has a label."""
         widget, attrs = copy(widget or self.field.widget), dict(attrs or {})
         if not isinstance(widget, forms.RadioSelect):  # CheckboxSelectMultiple is one too
             return _never_required(super().as_widget(widget, attrs, *args, **kwargs))

@@ -71,7 +71,7 @@ def row_numbers(data: QueryDict) -> list[str]:
 
 
 def _with_commas(text: str) -> str:
-    """Turn the lines of a pasted column into a list. Other line ends are spaces."""
+    """Join the lines of a pasted column with commas. Other line breaks become spaces."""
     found, *lines = [line.strip() for line in text.split("\n") if line.strip()] or [""]
     is_list = _ENDS_IN_LIST.search(found)
     for line in lines:
@@ -88,7 +88,7 @@ def _with_commas(text: str) -> str:
 
 
 def _built(sent: str) -> tuple[Clause, ...]:
-    """The clauses that rules.js has sent; none for any other input."""
+    """Parse the clauses that rules.js submitted as JSON; return () for any other input."""
     with suppress(SchemaError, IndexError, TypeError, ValueError):
         clauses = tuple(
             Clause(
@@ -115,7 +115,7 @@ def _with_points(clause: Clause) -> Clause:
 
 
 def _for_builder(text: str) -> str:
-    """The clauses as JSON, also unfinished ones; null for a condition that stays text."""
+    """The clauses as JSON, even incomplete ones; "null" if the condition is edited as text."""
     try:
         clauses = _built(text) or (parse_condition(text).clauses if text.strip() else ())
     except SchemaError:

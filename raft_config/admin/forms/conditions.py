@@ -1,4 +1,4 @@
-"""The form of one setting: its value, and rules that give some visitors another one."""
+"""The form of one setting: its value, and rules that give some visitors a different value."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ THEN: Final = "then-"
 HAS_RULES: Final = "rules"
 """A hidden field that distinguishes "all rules were removed" from "no rules were shown"."""
 NEW_ROWS: Final = 2
-"""Empty rows for more rules."""
+"""The number of empty rows for adding rules."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +42,7 @@ class ConditionsForm(SettingsForm):
     has_editors = True
     has_rules = False
     cases: list[tuple[str, Any]] | None = None
-    """The rules that were sent; None if one is wrong."""
+    """The submitted rules; None if any of them is invalid."""
     changes_rules = False
 
     def __init__(
@@ -65,7 +65,7 @@ class ConditionsForm(SettingsForm):
         super()._add(name, setting)
         self.name, self.setting, sent = name, setting, row_numbers(self.posted)
         self.has_rules = not self.is_bound or bool(sent) or HAS_RULES in self.posted
-        # After a conflict, the inputs are still those of the page before it.
+        # After a conflict, the inputs still belong to the page from before the conflict.
         self.before = self._whole(self.conflicting.get(name, self.seen[name]))
         cases = {str(number): case for number, case in enumerate(self.before.cases)}
         self.numbers = sent if self.is_bound else list(map(str, range(len(cases) + NEW_ROWS)))
@@ -92,7 +92,7 @@ class ConditionsForm(SettingsForm):
         return state.conditional or Conditional(state.value)
 
     def _repairs(self, name: str) -> bool:
-        """Whether the stored value cannot be read. Then even untouched inputs are saved."""
+        """Whether saving replaces an unreadable value. Then even untouched inputs are saved."""
         is_reset = bool(self.posted.get(RESET + name))
         return bool(state_in(name, self.seen[name].text).problem) and not is_reset
 
@@ -165,7 +165,7 @@ class ConditionsForm(SettingsForm):
 
     @property
     def whole(self) -> Conditional | None:
-        """The value with its rules, as they were sent; None if something is wrong."""
+        """The submitted value with its rules; None if any part is invalid."""
         if self.cases is None or VALUE + self.name not in self.cleaned_data:
             return None
         return Conditional(self.cleaned_data[VALUE + self.name], self.cases)

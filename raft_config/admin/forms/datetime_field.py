@@ -1,6 +1,7 @@
 """The input of a datetime, which is in the editor's time zone, as in Django's admin.
 
-When the clocks go back, an hour occurs twice. For such a time a select asks which one is meant.
+When daylight saving time ends, an hour occurs twice. For a time in that hour, a select asks which
+occurrence is meant.
 """
 
 from __future__ import annotations
@@ -32,10 +33,10 @@ class LocalDateTimeField(WrappedField):
         super().__init__(inner, inner.widget)
         self.key = key
         self.names_zone = True
-        """False if the posted form does not say in which zone its page showed the time."""
+        """False if the posted form does not name the time zone that its page used."""
         try:
             self._use_zone(get_current_timezone())
-        except OverflowError:  # datetime.max for "never" is beyond the calendar east of UTC
+        except OverflowError:  # datetime.max ("never") overflows in zones east of UTC
             self._use_zone(timezone.utc)
 
     def _use_zone(self, zone: tzinfo) -> None:
@@ -48,7 +49,7 @@ class LocalDateTimeField(WrappedField):
         self.fold = self.shown_fold = str(local.fold) if local and self._occurs_twice(local) else ""
 
     def read_extra_inputs(self, data: Mapping[str, Any]) -> None:
-        """Take the zone that the page named, and the choice in the select, from the form's data."""
+        """Read the page's time zone and the selected fold from the posted data."""
         self.names_zone = self.key + ZONE in data
         if self.names_zone and data[self.key + ZONE] != str(self.zone):
             with suppress(KeyError, OSError, OverflowError, ValueError):  # not a usable zone
@@ -64,7 +65,10 @@ class LocalDateTimeField(WrappedField):
 
     @property
     def extra_inputs(self) -> str:
-        """The zone, because the editor's may change while the page is open; perhaps the select."""
+        """The HTML of a hidden time zone input and, for an ambiguous time, of the select.
+
+        The zone is posted because the editor's time zone may change while the page is open.
+        """
         zone = forms.HiddenInput().render(self.key + ZONE, str(self.zone))
         if not self._occurs_twice(self.local):
             return zone
@@ -99,12 +103,13 @@ class LocalDateTimeField(WrappedField):
         if not self.names_zone:  # a page of an earlier release, which showed the site's zone
             with suppress(ValidationError):
                 meanings.append(self._parse(data, get_default_timezone()))
-        # Python takes a time in a repeated hour as unequal to any time in another zone.
+        # Compare timestamps: in Python, a time in a repeated hour never equals a time in another
+        # zone.
         shown, *sent = (moment and moment.timestamp() for moment in (initial, *meanings))
         return not self.disabled and shown not in sent
 
     def _zone_of(self, data: Any) -> tzinfo:
-        """The zone in which the data has one meaning. Raises ValidationError if there is none."""
+        """A zone in which the time is unambiguous. Raises ValidationError if there is none."""
         local = self._local_time(data)
         if local is None:
             return self.zone
@@ -120,7 +125,7 @@ class LocalDateTimeField(WrappedField):
         return timezone(second if self.fold == "1" else first)
 
     def _local_time(self, data: Any) -> datetime | None:
-        """The submitted time on the clock; None if it is empty, invalid, or has its own offset."""
+        """The submitted wall-clock time; None if it is empty, invalid or has its own offset."""
         try:
             in_utc, elsewhere = (self._parse(data, zone) for zone in (timezone.utc, timezone.max))
         except (OverflowError, ValidationError):
@@ -128,7 +133,7 @@ class LocalDateTimeField(WrappedField):
         return None if in_utc == elsewhere else in_utc
 
     def _parse(self, data: Any, zone: tzinfo) -> Any:
-        """The datetime, without running the validators."""
+        """Parse the data as a datetime in `zone`, without running the validators."""
         self.inner.time_zone = zone
         try:
             if not isinstance(self.inner, forms.MultiValueField):

@@ -42,7 +42,7 @@ CONSTRAINTS: Final = ("min", "max", "minlength", "maxlength", "pattern", "requir
 MAX_IN_TEXT_INPUT: Final = 100
 """A longer string is edited in a textarea."""
 STANDS_IN: Final = "data-raft-stands-in"
-"""The attribute of a plain input that has the place of an editor (see `media`)."""
+"""The attribute that marks a plain input as a substitute for an editor (see `media`)."""
 
 
 def field_of(
@@ -56,7 +56,8 @@ def field_of(
 ) -> forms.Field:
     """The form field for a setting, with `value` as its initial value unless it is secret.
 
-    `key` is its name in the form, and `data` what was posted: the widget must hold that too.
+    `key` is the field's name in the form. `data` is the posted data, which the widget must be able
+    to hold too.
     """
     if isinstance(value, UnreadableValue):
         return showing(field_of(name, setting, setting.default, key), setting, value)
@@ -100,7 +101,10 @@ def _with_input(
 
 
 def _wrapped(field: forms.Field, setting: Setting[Any], key: str) -> forms.Field:
-    """The field in a form that is easier to fill in, unless it or its widget is the project's."""
+    """Return a version of the field that is easier to fill in, unless the project defines it.
+
+    A field with a project's own widget is left alone too. Datetime fields are wrapped either way.
+    """
     # With USE_TZ = False, Django ignores the editor's time zone too.
     is_datetime = isinstance(field, forms.DateTimeField | forms.SplitDateTimeField)
     if is_datetime and setting.kind.stored == "datetime" and is_aware(now()):
@@ -126,7 +130,7 @@ def number_input(attrs: Mapping[str, Any]) -> forms.Widget:
 def _fit(field: forms.Field, setting: Setting[Any], sent: str) -> None:
     widget, value = field.widget, field.initial
     kind = getattr(widget, "input_type", None)
-    if kind == "color" and not field.required:  # a picker cannot be emptied
+    if kind == "color" and not field.required:  # a colour picker cannot be cleared
         widget = forms.TextInput(widget.attrs)
     elif (kind in PICKERS and not _reads_back(field)) or _lacks_year(widget, value):
         # The picker would lose something: fractions of a second, or a year that it does not offer.
@@ -137,7 +141,7 @@ def _fit(field: forms.Field, setting: Setting[Any], sent: str) -> None:
         widget.attrs["inputmode"] = kind
     elif kind == "number":
         widget.attrs.setdefault("class", "raft-number")
-        if _is_never_negative(field):  # a phone's keypad has no minus
+        if _is_never_negative(field):  # a phone's numeric keypad has no minus sign
             widget.attrs["inputmode"] = "decimal"
     field.widget = widget
     field.widget = _holding(widget, [*_texts(field), sent or _texts(field)[0]])
@@ -203,10 +207,10 @@ def is_untouched(
     *,
     with_editor: bool = False,
 ) -> bool:
-    """Whether the input of `value` came back as it was shown, or was not sent at all.
+    """Whether the input for `value` was submitted unchanged, or not submitted at all.
 
-    The strings are compared first: parsing one may change it (white space at its ends, parts of
-    a second), and an untouched field must never be saved.
+    The strings are compared first, because parsing may change a value (surrounding whitespace,
+    fractions of a second), and an untouched field must never be saved.
     """
     field = field_of(name, setting, value, key, with_editor=with_editor)
     if field.widget.value_omitted_from_data(data, {}, key):

@@ -1,7 +1,7 @@
-"""A project's widgets that have scripts or stylesheets.
+"""Support for a project's widgets that have scripts or stylesheets.
 
-An editor for rich text or JSON rewrites its value even if nobody touches it. So it is shown only
-for the value on the page of its own setting. Elsewhere a plain input stands in for it.
+A rich text or JSON editor rewrites its value even if the user does not touch it. So an editor is
+used only for the main value on its setting's own page. Elsewhere, a plain input replaces it.
 """
 
 from __future__ import annotations
@@ -33,9 +33,9 @@ def stand_in(editor: forms.Widget) -> forms.Widget:
 
 
 def media_of(form: forms.BaseForm | None, admin: ModelAdmin[Any]) -> list[SafeString]:
-    """The HTML of a form's Media, after what Django's admin loads for any form; [] if it has none.
+    """The HTML of a form's Media, preceded by the admin's own; [] if the form has no Media.
 
-    It is split where the template adds the nonce of a Content-Security-Policy.
+    The HTML is split at each point where the template inserts a Content-Security-Policy nonce.
     """
     if form is None or not (media := form.media).render():
         return []

@@ -1,7 +1,8 @@
-"""A project's own widgets, which may expect to have the name of their setting.
+"""Support for a project's custom widgets, which may expect to be named after their setting.
 
-In our forms an input is `value-TOKEN` or `then-3`. In constance's it is `TOKEN`, so a widget that
-shows stars can look its value up by that name when the stars come back.
+In our forms, an input is named `value-TOKEN` or `then-3`. In django-constance it is named `TOKEN`,
+so a widget that masks its value with asterisks can use that name to look up the real value when the
+asterisks are submitted.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from django.http import QueryDict
 
 
 def is_of_project(code: Any) -> bool:
-    """Whether a class or a function is neither Django's nor ours."""
+    """Whether a class or function is defined outside Django and raft_config."""
     return code.__module__.partition(".")[0] not in ("django", "raft_config")
 
 
@@ -38,9 +39,10 @@ def read_under(name: str, widget: forms.Widget) -> None:
 
 
 def is_back_as_shown(field: forms.Field, shown: str, key: str, data: Mapping[str, Any]) -> bool:
-    """Whether the widget has a single input, which came back with the string that it showed.
+    """Whether the widget has a single input, and it was submitted with its initial string.
 
-    The widget is not asked: for the stars of a rule or a plan, it would look up another value.
+    This bypasses `value_from_datadict`: for the asterisks in a rule or a scheduled change, the
+    widget would look up the wrong value.
     """
     if data.get(key) != shown:
         return False

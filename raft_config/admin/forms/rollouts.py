@@ -1,4 +1,4 @@
-"""The form that starts a roll-out, and the one with its buttons."""
+"""The form that starts a roll-out, and the form with the buttons of a running one."""
 
 from __future__ import annotations
 
@@ -70,7 +70,8 @@ class StartForm(CommentForm):
         field.help_text = _(
             "Optional. Every step with a share then waits for so many requests with each value."
         )
-        # Only a flag's new value is known here. Any other is taken to be one that no rule gives.
+        # The new value is known here only for a flag. For other settings, assume a value that no
+        # rule uses.
         new = value if isinstance(value, bool) else object()
         conditions = suggested_conditions(state.conditional or Conditional(state.value), new)
         rows = [(text, "1", "h" if text == "staff" else "d") for text in conditions]

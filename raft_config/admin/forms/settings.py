@@ -1,11 +1,11 @@
-"""A form over some settings, which knows what was changed since it was shown.
+"""A form for several settings that tracks what was changed since the page was rendered.
 
-The page carries what it showed: the encoded value of each setting, and the index of the entry that
-set it. So a save contains only what this person changed, and says what they saw when they changed
-it. If somebody else changed the same setting in the meantime, nothing is overwritten: the form
-knows the value before, theirs and yours, and asks which one to keep.
+Hidden fields record what the page showed: the encoded value of each setting, and the index of the
+entry that set it. So a save contains only what this user changed, together with the version that
+they saw. If somebody else changed the same setting in the meantime, nothing is overwritten: the
+form knows the original value, theirs and yours, and asks which one to keep.
 
-What the page carries is not trusted. It decides what is compared, never what a user may see or
+The hidden fields are not trusted. They decide what is compared, never what a user may see or
 change.
 """
 
@@ -36,10 +36,10 @@ THEIRS: Final = "theirs"
 
 
 class SettingsForm(WhenForm):
-    """`settings` are those that may be changed here, `stored` the values in force."""
+    """`settings` are the settings that the user may change; `stored` has the current values."""
 
     has_editors = False
-    """Whether a value is shown in the editor that its widget has (see `media`)."""
+    """Whether widgets that are script-based editors are used (see `media`)."""
 
     def __init__(
         self,
@@ -97,8 +97,8 @@ class SettingsForm(WhenForm):
             name, setting, value, VALUE + name, self.posted, with_editor=self.has_editors
         )
         if self.is_bound and self._came_back_as(name, seen):
-            # The project's field and validators are not run: whatever they make of a value that
-            # nobody has touched, it must not keep another from being saved.
+            # Skip the project's field and validators: an untouched value that they reject must not
+            # prevent other values from being saved.
             kept = None if setting.is_secret else value
             vars(field)["clean"] = lambda _sent: kept
         if (seen.index or name in self.conflicting) and not field.disabled:
@@ -109,7 +109,7 @@ class SettingsForm(WhenForm):
     # -- what was changed
 
     def clean(self) -> dict[str, Any]:
-        """Check only what was changed: a value that is invalid since an upgrade blocks no other."""
+        """Validate only edited values, so that one invalid since an upgrade blocks no others."""
         for name in self.seen:
             if VALUE + name in self.errors and not self._is_edited(name):
                 del self.errors[VALUE + name]
@@ -122,7 +122,7 @@ class SettingsForm(WhenForm):
         return super().clean() or self.cleaned_data
 
     def _would_lose_rules(self, name: str) -> bool:
-        """A new value keeps only rules that can be read."""
+        """Whether saving a new value would drop existing rules, because they are unreadable."""
         text = self.seen[name].text
         return text is not None and has_conditions(text) and bool(state_in(name, text).problem)
 
@@ -197,7 +197,7 @@ class SettingsForm(WhenForm):
         return self._came_back_as(name, shown)
 
     def _came_back_as(self, name: str, shown: Shown) -> bool:
-        """Whether the input of the value is as it was shown."""
+        """Whether the value's input was submitted exactly as it was shown."""
         if (name, shown) not in self._untouched:
             setting = self.settings[name]
             value = value_of(setting, shown.text)
@@ -216,7 +216,7 @@ class SettingsForm(WhenForm):
         return super().carries() | shown
 
     def with_data(self, data: QueryDict) -> SettingsForm:
-        """A cleaned copy of the form, as if the browser had sent this."""
+        """Return a cleaned copy of the form, bound to `data`."""
         form = type(self)(self.settings, self.stored, data)
         form.full_clean()
         return form
@@ -239,7 +239,7 @@ class SettingsForm(WhenForm):
         return self.with_data(data)
 
     def after_conflict(self, names: Collection[str]) -> SettingsForm:
-        """A copy based on the current values, which asks for a choice about these names."""
+        """Return a copy based on the current values that asks "theirs or yours" for `names`."""
         present = self.present()
         data = self.posted.copy()
         data["shown"] = dump_shown(
@@ -253,7 +253,7 @@ class SettingsForm(WhenForm):
 
 
 def _with_plain_line_ends(data: QueryDict) -> QueryDict:
-    """Browsers send each line end of a text area as CR LF; a value has LF, as it was typed."""
+    """Normalize line breaks to LF. Browsers submit those of a textarea as CR LF."""
     found = data.copy()
     for name, values in data.lists():
         found.setlist(name, [value.replace("\r\n", "\n") for value in values])

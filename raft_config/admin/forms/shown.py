@@ -1,4 +1,4 @@
-"""What a page has shown of each setting, which the page sends back in a hidden field."""
+"""The values and indexes that a page showed, which it posts back in a hidden field."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def dump_shown(shown: Mapping[str, Shown]) -> str:
 
 
 def load_shown(sent: str | None) -> dict[str, Shown] | None:
-    """What `dump_shown` has written; None if it is damaged."""
+    """Parse the output of `dump_shown`; return None if it is malformed."""
     try:
         return {name: _shown_of(name, pair) for name, pair in parse_json(sent or "{}").items()}
     except (SchemaError, AttributeError, TypeError, ValueError):

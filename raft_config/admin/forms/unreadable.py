@@ -1,7 +1,7 @@
-"""A stored value that its setting cannot read, because the declaration has changed.
+"""Support for stored values that cannot be decoded, because the declaration has changed.
 
-The input shows it, and not the default that applies meanwhile. Otherwise an editor who adds one
-line to a list that looks empty would replace the whole list.
+The input shows the stored value, not the default that applies meanwhile. Otherwise an editor who
+adds one line to a list that looks empty would replace the whole list.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from .wrapped_fields import JSONTextField
 
 @dataclass(frozen=True, slots=True)
 class UnreadableValue:
-    """Takes the place of a value in a form. `stored` has the type that it was stored with."""
+    """A placeholder for a value in a form. `stored` is the value, with its original type."""
 
     stored: Any
 
@@ -34,7 +34,8 @@ class UnreadableValue:
 def may_show(setting: Setting[Any], text: str) -> bool:
     """Whether the input may show this encoded value, which the setting cannot read.
 
-    Under another declaration it may have been a password, unless it was a list and still is one.
+    Under the previous declaration the value may have been a password, unless it was a list and the
+    setting still is one.
     """
     if token_of(text) is not None or setting.kind.stored == "file":
         return False
@@ -47,7 +48,7 @@ def may_show(setting: Setting[Any], text: str) -> bool:
 
 
 def decode_each(setting: Setting[Any], text: str) -> Conditional:
-    """The value and those of its rules; an `UnreadableValue` for each that cannot be read."""
+    """Decode the value and each rule's value; use `UnreadableValue` for those that fail."""
     try:
         stored_type, raw, raw_cases = parse_cases(text)
     except SchemaError:
@@ -67,7 +68,7 @@ def _decode(setting: Setting[Any], stored_type: Any, raw: Any) -> Any:
 
 
 def showing(field: forms.Field, setting: Setting[Any], value: UnreadableValue) -> forms.Field:
-    """The setting's field with this value in it; a text input, if its own cannot hold it."""
+    """Return the field with `value` as its initial value, or a text field if it cannot hold it."""
     stored = value.stored
     if isinstance(field, JSONTextField):
         field.show(_as_lines(stored) if field.takes_lines else _as_json(stored))
@@ -83,7 +84,7 @@ def showing(field: forms.Field, setting: Setting[Any], value: UnreadableValue) -
 
 
 class _TextField(forms.Field):
-    """Takes the value as the command line does."""
+    """Parses its input in the same way as the command line."""
 
     def __init__(self, usual: forms.Field, setting: Setting[Any], text: str) -> None:
         super().__init__(

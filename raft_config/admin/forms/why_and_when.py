@@ -24,11 +24,11 @@ TIME_FORMAT: Final = "%Y-%m-%dT%H:%M:%S"
 
 
 class CommentForm(forms.Form):
-    """Why a change is made, and the id of the page that makes it."""
+    """The comment on a change, and a nonce that identifies the page."""
 
     bound_field_class = NeverRequiredBoundField
     nonce = forms.UUIDField(widget=forms.HiddenInput)
-    """Unique to each page, so that pressing its button twice has one effect."""
+    """Unique to each rendered page, so that submitting the page twice takes effect only once."""
     comment = forms.CharField(
         required=False,
         max_length=MAX_COMMENT_CHARACTERS,
@@ -42,7 +42,7 @@ class CommentForm(forms.Form):
         self.initial["nonce"] = uuid.uuid4()
 
     def request_id(self, *content: object) -> str:
-        """The same id for the same content of the same page, even with another comment."""
+        """An id derived from the page's nonce and `content`. The comment does not affect it."""
         return uuid.uuid5(self.cleaned_data["nonce"], repr(content)).hex
 
     def carries(self) -> dict[str, str]:
@@ -64,7 +64,7 @@ def moment_field(label: Any, help_text: Any) -> forms.DateTimeField:
 
 
 class Period(NamedTuple):
-    """When a change applies, as `propose` takes it; without times, at once and for good."""
+    """The start and end of a change, as passed to `propose`. The default is now, permanently."""
 
     apply_at: datetime | None = None
     expires_at: datetime | None = None
@@ -83,7 +83,7 @@ class WhenForm(CommentForm):
     expires_at = moment_field(_("Until"), "")
     preset_apply_at = DateTimeField(required=False, widget=forms.HiddenInput)
     preset_expires_at = DateTimeField(required=False, widget=forms.HiddenInput)
-    """The times that the page came with, exactly: its inputs have no fractions of a second."""
+    """The exact initial times. The visible inputs drop fractions of a second."""
 
     def preset(self, period: Period) -> None:
         """Fill in these times, if the form has not been sent yet."""
@@ -94,14 +94,14 @@ class WhenForm(CommentForm):
                 self.initial[PRESET + name] = moment and moment.isoformat()
 
     def remove_start(self) -> None:
-        """For a value that is in force already. The page must leave out the input too."""
+        """Remove the "Later" choice, for a running value. The template must omit "From" too."""
         when = self.fields["when"]
         when.choices = [choice for choice in when.choices if choice[0] != LATER]  # type: ignore[attr-defined]
 
     def fields_for(self, period: Period, *, has_started: bool) -> dict[str, str]:
-        """What this sent form would have in its time fields, had its page come with `period`.
+        """The time fields that this bound form would have if it had been preset to `period`.
 
-        The times that the user has changed stay, except the start of what has started.
+        Times that the user edited are kept, except the start of a change that has already started.
         """
         fields = {}
         for name, moment in period._asdict().items():

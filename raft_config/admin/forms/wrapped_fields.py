@@ -1,7 +1,7 @@
-"""Fields for people who do not program: lists by line, indented JSON, durations with a unit.
+"""Fields for non-programmers: lists by line, indented JSON, and durations with a unit.
 
 Each wraps the form field of a setting, which still validates the value. The input keeps its name,
-and also takes the string that the wrapped field takes, because programs post that.
+and also accepts the wrapped field's string format, because programs post that format.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ class WrappedField(forms.Field):
     """Translates between an input and the form field of a setting."""
 
     hint = ""
-    """What to enter; it is shown at the input."""
+    """A hint about what to enter, shown next to the input."""
 
     def __init__(self, inner: forms.Field, widget: forms.Widget) -> None:
         super().__init__(
@@ -57,7 +57,7 @@ class WrappedField(forms.Field):
         self.inner, self.widget, self.initial = inner, widget, inner.initial
 
     def translate(self, data: Any) -> Any:
-        """What the wrapped field gets for the submitted data. Raises ValidationError."""
+        """Convert the submitted data for the wrapped field. Raises ValidationError."""
         return data
 
     def to_python(self, value: Any) -> Any:
@@ -74,7 +74,7 @@ class WrappedField(forms.Field):
 
 
 class JSONTextField(WrappedField):
-    """A list of simple items has one on each line; other JSON is indented.
+    """Shows a list of simple items with one item per line, and other values as indented JSON.
 
     The initial value is the raw string, so that submitted input is shown again as it was typed.
     """
@@ -88,7 +88,7 @@ class JSONTextField(WrappedField):
         self.takes_lines = setting.kind_name == "list" and is_simple
         lines = self._lines(value)
         if lines is None and value:
-            self.takes_lines = False  # JSON that has lost its first bracket is a mistake
+            self.takes_lines = False  # JSON without its opening bracket must be an error, not lines
         self.show(_indented(value) if lines is None else lines)
         self.widget.attrs |= {"spellcheck": "false", "dir": "auto"}
         if lines is None:
@@ -102,7 +102,7 @@ class JSONTextField(WrappedField):
         self.widget.attrs["rows"] = min(text.count("\n") + 2, MAX_ROWS)
 
     def _lines(self, value: Any) -> str | None:
-        """None for a value that lines would alter."""
+        """The value with one item per line; None if it would not survive that format."""
         if not self.takes_lines or not isinstance(value, list | tuple | None):
             return None
         text = self.items.write(value or ())
@@ -121,7 +121,7 @@ class JSONTextField(WrappedField):
         return "" if self.setting.nullable and not items else json.dumps(items, cls=Encoder)
 
     def has_changed(self, initial: Any, data: Any) -> bool:
-        try:  # as JSON, because True == 1 in Python, and the order of a dict counts
+        try:  # compare as JSON, because True == 1 in Python, and key order matters
             return not self.disabled and _indented(self.to_python(data)) != _indented(initial)
         except ValidationError:
             return True
@@ -144,7 +144,7 @@ def _indented(value: Any) -> str:
 
 
 def _parsed_json(text: str) -> Any:
-    """Raises ValidationError, which says where the mistake is."""
+    """Parse JSON. Raises ValidationError, with the position of a syntax error."""
     require_room_for_json(text)
     try:
         return parse_json(text) if text.strip() else None
@@ -161,9 +161,9 @@ def _parsed_json(text: str) -> Any:
 
 
 class DurationInput(forms.MultiWidget):
-    """A number, which has the name of the field, and its unit.
+    """A number input, which has the field's own name, and a select for the unit.
 
-    A program may send a page back without its selects, and a number alone means seconds. So a
+    A program may post the page without its selects, and a number without a unit means seconds. So a
     hidden input repeats the number with its unit, and an unchanged number keeps that unit.
     """
 
@@ -205,7 +205,7 @@ class DurationInput(forms.MultiWidget):
 
 
 class DurationField(WrappedField):
-    """A number and a unit. `1h30m` and `01:30:00` have units of their own, which win."""
+    """A number and a unit. Input like `1h30m` or `01:30:00` overrides the selected unit."""
 
     def __init__(self, inner: forms.Field, setting: Setting[Any]) -> None:
         usual_unit = amount_and_unit(setting.default)[1] if setting.default else "m"

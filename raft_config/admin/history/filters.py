@@ -18,7 +18,7 @@ from ..changes import ORIGINS, ChangeRow
 from ..forms.why_and_when import moment_field
 
 FIRST_DAY, LAST_DAY = dt.date(1970, 1, 2), dt.date(9998, 12, 31)
-"""What every database and time zone can compare with."""
+"""The range of dates that is safe to compare in every database and time zone."""
 MAIN_FILTERS: Final = ("q", "name")
 """The filters that are always shown."""
 
@@ -89,7 +89,7 @@ class HistoryForm(forms.Form):
 
     @property
     def uses_folded_fields(self) -> bool:
-        """A filter that is in use must be in view."""
+        """Whether a collapsed filter is in use, in which case the page must show it."""
         return any(field.value() for field in self.folded_fields)
 
     def clean(self) -> dict[str, Any]:
@@ -111,7 +111,7 @@ class HistoryForm(forms.Form):
         return visible
 
     def criteria(self) -> dict[str, Any]:
-        """The other filters, as `history.changes` takes them."""
+        """The remaining filters, as keyword arguments for `history.changes`."""
         found = self.cleaned_data
         until = found["until"]
         return {
@@ -127,7 +127,7 @@ class HistoryForm(forms.Form):
         }
 
     def without_hidden_matches(self, found: Iterable[Change]) -> list[Change]:
-        """Leave out what was found only by a masked value: a search must not confirm a guess."""
+        """Drop changes that match only by a masked value: a search must not confirm a guess."""
         text = self.cleaned_data["q"].lower()
 
         def is_hidden(change: Change) -> bool:
@@ -138,7 +138,7 @@ class HistoryForm(forms.Form):
         return [change for change in found if not (text and is_hidden(change))]
 
     def matches(self, entry: ChangeRow) -> bool:
-        """Whether a planned or cancelled change passes the filters, except those by name."""
+        """Whether a scheduled or cancelled change passes the filters, except name and group."""
         found, author = self.cleaned_data, entry.author
         texts = [author.comment, *(text for step in entry.steps for text in (step.name, step.new))]
         day = author.at.date() if author.at else None
@@ -151,7 +151,7 @@ class HistoryForm(forms.Form):
         )
 
     def query(self) -> dict[str, str]:
-        """The filters as part of a URL, without the page."""
+        """The filters as query parameters, without the pagination parameter."""
         return {
             name: self.data[name]
             for name in self.fields

@@ -1,7 +1,8 @@
 """The history: what was changed, what differs between two points, undo and restore.
 
-An undo or restore is a change like any other: one entry, made of what the person has seen and
-confirmed. It touches only what they may change; what they may not see is not mentioned.
+An undo or a restore is an ordinary change: one entry, with exactly what the user reviewed and
+confirmed. It affects only settings that the user may change, and does not mention settings that the
+user may not see.
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ from .filters import DiffForm, HistoryForm
 
 PAGE_SIZE = 50
 MAX_PLANS = 500
-"""The most planned and cancelled changes on one page."""
+"""The maximum number of scheduled and cancelled changes on one page."""
 
 
 def _changes_at(index: int, visible: Collection[str] | None) -> list[records.Change]:
@@ -55,7 +56,7 @@ def _changes_at(index: int, visible: Collection[str] | None) -> list[records.Cha
 
 
 def _point(index: int, found: Sequence[records.Change]) -> str:
-    """The time of the changes at an index. If the user may see none, only the index is known."""
+    """Describe an index by the time of its changes, or by number if the user may see none."""
     if found:
         return _("After the change of %s") % author_of(found[0].note).when
     return _("After index %d") % index
@@ -91,7 +92,7 @@ class HistoryPages(PageAdmin):
                     MAX_PLANS, index__range=(after + 1, (before or MAX_INTEGER) - 1)
                 )
                 planned += request_rows(events, request.user, names)
-        # The end of a temporary change stands in the row of that change.
+        # The end of a temporary change is shown in the row of that change.
         ends = {
             row.index: row.ends_at for row in planned if row.kind == "planned" and not row.starts_at
         }
@@ -149,7 +150,7 @@ class HistoryPages(PageAdmin):
 
     @accepts_continuation
     def revert(self, request: HttpRequest, index: int) -> HttpResponseBase:
-        """Undo what the entry at `index` changed, or `?name=` alone, and nothing else."""
+        """Undo the changes of the entry at `index`, or only those of the settings in `?name=`."""
         self._require_index(index)
         earlier, visible = Earlier(index), visible_names(request.user)
         with error_page_if_forgotten():
@@ -163,10 +164,10 @@ class HistoryPages(PageAdmin):
             if url := self.link(ScheduledChange, "cancel", schedule_id=index):
                 return HttpResponseRedirect(f"{url}?undo" if undo.earlier else url)
             raise PermissionDenied
-        if undo is None and not request.POST:  # a second click is answered like the first
+        if undo is None and not request.POST:  # a repeated POST gets the first one's response
             text = _("This can no longer be undone. Set the value that you want.")
             raise PageError(PageProblem(text, "", "", HTTPStatus.NOT_FOUND))
-        # A plan comes back as a whole.
+        # A replaced scheduled change can only be restored as a whole.
         only = [] if isinstance(undo, Replacement) else request.GET.getlist("name")
 
         def make_plan() -> ChangePlan:
@@ -180,7 +181,7 @@ class HistoryPages(PageAdmin):
 
     @accepts_continuation
     def restore(self, request: HttpRequest, index: int) -> HttpResponseBase:
-        """Bring everything back to how it was after the entry at `index`."""
+        """Restore all settings to their state after the entry at `index`."""
         self._require_index(index)
         found = _changes_at(index, visible_names(request.user))
         title = _("Restore everything: %s") % _point(index, found)

@@ -37,10 +37,10 @@ PAGE_SIZE = 50
 
 
 class ScheduledPages(PageAdmin):
-    """To change a plan in any way, a user must be allowed to change each of its settings."""
+    """To modify a scheduled change, a user must be allowed to change each of its settings."""
 
     def page(self, request: HttpRequest) -> HttpResponseBase:
-        """What is pending, the next one first."""
+        """List the pending changes, soonest first."""
         stored = stored_values()
         pages = Paginator(scheduled_rows(stored, request.user), PAGE_SIZE).get_page(
             request.GET.get("page")
@@ -65,11 +65,11 @@ class ScheduledPages(PageAdmin):
 
     @accepts_continuation
     def edit(self, request: HttpRequest, schedule_id: int) -> HttpResponseBase:
-        """The editor, with the values and times of the plan."""
+        """The editor, filled in with the values and times of the scheduled change."""
         return self._once(request, lambda: self._editor(request, schedule_id))
 
     def _editor(self, request: HttpRequest, schedule_id: int) -> PlanEditor:
-        """If the plan is gone when its form is sent, the editor keeps what was typed."""
+        """Build the editor. It keeps the input even if the scheduled change no longer exists."""
         try:
             row = _changeable(request, schedule_id)
         except PageError:
@@ -81,14 +81,14 @@ class ScheduledPages(PageAdmin):
             return PlanEditor(self, request, schedule_id, row.values, row)
         successor = find_successor(schedule_id)
         if successor is not None and successor.values.keys() != names:
-            successor = None  # the form does not fit it
+            successor = None  # it has different settings than the form
         if successor is not None:
             _changeable(request, successor.schedule_id)
         return PlanEditor(self, request, schedule_id, names, successor)
 
     @accepts_continuation
     def cancel(self, request: HttpRequest, schedule_id: int) -> HttpResponseBase:
-        """Cancel a change after a confirmation; or its end, which keeps the value for good."""
+        """Cancel a scheduled change after confirmation. Cancelling an end keeps the value."""
         return CancelPage(self, request, schedule_id).respond()
 
     @accepts_continuation
@@ -105,7 +105,10 @@ class ScheduledPages(PageAdmin):
         return PlanReview(self, request, title, _("End now"), "", lambda: plan)
 
     def _once(self, request: HttpRequest, build: Callable[[], SavingView]) -> HttpResponseBase:
-        """Respond with the page, unless this very form was saved: its plan is gone then."""
+        """Respond with the view from `build`, unless this exact form was already saved.
+
+        Retries are detected first, because a successful save removes the scheduled change.
+        """
         view, request_id = SavingView(self, request), ""
         if view.is_confirmed and view.form.is_valid():
             typed = sorted(field for field in fields_of(request.POST) if field[0] != "comment")
@@ -118,7 +121,7 @@ class ScheduledPages(PageAdmin):
 
 
 class CancelPage(SavingView):
-    """One request to the page that cancels a pending change."""
+    """Handles one request to the page that cancels a pending change."""
 
     def __init__(self, page: PageAdmin, request: HttpRequest, schedule_id: int) -> None:
         super().__init__(page, request)
@@ -148,7 +151,8 @@ class CancelPage(SavingView):
         return super().next_url(names) if is_from_list else self.page.url("changelist")
 
     def show(self, problem: PageProblem | None = None) -> HttpResponseBase:
-        # The undo of a change that replaced other plans says that these do not come back.
+        # When undoing a change that replaced other scheduled changes, the page says that those will
+        # not be restored.
         is_undo = "undo" in self.request.GET and not is_end(self.row)
         undo = plan_undo(self.schedule_id) if is_undo else None
         plan = undo if isinstance(undo, Cancellation) else self.plan
@@ -168,7 +172,11 @@ class CancelPage(SavingView):
 
 
 def _changeable(request: HttpRequest, schedule_id: int) -> Scheduled:
-    """The scheduled change. Raises PageError if the user sees none of it, or PermissionDenied."""
+    """Return the scheduled change, if the user may modify it.
+
+    Raises PageError if it does not exist or the user may see none of its settings, and
+    PermissionDenied if the user may not change all of them.
+    """
     try:
         row = find_scheduled(schedule_id)
     except NotPendingError as error:

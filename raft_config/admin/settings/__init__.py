@@ -1,5 +1,6 @@
 """The pages on which settings are changed.
 
-The list and the pages of one setting or one group are one editor with different
-forms. It saves only what the person has changed, and asks if somebody else has changed it too.
+The list, the page of one setting and the page of a group all use the same editor, with different
+forms. The editor saves only what the user changed, and asks which value to keep if somebody else
+has changed the same setting.
 """

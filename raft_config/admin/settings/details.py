@@ -45,7 +45,7 @@ class SettingDetails:
     is_dismissed: bool = False
     """Whether the last change is a take-back that an editor has dismissed."""
     missing: Sequence[str] = ()
-    """Sentences about groups, users and attributes that its rules name, but that do not exist."""
+    """Warnings about groups, users and attributes that the rules refer to but that do not exist."""
 
     @property
     def name(self) -> str:
@@ -74,7 +74,7 @@ class SettingDetails:
 
     @property
     def conditional(self) -> Conditional | None:
-        """Who gets which value while the setting is on, if not everybody gets the same."""
+        """The value with its conditions, ignoring a switch-off; None without conditions."""
         return None if self.is_fixed else self.state.conditional
 
     @cached_property
@@ -84,7 +84,7 @@ class SettingDetails:
 
     @cached_property
     def taken_back(self) -> Author | None:
-        """Who recently took a roll-out back, unless it was dismissed or changed since."""
+        """Who recently took a roll-out back, unless that was dismissed or superseded."""
         if self.last is None or time.time() - self.last.note.changed_at > TAKE_BACK_SECONDS:
             return None
         return self.author if is_take_back(self.last) and not self.is_dismissed else None
@@ -134,12 +134,12 @@ class SettingDetails:
 
     @property
     def elsewhere(self) -> str:
-        """The stored value that an environment variable hides."""
+        """The stored value, if an environment variable overrides it; otherwise ""."""
         return display_text(self.name, self.state.text) if self.is_fixed and self.state.text else ""
 
     @property
     def problem(self) -> str:
-        """Why the stored value cannot be read, so that readers get the default."""
+        """Why the stored value cannot be read, in which case the default applies; or ""."""
         return latest().problem_of(self.name) if self.state.text else ""
 
     @property
@@ -202,5 +202,5 @@ def details_of(
 
 
 def present_value(setting: Setting[Any], state: SettingState) -> Any:
-    """The value of the environment, else the stored one, else the default."""
+    """The value from the environment variable, else the stored value, else the default."""
     return setting.environment_value() if setting.is_from_environment else state.value

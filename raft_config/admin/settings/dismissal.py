@@ -29,7 +29,7 @@ def dismiss_take_back(page: PageAdmin, request: HttpRequest) -> HttpResponseBase
     if last and is_confirmation(request) and request.GET.get("index") == str(last.index):
         try:
             dismiss(last)
-        except ConflictError:  # its message would name the internal record
+        except ConflictError:  # its message would name an internal record
             messages.warning(request, still_open)
         except RaftConfigError as error:
             messages.error(request, localized_message(error))

@@ -1,4 +1,4 @@
-"""The editor: show, preview, save, and settle a conflict, for the settings of one page.
+"""The editor for the settings of one page: display, preview, save and conflict resolution.
 
 edit --preview--> preview --confirm--> one proposal --> the list
   ^  `--save------------------------------'   |
@@ -88,7 +88,7 @@ class Conflict:
 
 
 class Editor(SavingView):
-    """One request to a page of the editor."""
+    """Handles one request to a page of the editor."""
 
     form_class: type[SettingsForm] = SettingsForm
     form: SettingsForm
@@ -132,7 +132,7 @@ class Editor(SavingView):
     def _carry_files(self) -> PageProblem | None:
         """Store uploads that are too large for hidden fields, and put references in the form.
 
-        No setting refers to these files yet. If nothing is saved, they are dropped after a day.
+        No setting refers to these files yet. If nothing is saved, they are deleted after a day.
         """
         form, problem = self.form, None
         if fits(fields_of(form.posted)):
@@ -190,7 +190,7 @@ class Editor(SavingView):
         return self._preview(preview, offers=[] if readings else offers, readings=readings)
 
     def _scheduled_already(self, preview: ChangePreview) -> HttpResponseBase:
-        """The same form may come again from a new page, as after the browser's Back button."""
+        """Respond to a duplicate of a scheduled change, such as after the Back button."""
         try:
             delivery.catch_up_to_plan()
         except RaftConfigError as error:
@@ -242,13 +242,13 @@ class Editor(SavingView):
     def next_url(self, names: Sequence[str]) -> str:
         return super().next_url([name for name in self.form.seen if name in names])
 
-    # -- what the form means
+    # -- interpreting the form
 
     def _plan(self) -> tuple[ChangePlan, Period]:
         form, name = self.form, self.target.own_page
         plan, period = form.plan(), form.period
         if period.expires_at and plan.reset:
-            # A reset cannot expire, but the default as a value can.
+            # A reset cannot be temporary, so set the default as an explicit value instead.
             defaults = {
                 name: latest().exactly(name, self.editable[name].default) for name in plan.reset
             }
@@ -295,14 +295,15 @@ class Editor(SavingView):
         return _("The present value ends, and %s returns.") % quoted(name, text)
 
     def _effect_so_far(self) -> str:
-        """The text beside Save: each change as it was understood, then when it applies."""
+        """The live text beside Save: each change as it was parsed, then when it applies."""
         form = self.form
         lines = [
             f"{label_of(str(form[key].label))}: {' '.join(map(str, errors))}"
             for key, errors in form.errors.items()
             if key in form.fields and form[key].label in form.seen
         ]
-        with suppress(ValidationError, CommandError, NotPendingError):  # Save will show it
+        # Saving will report the error.
+        with suppress(ValidationError, CommandError, NotPendingError):
             if not form.is_valid():
                 lines += self._build_preview(form.own_plan(), Period()).lines()
             elif (preview := self._build_preview(*self._plan())).texts:
@@ -391,7 +392,7 @@ class Editor(SavingView):
         return details_of(settings, self.stored, self.request.user).values()
 
     def _carried(self, but: Collection[str]) -> list[tuple[str, str]]:
-        """What the person has entered, for the next page to carry along."""
+        """The user's input, as hidden fields for the next page, except those in `but`."""
         left_out = {*self.form.carries(), *but}
         return list(
             sealed(field for field in fields_of(self.form.posted) if field[0] not in left_out)

@@ -30,7 +30,7 @@ MAX_BYTES: Final = 2_000_000
 
 
 class ImportForm(forms.Form):
-    """Asks for the file; the review then carries its content."""
+    """The upload form. The review page then carries the file's content in a hidden field."""
 
     file = forms.FileField(
         label=gettext_lazy("File"),
@@ -44,7 +44,8 @@ class ImportForm(forms.Form):
 def export(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
     """Download the stored settings that this user may see, without secrets.
 
-    The link on the list asks for a review: if the file leaves something out, a page says so first.
+    The link on the list adds `?review`: if the export omits something, a page says so before the
+    download.
     """
     names = permissions.viewable(request.user)
     data, omissions = import_export.make_export(names, is_selection=False, user=request.user)

@@ -54,7 +54,7 @@ class VisitorForm(forms.Form):
 
 
 class Answer(NamedTuple):
-    """The value that somebody gets, and why. Without a value, the reason says why it is unknown."""
+    """The value that a visitor gets, and why. If `value` is empty, `reason` explains why."""
 
     value: str
     reason: str
@@ -64,7 +64,7 @@ class Answer(NamedTuple):
 
 
 class SettingPage(Editor):
-    """One request to the page of `?name=...`. With `&text=1`, conditions are edited as text."""
+    """Handles one request to the page of `?name=...`. `&text=1` edits conditions as text."""
 
     def __init__(
         self, page: PageAdmin, request: HttpRequest, *, for_visitors: bool = False
@@ -120,7 +120,7 @@ class SettingPage(Editor):
         )
 
     def _conflict(self, newly: Collection[str] = ()) -> HttpResponseBase:
-        """An end that the user has not touched follows the temporary value in force."""
+        """If the user has not edited the end time, use that of the current temporary value."""
         form = self.form
         end = current_states([self.name], self.stored)[self.name].end
         if newly and end and form.period.expires_at and not form.has_new_times:
@@ -139,7 +139,7 @@ class SettingPage(Editor):
         return f"{changed} {timeline_in_words(history.timeline(self.name), WORDING)}"
 
     def _answer(self, visitor_form: VisitorForm, unsaved: Any) -> Answer | None:
-        """The visitor's value: by the unsaved rules after a POST, otherwise by the stored ones."""
+        """Explain the visitor's value, using the unsaved rules after a POST, else the stored."""
         known = [
             pair.strip() for pair in visitor_form.cleaned_data["known"].split(",") if pair.strip()
         ]

@@ -35,7 +35,7 @@ from .switch import SwitchPage
 Item = TypeVar("Item")
 
 PAGE_SIZE: Final = 100
-"""Settings on one page. Django refuses a form of more than 1,000 fields; a setting may have two."""
+"""Settings per page. Django rejects forms with over 1,000 fields, and a setting may need two."""
 
 
 class SettingsPages(PageAdmin):
@@ -145,7 +145,7 @@ class RequestsPages(PageAdmin):
     """The index entry for requests leads to the same list as their tab."""
 
     def page(self, request: HttpRequest) -> HttpResponseBase:
-        if not (settings := self.entry(StoredValue)):  # it has the page of each request
+        if not (settings := self.entry(StoredValue)):  # it serves the page of each request
             raise PermissionDenied
         return list_page(SettingsPages(settings), request)
 

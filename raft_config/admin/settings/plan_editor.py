@@ -32,17 +32,17 @@ from .details import SettingDetails, details_of
 from .editor import Editor, Target
 
 SEEN_PLAN: Final = "plan"
-"""The hidden field with the number of the plan that the user has seen; 0 if it is gone."""
+"""The hidden field with the id of the scheduled change that the user saw; 0 if it is gone."""
 
 
 class ValuesForm(SettingsForm):
-    """For a secret, and for a plan of several settings. Their conditions stay as planned."""
+    """For a secret, or a scheduled change of several settings. Conditions stay as scheduled."""
 
     has_editors = True
 
 
 class PlanEditor(Editor):
-    """The form of a setting's own page, with the plan's values, rules, times and reason."""
+    """The form of a setting's page, with a scheduled change's values, rules, times and reason."""
 
     def __init__(
         self,
@@ -52,7 +52,10 @@ class PlanEditor(Editor):
         names: Collection[str],
         row: Scheduled | None,
     ) -> None:
-        """`row` is what the plan `opened_id` is now. Without one, the form makes a new change."""
+        """`row` is the current version of the scheduled change `opened_id`.
+
+        If `row` is None, the form creates a new change.
+        """
         settings = {name: setting for name, setting in declared().items() if name in names}
         super().__init__(page, request, Target(_("Edit the plan: %s") % named(settings), settings))
         self.row = row
@@ -76,7 +79,7 @@ class PlanEditor(Editor):
         return self._show_conflict_with(self.row)
 
     def _show_conflict_with(self, row: Scheduled) -> HttpResponseBase:
-        """Ask about the values that were typed. What the user has not touched follows the plan."""
+        """Ask about the edited values. Untouched fields follow the current scheduled change."""
         form = self.form
         touched = form.own_plan().names
         present = form.present()
@@ -92,7 +95,7 @@ class PlanEditor(Editor):
         return self.show(not_stored(self._describe_plan(), advice, HTTPStatus.CONFLICT))
 
     def _show_planned_values(self, period: Period) -> None:
-        """Start again with the plan's present values, and keep the typed times and comment."""
+        """Reload the currently scheduled values, but keep the typed times and comment."""
         sent = self.form.posted
         self.form = type(self.form)(self.editable, self.planned)
         self.form.preset(period)
@@ -101,13 +104,14 @@ class PlanEditor(Editor):
         self.seen_id = self.current_id
 
     def _show_as_new_change(self) -> HttpResponseBase:
-        """From now on, the form is compared with the values in force."""
+        """Redisplay the form as a new change, which is compared with the current values."""
         start, end = self.form.preset_period
         if start is not None and start.timestamp() <= time.time():
             start = None
         data = self._data_for(self.form.present(), Period(start, end))
         data["conflicts"] = dump_shown({})
-        # An empty rule came with the plan's value, which would now count as typed.
+        # Drop empty rules: they were prefilled with the scheduled value, which would now count as
+        # user input.
         for number in row_numbers(data):
             if self.form.cleaned_data.get(IF + number) == "":
                 del data[IF + number]
@@ -117,7 +121,7 @@ class PlanEditor(Editor):
         return self.show(not_stored(detail, advice, HTTPStatus.CONFLICT))
 
     def _data_for(self, shown: Mapping[str, Shown], period: Period) -> QueryDict:
-        """What would have been sent if the page had come with these values and times."""
+        """The data that would have been posted if the page had shown these values and times."""
         data = self.form.posted.copy()
         for key, text in self.form.fields_for(period, has_started=self.has_started).items():
             data[key] = text
@@ -126,7 +130,7 @@ class PlanEditor(Editor):
         return data
 
     def _describe_plan(self) -> str:
-        """What has happened to the plan, and what visitors will get now."""
+        """Describe what happened to the scheduled change, and what visitors will get now."""
         if self.has_started:
             sentences = [_("This change has started or was edited since you opened it.")]
         else:
@@ -161,7 +165,7 @@ class PlanEditor(Editor):
         found = details_of(settings, self.planned, self.request.user).values()
         if self.row is None:
             return found
-        # The author of the value in force is not the author of the plan.
+        # The author of the current value is not the author of the scheduled change.
         return [replace(details, last=None) for details in found]
 
     def show(self, problem: PageProblem | None = None) -> HttpResponseBase:

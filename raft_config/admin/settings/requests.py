@@ -1,4 +1,4 @@
-"""The requests that wait for a second person, and the page on which one is answered."""
+"""The list of requests for approval, and the page on which a request is answered."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from ..saving import SavingView
 from ..times import with_zone
 
 LAST_EVENTS: Final = 20
-"""How far back the list looks for requests that were closed."""
+"""The number of recent events in which the list looks for closed requests."""
 
 
 def list_page(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
@@ -50,7 +50,7 @@ def list_page(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
 
 
 class RequestPage(SavingView):
-    """One request to the page of a request for approval."""
+    """Handles one HTTP request to the page of a request for approval."""
 
     asks_for_reason = may_wait = False
 

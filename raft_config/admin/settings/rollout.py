@@ -45,7 +45,7 @@ def progress(page: PageAdmin, request: HttpRequest) -> HttpResponseBase:
 
 
 class RolloutPage(SavingView):
-    """One request to the roll-out of `?name=...`."""
+    """Handles one request to the roll-out page of `?name=...`."""
 
     form: ActionForm | StartForm
 
@@ -64,7 +64,7 @@ class RolloutPage(SavingView):
     def respond(self) -> HttpResponseBase:
         if self.is_confirmed and not self.details.can_edit:
             raise PermissionDenied
-        if self.action == changes.TAKE_BACK and not self.is_confirmed:  # back from a login
+        if self.action == changes.TAKE_BACK and not self.is_confirmed:  # after a new login
             return self.show(
                 replace(NOT_SAVED_YET, detail=_("The roll-out is not taken back yet."))
             )

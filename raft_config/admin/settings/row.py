@@ -23,21 +23,21 @@ from .summary import Summary
 MAX_ON_ONE_LINE: Final = 40
 """The longest value, in characters, whose input the list shows without folding it."""
 MAX_SUMMARY: Final = 200
-"""More than fits on the one line of a folded value."""
+"""The length to which a folded value is shortened; more than fits on its single line."""
 CALENDAR_INPUTS: Final = ("date", "time", "datetime-local")
-"""A browser shows these in a format of its own, so the list folds them behind the printed value."""
+"""Browsers show these in their own format, so the list folds them behind the formatted value."""
 
 
 @dataclass(frozen=True)
 class Row:
-    """One setting of the page. Without a field it is only shown."""
+    """One setting on the page. Without a `value` field, the setting is read-only."""
 
     details: SettingDetails
     value: forms.BoundField | None = None
     reset: forms.BoundField | None = None
     choice: forms.BoundField | None = None
     kept: str = ""
-    """A secret that was typed and is not saved yet, encrypted."""
+    """The encrypted form of a secret that was typed but is not saved yet."""
 
     @classmethod
     def of(cls, details: SettingDetails, form: SettingsForm) -> Row:
@@ -47,7 +47,7 @@ class Row:
 
     @property
     def control(self) -> str:
-        """The widget for the list, which has no `<label>` for it."""
+        """The widget's HTML for the list, with `aria-label` because there is no `<label>`."""
         if self.value is None:
             return ""
         attributes: dict[str, str | bool] = {"aria-label": self.details.label}
@@ -66,7 +66,7 @@ class Row:
 
     @property
     def is_edited_elsewhere(self) -> bool:
-        """Whether only the setting's own page has its editor, and nothing was typed here."""
+        """Whether this input substitutes for an editor widget, and nothing was typed into it."""
         if self.value is None or STANDS_IN not in self.value.field.widget.attrs:
             return False
         form: Any = self.value.form
@@ -78,7 +78,7 @@ class Row:
 
     @property
     def without_script(self) -> str:
-        """A textarea for a browser without JavaScript, if the editor has no input to see."""
+        """A textarea for browsers without JavaScript, if the editor has no visible input."""
         if self.value is None or not self.has_editor:
             return ""
         if isinstance(self.value.field.widget, forms.Textarea | forms.SelectMultiple):
@@ -99,7 +99,7 @@ class Row:
         return "" if most is None else _("at most %s") % most
 
     def _limit(self, kind: type[BaseValidator]) -> str | None:
-        """What a validator of this kind compares with, in words; None if there is none."""
+        """The formatted limit of a validator of this class; None if there is none."""
         setting = self.details.setting
         found = (it.limit_value for it in setting.validators if isinstance(it, kind))
         limit = next((limit for limit in found if not callable(limit)), None)

@@ -40,7 +40,7 @@ class StateLink(NamedTuple):
 
 
 class ListForm(forms.Form):
-    """The filters of the list; `details` are of the settings that this user may see."""
+    """The filters of the list. `details` covers the settings that the user may see."""
 
     q = forms.CharField(
         required=False,
@@ -69,7 +69,7 @@ class ListForm(forms.Form):
         return any(self.data.get(name) for name in self.fields)
 
     def links(self) -> list[StateLink]:
-        """The filters that would find something, and the chosen one."""
+        """The state filters that match at least one setting, plus the selected one."""
         chosen = self.data.get("state", "")
         found = [StateLink("", str(_("All")), len(self.details), not chosen)]
         for key, (label, test) in STATES.items():

@@ -34,7 +34,7 @@ Tone = Literal["plain", "some", "moving", "waiting", "stopped"]
 
 
 class RowButton(NamedTuple):
-    """A button; `_action.html` knows where each kind leads."""
+    """A button in a setting's row. `_action.html` maps each kind to its URL."""
 
     kind: Literal["switch-off", "give", "resume", "request", "rollout", "page"]
     label: str
@@ -42,14 +42,14 @@ class RowButton(NamedTuple):
 
 
 class Verb(NamedTuple):
-    """A button of a plan."""
+    """A button that acts on a scheduled change."""
 
     route: Literal["edit", "cancel", "end"]
     label: str
 
 
 class Fact(NamedTuple):
-    """Something that is going to happen to a setting, or may."""
+    """A pending request, scheduled change or running temporary value of a setting."""
 
     text: str
     action: RowButton | None
@@ -115,7 +115,8 @@ class Summary:
         setting, value = self.details.setting, self.details.state.in_force
         if isinstance(value, Conditional) and value.cases:
             return brief(setting, value)
-        if self.has_facts and not self.details.is_off:  # they follow: "5 · until 18:00, then 3"
+        # The facts follow, as in "5 · until 18:00, then 3".
+        if self.has_facts and not self.details.is_off:
             return capfirst(display(setting, value)) if setting.is_flag else brief(setting, value)
         if setting.is_flag:
             return _("On for everybody") if value else _("Off for everybody")
@@ -153,13 +154,13 @@ class Summary:
 
     @property
     def has_facts(self) -> bool:
-        """Cheaper than `facts`, which puts each of up to a thousand plans into words."""
+        """Whether there are facts. Cheaper than `facts`, which may format a thousand of them."""
         state = self.details.state
         return bool(state.requests or ((state.planned or state.end) and self.timeline.plans))
 
     @cached_property
     def facts(self) -> list[Fact]:
-        """The requests, then the plans."""
+        """The requests for approval, then the scheduled changes and temporary values."""
         state = self.details.state
         plans = self.timeline.plans if state.planned or state.end else ()
         return [*map(self._request, state.requests), *map(self._plan, plans)]
@@ -172,7 +173,7 @@ class Summary:
 
     @property
     def offered_facts(self) -> list[Fact]:
-        """The facts. A plan has its buttons only if the user may change each of its settings."""
+        """The facts. A scheduled change has buttons only if the user may change all of it."""
         user, state = self.details.user, self.details.state
         allowed = {
             row.schedule_id

@@ -49,7 +49,7 @@ class Note(NamedTuple):
 
 
 def rollout_section(details: SettingDetails) -> dict[str, Any]:
-    """What `_rollout.html` needs, with empty forms."""
+    """The context for `_rollout.html`, with unbound forms."""
     found, state = details.rollout or status(details.name), details.state
     context: dict[str, Any] = {"details": details, "summary": Summary(details), "rollout": found}
     # live.js reloads the whole page when this version changes.
@@ -117,7 +117,7 @@ def _note(found: RolloutStatus) -> Note:
 
 
 def _event(change: Record) -> str:
-    """Describe a change for the roll-out's log. Steps and take-backs do so in their comment."""
+    """Describe a change for the roll-out's log. For steps and take-backs, the comment does."""
     before, after = before_and_after(change)
     comment = comment_in_words(change.note)
     if before.is_off == after.is_off:
