@@ -1,7 +1,7 @@
-"""What the API returns. Secrets are masked here, so no view shows a value itself.
+"""The serializers of responses. Secrets are masked here, so no view formats a value itself.
 
-Values are JSON as `Setting.to_json` makes it and as a write accepts it: a decimal is a string, a
-timedelta a number of microseconds, an instant ISO 8601 in UTC.
+Values use the JSON form that `Setting.to_json` returns and that a write accepts: a decimal is a
+string, a timedelta is a number of microseconds, and a datetime is ISO 8601 in UTC.
 """
 
 from __future__ import annotations
@@ -71,7 +71,7 @@ def shown_text(name: str, text: str | None) -> dict[str, Any] | None:
 
 
 def with_conditions(setting: Setting, value: Any) -> dict[str, Any]:
-    """The fields of `HeldSerializer`. A duration also has `text`: its number names no unit."""
+    """The fields of `HeldSerializer`. A duration also gets `text`, as its number has no unit."""
     shown, usual = json_value(setting, value), for_everybody(value)
     fields: dict[str, Any] = shown if isinstance(value, Conditional) else {"value": shown}
     if isinstance(usual, timedelta) and not setting.is_secret:

@@ -1,8 +1,8 @@
-"""What all views of the API share: permissions, freshness, and how errors are answered.
+"""What all views of the API share: permissions, freshness and error responses.
 
-Authentication, throttles and further permissions are the project's, as its settings for Django REST
-framework say. What would change the API itself is fixed here: the format of bodies and answers,
-versions, and ATOMIC_REQUESTS, because the cluster cannot take part in a rollback.
+Authentication, throttles and additional permissions come from the project's Django REST framework
+settings. Settings that would change the API itself are overridden here: the format of requests and
+responses, versioning, and ATOMIC_REQUESTS, because the cluster cannot take part in a rollback.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ INDEX_HEADER: Final = "X-Raft-Config-Index"
 
 
 class JSONAlways(DefaultContentNegotiation):
-    """Answers are JSON, also for a browser, which prefers HTML."""
+    """Always responds with JSON, even to a browser that prefers HTML."""
 
     def select_renderer(
         self, _request: Request, renderers: Any, _format_suffix: str | None = None
@@ -70,15 +70,15 @@ class SettingsView(APIView):
     parser_classes = (StrictJSONParser,)
     content_negotiation_class = JSONAlways
     versioning_class = None
-    # For DjangoModelPermissions, which many projects have as their default: this shows no model.
+    # Many projects default to DjangoModelPermissions, but these views have no model.
     _ignore_model_permissions = True
 
     query: Mapping[str, Any]
     """The parameters of the URL, checked and converted by the handler's serializer."""
     for_reader: ExitStack | None = None
-    """What holds from the authentication until the answer is made.
+    """Context managers that stay active from authentication until the response is built.
 
-    A view that waits has none, so it masks a value without a declaration for every reader.
+    It is None in a `WaitingView`, which therefore masks undeclared values for every user.
     """
 
     @classmethod
@@ -87,12 +87,12 @@ class SettingsView(APIView):
 
     @hides_secrets
     def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> Any:
-        """Keep what was sent out of Django's error reports: it may be a secret."""
+        """Keep the request's data out of Django's error reports: it may contain a secret."""
         with self.visitor_context(), ExitStack() as self.for_reader:
             return super().dispatch(request, *args, **kwargs)
 
     def visitor_context(self) -> AbstractContextManager[object]:
-        """Read settings for no visitor: the people who manage them need the general values."""
+        """Ignore conditions: people who manage settings need the values for everybody."""
         return for_everybody()
 
     def get_permissions(self) -> list[Any]:
@@ -141,12 +141,12 @@ class SettingsView(APIView):
         if not self.may_view(name) or name not in declared():
             raise Http404
 
-    # -- answers
+    # -- responses
 
     def conditional_response(
         self, data: Any, index: int, *, of_index: int | None = None
     ) -> Response:
-        """Answer a read as of `index`, or 304. The ETag states `of_index`, if that is given."""
+        """Respond with the data as of `index`, or 304. `of_index` overrides the ETag's index."""
         tag = etags.etag(data, index if of_index is None else of_index)
         response = etags.respond(self.request, data, tag)
         response[INDEX_HEADER] = str(index)
@@ -155,7 +155,7 @@ class SettingsView(APIView):
         return response
 
     def handle_exception(self, exc: Exception) -> Response:
-        """Answer every error as `problems` does; the project's own handler is not used."""
+        """Return every error in the format of `problems`, bypassing the project's handler."""
         if isinstance(exc, drf.NotAuthenticated | drf.AuthenticationFailed):
             header = self.get_authenticate_header(self.request)
             if header:
@@ -167,7 +167,7 @@ class SettingsView(APIView):
         return answer_to(exc, self.request)
 
     def _without_hidden(self, error: ValidationError | InvalidImportError) -> Problem:
-        """Leave out what the project's checks say about settings that the user may not see."""
+        """Drop the validation errors about settings that the user may not see."""
         errors = problems.errors_of(error)
         visible = {
             n: problem for n, problem in errors.items() if n not in declared() or self.may_view(n)
@@ -202,13 +202,13 @@ def answer_to(error: Exception, request: HttpRequest | Request) -> Response:
         content_type=problems.CONTENT_TYPE,
     )
     response.exception = True
-    if problem.status_code > HTTPStatus.INTERNAL_SERVER_ERROR:  # not a bug, and clients try again
+    if problem.status_code > HTTPStatus.INTERNAL_SERVER_ERROR:  # not a bug, and clients will retry
         log_quietly(request, response)
     return response
 
 
 def wait_until_fresh(query: Mapping[str, Any]) -> None:
-    """Wait until this node has applied what the read must see. Raises like `read_index` does."""
+    """Wait until this node is as current as the query demands. Raises like `read_index`."""
     begun_at = time.monotonic()
     needed = query.get("at_least", 0)
     if query.get("consistency") == "linearizable":

@@ -1,4 +1,4 @@
-"""ETags (RFC 9110 §8.8.3): an index, then a digest of the answer, such as "57.1f3a9c20b4d2".
+"""ETags (RFC 9110 §8.8.3): an index, then a digest of the response, such as "57.1f3a9c20b4d2".
 
 If-Match needs only the index, so `"57"` is enough. If-None-Match needs the digest too: at the same
 index, a new release may declare another default, and a user may have been allowed to see more.
@@ -26,7 +26,7 @@ _INDEX: Final = re.compile(r'(?:W/)?"([0-9]{1,19})(?:\.[0-9a-f]+)?"')
 
 
 def etag(shown: Any, index: int | None = None) -> str:
-    """The strong validator of an answer. One for anybody has no index."""
+    """The strong ETag of a response. That of a public response has no index."""
     text = json.dumps(shown, default=str)
     digest = hashlib.sha256(text.encode()).hexdigest()[:_DIGEST_CHARACTERS]
     return f'"{digest}"' if index is None else f'"{index}.{digest}"'

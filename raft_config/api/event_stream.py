@@ -1,4 +1,4 @@
-"""Server-sent events: the same as `watch`, as one response that does not end.
+"""Server-sent events: the same changes as `watch`, in one streaming response.
 
     : connected                                 comments keep the connection alive
 
@@ -75,15 +75,15 @@ class EventsView(WaitingView):
         response = StreamingHttpResponse(self._stream(index), content_type=CONTENT_TYPE)
         response["Cache-Control"] = "no-store"
         response["X-Accel-Buffering"] = "no"  # nginx would hold events back
-        # Django's GZipMiddleware leaves it alone then. Browsers decode only the first of the pieces
-        # that it makes of a stream.
+        # This makes Django's GZipMiddleware skip the response. It compresses a stream in several
+        # pieces, and browsers decode only the first.
         response["Content-Encoding"] = "identity"
         return response
 
     def handle_exception(self, exc: Exception) -> HttpResponse:  # type: ignore[override]  # as DRF
         """Tell a browser when to connect again.
 
-        After any status but 200 an EventSource gives up, and JavaScript cannot read Retry-After.
+        An EventSource gives up after any status except 200, and JavaScript cannot read Retry-After.
         """
         response = super().handle_exception(exc)
         seconds = response.headers.get("Retry-After")
@@ -93,16 +93,16 @@ class EventsView(WaitingView):
         return HttpResponse(text, content_type=CONTENT_TYPE, headers={"Cache-Control": "no-store"})
 
     async def _stream(self, index: int) -> AsyncIterator[str]:
-        """Yield events. The slot is taken here, because a client may leave before this begins."""
+        """Yield events. The slot is acquired only here: the stream may never be started."""
         try:
             with WAITERS.slot():
                 yield ": connected\n\n"
                 async for text in self._events(index):
                     yield text
         except Problem:
-            pass  # others took the last slots in the meantime; the browser connects again
+            pass  # other clients took the last slots meanwhile; the browser reconnects
         except Exception as error:
-            # The status was sent long ago; the browser connects again.
+            # It is too late for an error status; the browser reconnects.
             if not is_fault_of_database(error):
                 logger.exception("A stream of changes broke off")
 
@@ -122,7 +122,7 @@ class EventsView(WaitingView):
             for text in _changes(found):
                 yield text
             index = found.index
-            if found.changes:  # there may be more at once
+            if found.changes:  # more changes may be available already
                 continue
             if not await wait_for_change(since, min(ends_at, now + KEEP_ALIVE_SECONDS)):
                 # An id alone is not an event, but the browser remembers it.

@@ -19,12 +19,12 @@ MAX_INDEX: Final = 2**63 - 1
 # The base classes have no docstring: the OpenAPI document would show it for each subclass.
 class Serializer(s.Serializer[Any]):
     def __init_subclass__(cls) -> None:
-        """Name it for the OpenAPI document: a project may have one called Setting itself."""
+        """Prefix the OpenAPI name, because a project may have its own "Setting" component."""
         name = f"RaftConfig{cls.__name__.removesuffix('Serializer')}"
         cls.Meta = type("Meta", (), {"ref_name": name})  # type: ignore[attr-defined]
 
     def get_fields(self) -> dict[str, Any]:
-        """A name that Python or Django REST framework reserves is declared as `if_`."""
+        """Strip trailing underscores, which avoid names reserved by Python or DRF (`if_`)."""
         return {name.removesuffix("_"): field for name, field in super().get_fields().items()}
 
 
@@ -57,7 +57,7 @@ class StrictSerializer(Serializer):
         return found
 
     def _single(self, query: QueryDict) -> dict[str, Any]:
-        """A query's parameters: those that may be repeated as lists, the others as strings."""
+        """Convert a query to a dict: lists for repeatable parameters, otherwise strings."""
         found: dict[str, Any] = {}
         for name, texts in query.lists():
             is_list = isinstance(self.fields.get(name), s.ListField)
@@ -68,7 +68,7 @@ class StrictSerializer(Serializer):
 
 
 class StrictField(s.Field[Any, Any, Any, Any]):
-    """Accepts one type of JSON, where Django REST framework would convert others to it."""
+    """Accepts only one JSON type, whereas Django REST framework would coerce other types."""
 
     json_type: type
 
@@ -91,7 +91,7 @@ class Flag(StrictField, s.BooleanField):
 
 
 class Index(StrictField, s.IntegerField):
-    """The place of an entry in the log; 0 is before the first."""
+    """The position of an entry in the log; 0 is before the first entry."""
 
     json_type = int
 

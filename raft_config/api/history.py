@@ -83,7 +83,7 @@ class GoBackView(WritingView):
             return self.preview(seen, overtaken=[])
         is_refused_anyway = plan.changed_since or plan.unreadable
         if plan.names and not is_refused_anyway and permissions.may_change_all(user, plan.names):
-            plan.validate()  # for others, its errors could tell about values that they may not see
+            plan.validate()  # for other users, the errors could reveal values that they may not see
         return self.preview(seen, overtaken=[n for n in plan.changed_since if n in seen.names])
 
     def _allowed_plan(self) -> ChangePlan | Cancellation:

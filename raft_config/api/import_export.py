@@ -1,4 +1,4 @@
-"""Settings as a file (see `exchange.import_export`). Over HTTP it never has secrets."""
+"""Export and import (see `exchange.import_export`). An export over HTTP never has secrets."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from .openapi import conditional_read, operation
 from .writes import WritingView
 
 MAX_NAMES_LENGTH: Final = 1500
-"""Of all names in the header `Warning`. By default, nginx refuses more than 4 KiB of headers."""
+"""The room for names in the `Warning` header. By default, nginx allows 4 KiB of headers."""
 
 
 class ExportView(SettingsView):
@@ -75,7 +75,7 @@ class ImportView(WritingView):
             nothing = {"index": latest().version, "request_id": None}
             return uncached({**nothing, "unchanged": plan.unchanged, **about})
         response = self.written(outcome)
-        # A retry finds the values that its first attempt has set.
+        # On a retry, values that the first attempt set look unchanged, so exclude them.
         unchanged = [name for name in plan.unchanged if name not in outcome.names]
         response.data |= {"unchanged": unchanged, **about}
         return response

@@ -50,7 +50,7 @@ READ_INDEX_SECONDS: Final = 2.0
 
 
 class Waiters:
-    """How many clients wait in this process, never more than WATCH_MAX_WAITERS."""
+    """Counts the clients that are waiting in this process, and enforces WATCH_MAX_WAITERS."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -102,7 +102,7 @@ def changes_after(index: int, names: Collection[str] | None) -> NewChanges:
     while not changes and index < applied:
         window = min(applied, index + WINDOW_ENTRIES)
         changes, last_index = oldest_page(names=names, after_index=index, before_index=window + 1)
-        _require_kept(index)  # it may have been forgotten while it was read
+        _require_kept(index)  # the history may have been pruned during the query
         index = last_index or window
     return NewChanges(index, changes)
 
@@ -135,7 +135,7 @@ def _gone(detail: str) -> Problem:
 
 
 def token() -> int:
-    """Return the token; read it before the changes are queried."""
+    """Return the current version token. Call this before querying the changes."""
     return refresher_of(get_config()).token()
 
 
@@ -161,7 +161,7 @@ def _check() -> None:
 
 
 def release_connections() -> None:
-    """Close this thread's connections: clients that wait must not use up the database's."""
+    """Close this thread's database connections, so that waiting clients do not exhaust them."""
     for connection in connections.all(initialized_only=True):
         if not connection.in_atomic_block:
             connection.close()

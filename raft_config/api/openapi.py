@@ -1,6 +1,6 @@
-"""What a handler accepts, and what the OpenAPI document says about it.
+"""Declares the serializers of each handler, and describes the handler for OpenAPI.
 
-The document needs drf-spectacular; the API does not.
+Only the OpenAPI document needs drf-spectacular; the API works without it.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ HEADERS: Final[Mapping[str, tuple[str, tuple[int, ...]]]] = {
     "If-Match": ('An ETag, or only its index ("57"): 412 if it changed since.', (412,)),
     "Last-Event-ID": ("What a browser sends when it connects again.", ()),
 }
-"""What each means, and the statuses that it can lead to."""
+"""The description of each request header, and the statuses that it can cause."""
 
 _CHANGED: Final = {
     "changed_at": "2030-01-31T08:00:00+00:00",
@@ -111,7 +111,7 @@ def operation(
     body: type[Any] | None = None,
     media_type: str = "application/json",
 ) -> Callable[[Handler], Handler]:
-    """Name the serializers of what a handler accepts, for `SettingsView`; describe the handler."""
+    """Attach the query and body serializers to a handler, and describe it for OpenAPI."""
 
     def decorate(handler: Handler) -> Handler:
         handler.query, handler.body = query, body  # type: ignore[attr-defined]

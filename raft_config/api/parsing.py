@@ -20,18 +20,18 @@ from ..schema.strict_json import parse_json
 from .problems import Problem
 
 MAX_BODY_BYTES: Final = 2 * 1024 * 1024
-"""More than any entry of the log may have."""
+"""Larger than the maximum size of a log entry."""
 
 
 class StrictJSONParser(BaseParser):
-    """Accepts what `schema.strict_json` does."""
+    """Parses JSON with the rules of `schema.strict_json`."""
 
     media_type = "application/json"
     max_bytes = MAX_BODY_BYTES
 
     def parse(self, stream: Any, _media_type: Any = None, _context: Any = None) -> Any:
         """Return the content of the body. Raises ParseError, and Problem 413."""
-        body = _read(stream, self.max_bytes + 1)  # the stated length may be wrong
+        body = _read(stream, self.max_bytes + 1)  # Content-Length may be wrong
         if len(body) > self.max_bytes:
             raise Problem(413, "too_large", _("A body may have %d bytes at most.") % self.max_bytes)
         try:
@@ -52,7 +52,7 @@ class FileParser(StrictJSONParser):
 def content_of(request: Request) -> Any:
     """Like `request.data`, but also for a body without Content-Length, which DRF treats as empty.
 
-    Raises as the parser does, and Problem 411 if the web server does not hand such a body over.
+    Raises the parser's errors, and Problem 411 if the web server does not pass such a body on.
     """
     meta, original = request.META, django_request(request)
     is_chunked = "Transfer-Encoding" in request.headers

@@ -4,7 +4,7 @@
      "code": "conflict", "detail": "...", "names": ["MAX_ITEMS"], "actual": {"MAX_ITEMS": 57}}
 
 `code` is for programs and never changes; `detail` is for people. The other fields depend on the
-code. No problem repeats a value, which might be a secret.
+code. An error response never echoes a value, because the value might be a secret.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from ..schema import declared
 CONTENT_TYPE: Final = "application/problem+json"
 
 RETRY_AFTER_SECONDS: Final = 1
-"""An election takes about that long."""
+"""Roughly the duration of an election."""
 
 INVALID_SECRET: Final = _("This is not a valid value for the setting.")
 
@@ -97,11 +97,11 @@ _CLUSTER_ERRORS: Final[Mapping[type[Exception], tuple[int, str, bool]]] = {
 }
 
 _FACTS: Final = ("request_id", "leader_id", "names", "oldest_index", "newest_index")
-"""Attributes of our errors that a program can use."""
+"""The attributes of our exceptions that are copied into the response, for programs to use."""
 
 
 def problem_for(error: Exception) -> Problem | None:
-    """Return the problem for an error, None for a fault of ours."""
+    """Return the `Problem` for an error, or None for an unexpected, internal error."""
     if isinstance(error, Problem):
         return error
     if isinstance(error, ValidationError | exceptions.InvalidImportError):
@@ -146,7 +146,7 @@ def _problem_of_framework(error: drf.APIException) -> Problem:
 
 
 def errors_of(error: ValidationError | exceptions.InvalidImportError) -> dict[str, list[str]]:
-    """Return the messages by name; those of a secret are replaced, because they may repeat it."""
+    """Return the messages by setting name. Those about a secret are replaced: they may echo it."""
     if isinstance(error, exceptions.InvalidImportError):
         return {name: [problem] for name, problem in error.problems.items()}
     if not hasattr(error, "error_dict"):

@@ -1,4 +1,4 @@
-"""Scheduled changes: the list, a setting's timeline, and what can be done with a plan."""
+"""Scheduled changes: the list, a setting's timeline, and editing, cancelling, ending or keeping."""
 
 from __future__ import annotations
 

@@ -176,7 +176,7 @@ class PublicSettingsView(VisitorView):
     """
 
     ignored_errors = (APIException, DatabaseFailure)
-    """A login page needs its settings too, also with a token that has expired."""
+    """A login page needs the public settings too, even if the client's token has expired."""
 
     def visitor_context(self) -> AbstractContextManager[object]:
         return pinned(newest=True)
@@ -186,7 +186,7 @@ class PublicSettingsView(VisitorView):
         return any(declared()[name].public for name in current().conditional)
 
     def perform_authentication(self, request: Request) -> None:
-        if not self.is_personal:  # no query, and no Vary: Cookie
+        if not self.is_personal:  # avoids a query and the header Vary: Cookie
             request.authenticators = ()
         super().perform_authentication(request)
 

@@ -1,6 +1,7 @@
-"""Mount where the project likes: path("api/settings/", include("raft_config.api.urls")).
+"""Include these under any prefix: path("api/settings/", include("raft_config.api.urls")).
 
-A setting whose name is one of the words below is reached through the list: `?name=`, and PATCH.
+A setting whose name equals one of the fixed paths below is accessed through the list endpoint
+instead, with `?name=` and PATCH.
 """
 
 from django.urls import path

@@ -1,4 +1,4 @@
-"""The base of views that need no login, and answer with the values for the caller."""
+"""The base class of views that need no login, and return the values for the calling visitor."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from ..compat import django_request
 from .base import SettingsView
 
 SCHEMES_OF_BROWSERS: Final = frozenset({"basic", "digest", "negotiate", "ntlm"})
-"""Authorization schemes that a browser sends by itself, such as for a proxy's password."""
+"""Authorization schemes that a browser sends automatically, such as for a proxy's password."""
 
 UNKNOWN_TOKEN: Final = 'Bearer error="invalid_token"'  # noqa: S105 - the header of RFC 6750 §3
 
@@ -22,9 +22,11 @@ class VisitorView(SettingsView):
     """The project's authentication says who the visitor is, as in its own views."""
 
     ignored_errors: ClassVar[tuple[type[Exception], ...]] = (PermissionDenied,)
-    """After these, the visitor is the user of the session, without that user's permissions.
+    """Authentication errors that do not fail the request.
 
-    PermissionDenied is a missing CSRF token.
+    The visitor is then the session's user, but without that user's permissions.
+
+    DRF raises PermissionDenied for a missing CSRF token.
     """
 
     def get_permissions(self) -> list[Any]:
@@ -46,7 +48,7 @@ class VisitorView(SettingsView):
 
 
 def is_token_ignored(request: Request) -> bool:
-    """Whether the caller has sent a token or an API key, and yet nobody is logged in."""
+    """Whether the caller sent a token or an API key that did not authenticate anybody."""
     scheme, _space, _rest = request.headers.get("Authorization", "").lower().partition(" ")
     if scheme in {"", *SCHEMES_OF_BROWSERS} and not request.headers.get("X-API-Key"):
         return False

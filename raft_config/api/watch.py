@@ -1,14 +1,15 @@
-"""The long poll: it answers as soon as there is a change that the client does not know.
+"""Long polling: responds as soon as there is a change that the client has not seen.
 
     GET watch/                        {"index": 57, "changes": []}      start here
     GET watch/?index=57               waits ...
                                       {"index": 60, "changes": [...]}   continue from 60
     GET watch/?index=60&timeout=20    {"index": 61, "changes": []}      no change of these settings
 
-The answer has every change up to its `index`, oldest first, not only the last value of a setting.
-A large answer ends early, and the next call returns the rest at once. `index` may rise without
-changes, by entries that changed other settings. After 410 the history no longer reaches back so
-far: read the settings again, and continue from the `index` in that answer.
+The response contains every change up to its `index`, oldest first, not only the last value of each
+setting. A large response is cut short, and the next call returns the rest immediately. `index` may
+increase without changes, because of entries that changed other settings. Status 410 means that the
+history no longer goes back that far: read the settings again, and continue from the `index` in that
+response.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ from .long_polling import WAITERS, NewChanges, WaitingView, require_of_this_clus
 from .openapi import operation
 
 DEFAULT_TIMEOUT_SECONDS: Final = 20
-"""Less than the 30 s after which common servers and proxies give up."""
+"""Below the 30 s timeout of common servers and proxies."""
 
 
 class WatchView(WaitingView):

@@ -1,4 +1,4 @@
-"""From the body of a request to a plan, and from its outcome to the answer.
+"""Turns the body of a request into a plan, and the plan's outcome into a response.
 
 permissions -> valid values -> expected indexes -> write -> 200, 202 or a problem
 """
@@ -60,7 +60,7 @@ class WritingView(SettingsView):
         return super().handle_exception(exc)
 
     def read(self, shape: type[StrictSerializer], sent: Any) -> dict[str, Any]:
-        """`without_approval` holds for every change that this request makes."""
+        """Validate the input. `without_approval` applies to every change of this request."""
         found = shape.read(sent)
         if "without_approval" in found:
             if not permissions.may_skip_approval(self.request.user):
@@ -86,7 +86,7 @@ class WritingView(SettingsView):
     # -- permissions
 
     def require_own(self, name: str) -> None:
-        """For the setting in the URL: raise Http404, or Problem 403."""
+        """Raise Http404 or Problem 403 unless the user may change the setting in the URL."""
         self.require_known(name)
         self.require_changeable([name])
 
@@ -100,7 +100,10 @@ class WritingView(SettingsView):
             raise Problem(HTTPStatus.FORBIDDEN, "permission_denied", detail, names=refused)
 
     def require_all_changeable(self, names: Collection[str]) -> None:
-        """Raise Problem 403 for names that the user did not choose, without naming hidden ones."""
+        """Raise Problem 403 unless the user may change all of these settings.
+
+        This is for names that the user did not send, so the error does not name hidden settings.
+        """
         if all(map(self.may_view, names)):
             self.require_changeable([name for name in names if name in declared()])
         if not permissions.may_change_all(self.request.user, names):
@@ -113,7 +116,7 @@ class WritingView(SettingsView):
         if unknown:
             raise problems.invalid({name: [_("There is no such setting.")] for name in unknown})
 
-    # -- answers
+    # -- responses
 
     def submit(
         self,
@@ -124,7 +127,7 @@ class WritingView(SettingsView):
         return self.written(self.write(make_plan, conflict_status), warnings)
 
     def write(self, make_plan: PlanMaker, status: HTTPStatus = HTTPStatus.CONFLICT) -> Outcome:
-        """`status` is that of a conflict."""
+        """Write the plan. `status` is the HTTP status to use for a conflict."""
         expected: dict[str, int] = {}
 
         def checked_plan() -> ChangePlan | Cancellation | None:
@@ -139,7 +142,7 @@ class WritingView(SettingsView):
             outcome = write(checked_plan, self.author, lambda plan: plan.effects(self.request.user))
         except ConflictError as error:
             raise _conflict(error, expected, status) from error
-        if outcome.is_retry:  # it was not planned, so no permission was checked
+        if outcome.is_retry:  # a retry builds no plan, so no permission was checked yet
             self.require_all_changeable(outcome.names)
         return outcome
 
@@ -152,7 +155,7 @@ class WritingView(SettingsView):
     def written(self, outcome: Outcome, warnings: Warnings | None = None) -> Response:
         """Answer 200 for a change that is applied here, 202 for one that is stored for later.
 
-        The answer has these warnings besides those of the outcome.
+        `warnings` are added to the outcome's own warnings.
         """
         index, later = outcome.index, {}
         if outcome.waiting:
@@ -205,7 +208,7 @@ def cleaned(
 
     def clean(name: str, sent: Any) -> Any:
         setting = declared()[name]
-        if setting.is_secret and sent == MASK:  # a client sends back what it read
+        if setting.is_secret and sent == MASK:  # the client sent back the mask that it read
             raise ValidationError(_("This is the mask, not a value."))
         if not setting.is_secret and sent == setting.to_json(latest().values[name]):
             return setting.from_json(sent)
@@ -244,7 +247,7 @@ def conflict_status(request: Request) -> HTTPStatus:
 
 
 def expecting(request: Request, name: str, given: int | None) -> dict[str, int]:
-    """What a change of one setting expects, from the body and If-Match."""
+    """The expected index for a change of one setting, from `given` and If-Match."""
     allowed = etags.required_indexes(request)
     if allowed is None:
         return {} if given is None else {name: given}
