@@ -1,10 +1,10 @@
-"""Settings as a file: to keep, to compare, or to bring to another cluster.
+"""Settings as a file: for keeping a copy, comparing, or transferring them to another cluster.
 
     bytes  -- file_formats -->  names and values as given  -- import_export -->  a plan
                                 (settings_file)
 
-A file never decides what a value means: its setting does. What could be read in two ways is refused
-with its line, and if one value is not valid, nothing is imported.
+The setting, never the file, decides what a value means. An ambiguous value is rejected with its
+line number, and if any value is invalid, nothing is imported.
 """
 
 from ..writing.plan import ChangePlan

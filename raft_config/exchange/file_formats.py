@@ -1,7 +1,7 @@
-"""Reads files of settings as people, Windows and spreadsheets save them: JSON, YAML, .env and CSV.
+"""Reads JSON, YAML, .env and CSV files, as people, Windows and spreadsheets save them.
 
-`decode_text` is the one place where the bytes of a file or a pipe become text. What the content of
-a file means is in `settings_file`.
+`decode_text` is the only place where the bytes of a file or a pipe are decoded. `settings_file`
+interprets the content.
 """
 
 from __future__ import annotations
@@ -28,13 +28,13 @@ from ..schema.strict_json import parse_json
 from .settings_file import GivenValue, SettingsFile, settings_in, syntax_error, without_repetition
 
 MAX_IMPORT_BYTES: Final = 256 * 1024 * 1024
-"""A larger file is refused unread. It holds hundreds of thousands of settings."""
+"""Larger files are rejected without being read. This fits hundreds of thousands of settings."""
 MAX_TYPED_CHARACTERS: Final = 4_000_000
-"""For YAML and .env files, whose parsers are much slower than that of JSON."""
+"""The limit for YAML and .env files, whose parsers are much slower than the JSON parser."""
 
 _ENCODINGS: Final = {
     codecs.BOM_UTF8: "utf-8-sig",
-    codecs.BOM_UTF32_LE: "utf-32",  # before UTF-16, whose mark it begins with
+    codecs.BOM_UTF32_LE: "utf-32",  # before UTF-16, whose BOM is a prefix of this one
     codecs.BOM_UTF32_BE: "utf-32",
     codecs.BOM_UTF16_LE: "utf-16",
     codecs.BOM_UTF16_BE: "utf-16",
@@ -44,10 +44,10 @@ _ENCODINGS: Final = {
 def decode_text(data: bytes) -> str:
     """The text of a file or a pipe, without byte order mark and carriage returns.
 
-    Raises InvalidCommandError for what is neither UTF-8 nor UTF-16.
+    Raises InvalidCommandError if the data is not valid UTF-8, UTF-16 or UTF-32.
     """
     encoding = next((name for mark, name in _ENCODINGS.items() if data.startswith(mark)), "utf-8")
-    if encoding == "utf-8" and b"\0" in data[:2]:  # UTF-16 without its mark
+    if encoding == "utf-8" and b"\0" in data[:2]:  # UTF-16 without a BOM
         encoding = "utf-16-be" if data.startswith(b"\0") else "utf-16-le"
     try:
         text = data.decode(encoding)
@@ -87,7 +87,8 @@ def too_large(size: int) -> InvalidImportError:
 
 def settings_in_text(text: str, name: str = "") -> SettingsFile:
     """Like `read_settings`, for text that is already decoded."""
-    if not text.strip():  # what a failed export leaves; with --prune it would reset everything
+    # A failed export leaves an empty file, and with --prune it would reset everything.
+    if not text.strip():
         raise InvalidImportError(_("the file is empty"))
     form = _format_of(text, name)
     if form in {"yaml", "env"} and len(text) > MAX_TYPED_CHARACTERS:
@@ -96,7 +97,7 @@ def settings_in_text(text: str, name: str = "") -> SettingsFile:
     return _READERS[form](text)
 
 
-# -- which format it is
+# -- detecting the format
 
 _BY_SUFFIX: Final = {
     ".json": "json",
@@ -123,7 +124,7 @@ def _format_of(text: str, name: str) -> str:
     lines = (line[0].strip() for line in re.finditer(".+", text))
     first = next((line for line in lines if line and not line.startswith("#")), "")
     found = next((form for form, pattern in _BY_FIRST_LINE if pattern.match(first)), None)
-    if found is None and not _header_of(text):  # a table may have a title
+    if found is None and not _header_of(text):  # a CSV file may start with a title
         problem = _("the file is neither JSON, YAML, a .env file nor a table of names and values")
         raise InvalidImportError(problem)
     return found or "csv"
@@ -156,7 +157,7 @@ def _read_json(text: str) -> SettingsFile:
 
 
 def _keys_in(text: str, at: int) -> dict[str, tuple[int, int]]:
-    """The line of each key of the JSON object at `at`, and where its value begins."""
+    """Map each key of the JSON object at offset `at` to its line and its value's offset."""
     found: dict[str, tuple[int, int]] = {}
     decoder = json.JSONDecoder()
     line, counted = 1, 0
@@ -191,7 +192,7 @@ def _read_env(text: str) -> SettingsFile:
     except ImportError as error:
         raise _needs(".env", "python-dotenv") from error
 
-    # The library takes quadratic time for a run of blanks.
+    # python-dotenv takes quadratic time on a long run of whitespace.
     if blanks := re.search(r"(?<![^\S\n])[^\S\n]{1000}", text):
         line = text.count("\n", 0, blanks.start()) + 1
         raise InvalidImportError(_("line %d is not of the form NAME=value") % line)
@@ -215,7 +216,7 @@ def _read_env(text: str) -> SettingsFile:
 class _Variables:
     """Expands ${NAME} and ${NAME:-default} from the lines above.
 
-    Never from the environment: a user who imports a file could read the server's secrets.
+    The environment is never used: a user who imports a file could read the server's secrets.
     """
 
     _USE: Final = re.compile(r"\$\{(?:(\w+)(?::-([^${}]*))?\})?|\$(\w+)")
@@ -256,7 +257,7 @@ _MAX_TITLE_LINES: Final = 20
 
 
 def _read_csv(text: str) -> SettingsFile:
-    """Read names and values. With more than two columns, a header must say which they are."""
+    """Read names and values. With more than two columns, a header must identify these two."""
     stated = re.match(r"sep=(.)\n", text)  # as Excel writes and reads it
     header = _header_of(text, stated[1] if stated else ",;\t")
     if header:
@@ -283,7 +284,7 @@ def _read_csv(text: str) -> SettingsFile:
 
 
 def _header_of(text: str, separators: str = ",;\t") -> tuple[int, str, int, int] | None:
-    """The line that names the columns, its separator, and the columns of names and values."""
+    """Find the header: its line number, separator, name column and value column; or None."""
     for number, line in enumerate(islice(io.StringIO(text[:100_000]), _MAX_TITLE_LINES), 1):
         for separator in separators:
             titles = [cell.strip().strip('"').lower() for cell in line.split(separator)]
@@ -296,7 +297,7 @@ def _header_of(text: str, separators: str = ",;\t") -> tuple[int, str, int, int]
 
 
 def _rows(text: str, separator: str, skipped: int) -> list[tuple[int, list[str]]]:
-    """The rows after `skipped` lines, each with its line; without empty ones."""
+    """The non-empty rows after the first `skipped` lines, each with its line number."""
     reader = csv.reader(
         islice(io.StringIO(text), skipped, None),
         delimiter=separator,
@@ -305,7 +306,7 @@ def _rows(text: str, separator: str, skipped: int) -> list[tuple[int, list[str]]
     )
     rows: list[tuple[int, list[str]]] = []
     line = skipped + 1
-    # The limit is that of the whole process, and by default lower than the limit for a value.
+    # The field size limit is process-wide, and by default lower than the size limit of a value.
     with _csv_limit_lock:
         limit = csv.field_size_limit(max(csv.field_size_limit(), len(text)))
         try:

@@ -7,8 +7,8 @@ Each value has the type that it is stored with. Settings with their default are 
 Secrets are left out by default. On request they are written as they are stored, encrypted: only a
 cluster with the same ENCRYPTION_KEYS can read them. `omissions` says what a file leaves out.
 
-A setting that is switched off has `"switched_off": true` beside what it keeps. A file without that
-key resumes nothing, so the import of a deployment does not end an emergency stop.
+A setting that is switched off has `"switched_off": true` next to the value that it keeps. A file
+without that key resumes nothing, so an import during a deployment does not end an emergency stop.
 
 An import is planned before anything is proposed, and then it is one change. If one value is not
 valid, the whole file is refused. `file_formats` also reads files that other programs wrote.
@@ -91,7 +91,10 @@ def export(
 def make_export(
     names: Iterable[str] | None, *, is_selection: bool, with_secrets: bool = False, user: Any = None
 ) -> Export:
-    """`export` for the interfaces. `is_selection` is False if `names` is all that a user sees."""
+    """Like `export`, but also returns the omissions, for the interfaces to show.
+
+    `is_selection` is False if `names` is simply every setting that the user may see.
+    """
     settings = declared()
     chosen = sorted(set(settings if names is None else names))
     for name in chosen:
@@ -131,7 +134,8 @@ def to_text(data: Mapping[str, Any], *, ascii_only: bool = False) -> str:
 
     `ascii_only` helps when another program may change the encoding.
     """
-    # Sorted: the file's keys, the names, and the keys around each value. A value keeps its order.
+    # Sort the top-level keys, the setting names and the keys of each entry. Keys within a value
+    # keep their order.
     return json.dumps(sorted_keys(data, levels=3), indent=2, ensure_ascii=ascii_only) + "\n"
 
 
@@ -187,7 +191,7 @@ def plan_import_here(
         on_progress(count, len(given))
         values[name] = None  # a placeholder, for settings that `limited_to` leaves out
         setting = settings[name]
-        # A secret is not compared for other users: that would tell them whether a guess is right.
+        # Do not compare a secret that the user may not change: the result would confirm a guess.
         if setting.is_from_environment or (setting.is_secret and name not in changeable):
             continue
         try:
@@ -231,7 +235,8 @@ def _is_stored(name: str, setting: Setting, value: Any, text: str | None) -> boo
     if text is None:
         return False
     try:
-        # By repr, because [1] == [True] in Python. The texts of one secret are never equal.
+        # Compare by repr, because [1] == [True] in Python. Encoded values cannot be compared,
+        # because a secret encrypts differently each time.
         present = setting.decode_given(text)
         salt = salt_in(text) or declared_salt(name)
         return repr(present) == repr(value) and getattr(value, "salt", "") in ("", salt)
@@ -240,7 +245,7 @@ def _is_stored(name: str, setting: Setting, value: Any, text: str | None) -> boo
 
 
 def _check_together(plan: ChangePlan) -> None:
-    """Check what `propose` will check too, so that a preview shows it already."""
+    """Run the checks that `propose` will run, so that a preview already shows their errors."""
     try:
         check_attributes(plan.values)
         check_together(plan.values, plan.reset, plan.switch)

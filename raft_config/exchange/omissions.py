@@ -1,7 +1,8 @@
 """What an export leaves out.
 
-The file has each setting's stored value, and nothing about its future. Wherever visitors of the
-other site will therefore get other values than here, every interface says so with these sentences.
+The file contains each setting's stored value, but nothing that is scheduled for it. Where visitors
+of the importing site would get different values than here, every interface warns with these
+messages.
 """
 
 from __future__ import annotations
@@ -46,7 +47,7 @@ _SCHEDULED: Final = noop(
 
 
 class Omission(NamedTuple):
-    """One thing that the file lacks, and the settings for which it does."""
+    """One kind of omission from the file, and the settings that it affects."""
 
     message: str
     names: list[str]
@@ -58,7 +59,7 @@ class Omission(NamedTuple):
 def find_omissions(
     states: Iterable[SettingState], in_file: Collection[str], *, is_selection: bool
 ) -> list[Omission]:
-    """Settings with their default are listed only in a selection: there, each was asked for."""
+    """List the omissions. Settings at their default count only if they were asked for by name."""
     names_by_message: dict[str, list[str]] = {}
     for state in states:
         for message in _messages_about(state, in_file, is_selection=is_selection):
@@ -67,7 +68,7 @@ def find_omissions(
 
 
 def is_unreadable(state: SettingState) -> bool:
-    """Whether the stored value does not fit its declaration. A missing key does not count."""
+    """Whether the stored value does not match its declaration, ignoring decryption errors."""
     return state.problem is not None and not isinstance(state.problem, DecryptionError)
 
 

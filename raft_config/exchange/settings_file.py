@@ -1,7 +1,7 @@
-"""What a file of settings says, in any format.
+"""The content of a settings file, independent of its format.
 
-It is what `export` writes, an object of names and values, or the `dumpdata` of another settings
-app. What a value means is up to its setting.
+A file is the output of `export`, an object of names and values, or the `dumpdata` output of another
+settings app. Each value is interpreted by its setting.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from ..schema.strict_json import require_json, too_deep
 EXPORT_FORMAT: Final = 1
 
 SWITCHED_OFF: Final = "switched_off"
-"""A key beside those of a stored value; without them, the setting has its default."""
+"""A key next to `type` and `value` in an export. Without those, the setting has its default."""
 
 Names = tuple[str, ...]
 
@@ -38,19 +38,19 @@ class GivenValue:
     value: Any
     line: int | None = None
     is_text: bool = False
-    """Whether it is text for any type of setting, as in a form."""
+    """Whether the value is text to be parsed for any type of setting, like form input."""
     is_stored_form: bool = False
-    """Whether it is written as in the log, with its type."""
+    """Whether the value is encoded as in the log, with its type."""
     is_exact: bool = False
-    """Whether a program wrote it: then 1.250 is not a thousand and more."""
+    """Whether a program wrote the value. If so, the point in 1.250 is not a thousands separator."""
     short_name: str = ""
-    """The name without its section, if no other section has the same."""
+    """The name without its section, if no other section uses the same name."""
     is_off: bool | None = None
-    """Whether it is to be switched off for everybody; None leaves that as it is."""
+    """Whether to switch the setting off for everybody; None leaves its switch unchanged."""
     item_texts: tuple[str | None, ...] = ()
-    """The items of a list as they were written, in a format that does not tell "17" from 17."""
+    """The list's items as written, for a format that does not distinguish "17" from 17."""
     problem: SchemaError | ValidationError | None = None
-    """Why it cannot be read. That matters only if its name is a setting."""
+    """Why the value cannot be read. This is only an error if the name belongs to a setting."""
     is_variable: bool = False
     """Whether it is from a .env file, where commas separate the items of a list."""
 
@@ -61,7 +61,7 @@ class GivenValue:
     def read_as(self, setting: Setting) -> Any:
         """The value for this setting. Raises SchemaError, ValidationError."""
         setting.require_room(self.item_texts or self.value)
-        if self.item_texts and setting.checks_items:  # they have one meaning for this type
+        if self.item_texts and setting.checks_items:  # the item type makes the strings unambiguous
             return setting.clean(list(self.item_texts))
         if self.problem:
             raise self.problem
@@ -70,7 +70,7 @@ class GivenValue:
             return setting.clean(Decimal(str(self.value)))
         if self.is_stored_form:
             return self._decoded_as(setting)
-        # In JSON, "[1]" is a text for a setting that may be any JSON, and a list for a list.
+        # In a JSON file, "[1]" is a string for a JSON setting, but is parsed for a list setting.
         if isinstance(self.value, str) and (self.is_text or setting.kind_name != "json"):
             text = from_variable(setting, self.value) if self.is_variable else self.value
             return setting.parse(text)
@@ -80,10 +80,12 @@ class GivenValue:
 
     def _decoded_as(self, setting: Setting) -> Any:
         try:
-            # The same text on every Python; what cannot be one is refused by `decode_given`.
+            # json.dumps gives the same string on every Python version. `decode_given` rejects
+            # anything that is not an encoded value.
             return setting.clean(setting.decode_given(json.dumps(self.value)))
         except SchemaError:
-            # Somebody edited the file, and wrote a value of the right type as people do.
+            # The file may have been edited by hand: the type is right, but the value is written as
+            # it would be typed into a form.
             if isinstance(self.value, dict) and self.value.keys() == {"type", "value"}:
                 text = self.value["value"]
                 if self.value["type"] == setting.kind.stored and isinstance(text, str):
@@ -97,12 +99,12 @@ class SettingsFile:
 
     values: Mapping[str, GivenValue] = field(repr=False)  # some may be secret
     has_secrets: bool = False
-    """Whether a secret that is missing is missing on purpose."""
+    """Whether the file was exported with secrets, so that a missing secret is intentional."""
 
     def values_for(self, settings: Mapping[str, Setting]) -> tuple[dict[str, GivenValue], Names]:
-        """The values by the present names of these settings, and the file's other names.
+        """Return the values by the current names of `settings`, and the file's unknown names.
 
-        A file may have a former name, or write a name in another case.
+        A file may use a setting's former name, or different capitalization.
         """
         present = {former: name for former, name in present_names().items() if name in settings}
         present |= {name: name for name in settings}
@@ -127,7 +129,7 @@ class SettingsFile:
 
 
 def without_repetition(values: Iterable[tuple[str, GivenValue]]) -> SettingsFile:
-    """Raises InvalidImportError if a name appears twice, or none at all."""
+    """Collect the values. Raises InvalidImportError for a duplicate name or an empty file."""
     found: dict[str, GivenValue] = {}
     for name, given in values:
         if name in found:
@@ -147,7 +149,7 @@ def syntax_error(form: str, line: int, column: int, problem: str | None) -> Inva
 
 
 def settings_in(content: object) -> SettingsFile:
-    """The settings in an export, an object of names and values, or a dump, as JSON holds them.
+    """Read the settings from parsed JSON: an export, an object of names and values, or a dump.
 
     Raises InvalidImportError.
     """
@@ -163,7 +165,7 @@ def settings_in(content: object) -> SettingsFile:
         return SettingsFile({name: GivenValue(value) for name, value in content.items()})
     if not content.keys() >= {"format", "settings"}:
         raise InvalidImportError(_("the file is not one that raft_config exports"))
-    # True is 1 to Python.
+    # Check the type too, because True == 1 in Python.
     if type(content["format"]) is not int or content["format"] != EXPORT_FORMAT:
         problem = _("the file has the format %(found)r, and this release reads %(known)d")
         facts = {"found": content["format"], "known": EXPORT_FORMAT}
@@ -196,7 +198,8 @@ def _is_dumped_row(row: object) -> bool:
 
 def _read_dump(rows: list[dict[str, Any]]) -> Iterator[tuple[str, GivenValue]]:
     """The names and values in what `manage.py dumpdata` writes."""
-    # The row of one user or object is not a setting of the site. Its model is listed as skipped.
+    # A row that belongs to one user or object is not a site-wide setting. Its model is reported as
+    # skipped.
     owned = [
         any(row["fields"].get(key) is not None for key in ("instance", "user")) for row in rows
     ]
@@ -205,7 +208,7 @@ def _read_dump(rows: list[dict[str, Any]]) -> Iterator[tuple[str, GivenValue]]:
     found = [_read_row(row) for row, is_owned in zip(rows, owned, strict=True) if not is_owned]
     counts = Counter(name for _section, name, _given in found)
     for section, name, given in found:
-        # As django-dynamic-preferences calls it.
+        # django-dynamic-preferences names its settings this way.
         whole_name = f"{section}__{name}" if section else name
         yield whole_name, replace(given, short_name=name if counts[name] == 1 else "")
 

@@ -1,9 +1,9 @@
-"""YAML, with its values as they were typed.
+"""Reads YAML files, keeping the values as they were typed.
 
-To YAML 1.1, NO is false, 18:30 is 1110 and 01234 is 668. So only its structure is taken from the
-library. The value of a setting is text, which the setting reads. So are the items of a list whose
-type the setting knows. Elsewhere in a list or a mapping, numbers, true, false and null are read as
-in JSON, and the rest is text.
+In YAML 1.1, NO is false, 18:30 is 1110 and 01234 is 668. So PyYAML is used only to parse the
+structure. A setting's value stays a string, which the setting parses. The same applies to the items
+of a list whose item type is declared. Elsewhere in a list or a mapping, numbers, true, false and
+null are read as in JSON, and everything else is a string.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ _DOUBTFUL: Final = re.compile(
     r"yes|no|on|off|[-+]?(\.inf|\.nan|0[xob][0-9a-f]+|[0-9]+(_[0-9]+)+|[1-9][0-9]{19,})",
     re.IGNORECASE,
 )
-"""Some people mean a text by these, and others do not."""
+"""Unquoted scalars that are ambiguous: the author may or may not have meant a string."""
 
 _STANDARD: Final = "tag:yaml.org,2002:"
 _TAGS: Final = {
@@ -42,7 +42,7 @@ _TAGS: Final = {
 
 
 class _Unquoted(str):
-    """A scalar that may be something else than a text."""
+    """An unquoted scalar, which may stand for a number, a boolean or null."""
 
     __slots__ = ()
 
@@ -66,8 +66,8 @@ def read_yaml(text: str) -> SettingsFile:
 
 
 def _document(text: str, lines: dict[str, int]) -> Any:
-    """Lists, dicts and texts. `lines` gets the line of each key at the top."""
-    # Events come one by one, so that the parser stops at the first level that is too deep.
+    """Parse YAML into lists, dicts and strings. Fills `lines` with each top-level key's line."""
+    # Consume events one at a time, so that parsing stops as soon as the nesting is too deep.
     events: Iterator[Any] = yaml.parse(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
 
     def build(event: Any, depth: int) -> Any:
@@ -103,7 +103,7 @@ def _document(text: str, lines: dict[str, int]) -> Any:
 
 
 def _check(event: Any, depth: int) -> None:
-    if isinstance(event, yaml.AliasEvent):  # a few lines of them can expand to gigabytes
+    if isinstance(event, yaml.AliasEvent):  # a few lines of aliases can expand to gigabytes
         raise _refused(event, _("aliases (*name) are not read: write the value itself"))
     if event.tag not in _TAGS:
         raise _refused(event, _("tags (!name) are not read: write the value itself"))
@@ -132,10 +132,10 @@ def _text_of(scalar: str) -> str | None:
 
 
 def _typed(value: Any, *, is_among_texts: bool = False) -> Any:
-    """The value as JSON holds it. Raises ValidationError."""
+    """Convert unquoted scalars to their JSON types. Raises ValidationError."""
     if isinstance(value, dict):
         return {key: _typed(inner) for key, inner in value.items()}
-    if isinstance(value, list):  # beside SE, NO is Norway
+    if isinstance(value, list):  # in a list with strings such as SE, NO means Norway
         has_text = any(map(_is_text, value))
         return [_typed(inner, is_among_texts=has_text) for inner in value]
     if not isinstance(value, _Unquoted):
