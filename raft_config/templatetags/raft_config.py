@@ -52,13 +52,13 @@ def flag(parser: Parser, token: Token) -> FlagNode:
 
 
 class FlagNode(template.Node):
-    child_nodelists = ("if_on", "if_off")  # lets `extends` find the blocks within
+    child_nodelists = ("if_on", "if_off")  # lets `extends` find the nested blocks
 
     def __init__(self, name: FilterExpression, if_on: NodeList, if_off: NodeList) -> None:
         self.name, self.if_on, self.if_off = name, if_on, if_off
 
     def render(self, context: template.Context) -> str:
-        # As in waffle, a word that is not a variable is the name itself.
+        # As in django-waffle, a bare word that is not a variable is used as the flag's name.
         name = self.name.resolve(context, ignore_failures=True) or self.name.token
         is_on = _flags().flag_is_active(_request_of(context), str(name))
         return (self.if_on if is_on else self.if_off).render(context)
@@ -66,13 +66,13 @@ class FlagNode(template.Node):
 
 @cache
 def _flags() -> ModuleType:
-    """Django imports this library in every project, also in those that use no flag."""
+    """Import `flags` lazily: Django loads this tag library even in projects that use no flags."""
     return import_module("raft_config.flags")
 
 
 def _request_of(context: template.Context) -> Any:
     """The request that the template was given, or None for the current visitor."""
     request = context.get("request")
-    if hasattr(request, "META"):  # a project may call anything "request"
+    if hasattr(request, "META"):  # a project may use the name "request" for something else
         return request
     return getattr(context, "request", None) if current_visitor.get() is None else None
