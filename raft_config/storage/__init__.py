@@ -1,15 +1,15 @@
 """The only writer of the node's tables (`raft_config.models`).
 
-The row of `Node` is the node. Any number of processes may handle its events at once, because each
-locks this row first and saves what has changed in the same transaction. Other nodes rely on terms,
-votes and entries, so such a save is flushed to the disk before anything is sent. The other saves
-are not flushed: a power cut loses them together and in order.
+A node's state is its `Node` row. Any number of processes may handle the node's events at once,
+because each locks that row first and saves its changes in the same transaction. Other nodes rely on
+terms, votes and entries, so a save that changes them is flushed to disk before any message is sent.
+Other saves are not flushed: a power cut may lose them, but only whole ones, newest first.
 
-Start with `database`: it locks the row, steps an event within a `transaction`, and commits.
-What differs between SQLite, PostgreSQL and MySQL is in `vendors`.
+Start with `database`, which locks the row, handles an event within a `transaction`, and commits.
+The differences between SQLite, PostgreSQL and MySQL are in `vendors`.
 
-A project's settings module imports `sqlite_database` from here, when no model can be imported yet.
-So everything else is imported when it is used.
+A project's settings module imports `sqlite_database` from here, before models can be imported. So
+everything else is imported lazily.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """The *archive*: the tables that grow with the age of a site, and that no command reads.
 
-They hold the history, the plans in it, and the contents of files. Together that can be gigabytes,
-so they are read and written a page at a time. Call everything here within a transaction that holds
-the node's lock, or within `NodeRow.frozen`.
+They hold the history, its `Plan` records, and the contents of files. Together these can take
+gigabytes, so they are read and written a page at a time. Call everything here within a transaction
+that holds the node's lock, or within `NodeRow.frozen`.
 """
 
 from __future__ import annotations
@@ -40,19 +40,19 @@ _RANGE: Final = 'WHERE "index" > %(after)s AND "index" <= %(through)s'
 
 
 def history(alias: str, after: int = 0, through: int = NO_END) -> Iterator[Record]:
-    """The records between these indexes, in the order in which they were made."""
+    """Yield the records with `after` < index <= `through`, in the order they were made."""
     for page in _pages(alias, _NUMBERED, after, through):
         yield from (record_of(row[:-1]) for row in sorted(page, key=itemgetter(0, -1)))
 
 
 def plans(alias: str) -> Iterator[Plan]:
-    """What was planned and cancelled, in the order of the log."""
+    """Yield the history of scheduled changes and their cancellations, in log order."""
     for page in _pages(alias, PLANS, 0, NO_END):
         yield from map(plan_of, sorted(page, key=itemgetter(0)))
 
 
 def is_larger_than(alias: str, size_bytes: int) -> bool:
-    """Whether the archive has more bytes, roughly. It reads little more than that many."""
+    """Whether the archive is larger than about `size_bytes`. Stops reading soon after that size."""
     files = select(alias, f'SELECT LENGTH("content") FROM {name_of(FileContent)}')  # noqa: S608
     rows = (row for table in _TEXTS for row in _sizes(alias, table, 0, NO_END))
     sizes = (row[-1] for row in chain(files, rows))
@@ -60,7 +60,7 @@ def is_larger_than(alias: str, size_bytes: int) -> bool:
 
 
 def _sizes(alias: str, table: Table, after: int, through: int) -> Iterator[Row]:
-    """Indexes, in order, with the sizes of their rows."""
+    """Yield (index, size in bytes) for the rows in this range, ordered by index."""
     size_of = vendor_of(alias).size_of
     size = " + ".join(f"COALESCE({size_of.format(column)}, 0)" for column in _TEXTS[table])
     rows = f"FROM {table.name} {_RANGE}"
@@ -74,7 +74,11 @@ def _sizes(alias: str, table: Table, after: int, through: int) -> Iterator[Row]:
 
 
 def _pages(alias: str, table: Table, after: int, through: int) -> Iterator[list[Row]]:
-    """Not with a cursor: MySQL's drivers load the whole result, and poolers have no cursors."""
+    """Yield the rows in pages of about PAGE_BYTES.
+
+    A server-side cursor would not work: MySQL's drivers load the whole result, and connection
+    poolers do not support cursors.
+    """
     total = 0
     for index, size in chain(_sizes(alias, table, after, through), [(through, PAGE_BYTES)]):
         total += size
@@ -84,15 +88,19 @@ def _pages(alias: str, table: Table, after: int, through: int) -> Iterator[list[
 
 
 def forget_after(alias: str, index: int) -> None:
-    """Delete the history and the plans of later entries. Django might load them for a signal."""
+    """Delete the history and the `Plan` records of the entries after `index`.
+
+    This uses SQL, because `QuerySet.delete()` might load every row to send a signal.
+    """
     for table in _TEXTS:
         execute(alias, f'DELETE FROM {table.name} WHERE "index" > %s', [index])  # noqa: S608
 
 
 def add_checksum(checksums: Checksums, record: Record) -> int:
-    """Add a record to the checksum of its index, in any order; return its size.
+    """Add a record to the checksum of its index, and return its size. Order does not matter.
 
-    It detects accidents. Snapshots keep these sums, so never change how they are computed.
+    The checksum detects accidental damage. Snapshots store these checksums, so never change how
+    they are computed.
     """
     _index, name, old, new, changed_at, *note = record_row(record)
     texts = (name, old, new, float(changed_at).hex(), *note)
@@ -102,7 +110,7 @@ def add_checksum(checksums: Checksums, record: Record) -> int:
 
 
 def checksums_of(records: Iterable[Record], max_bytes: float = math.inf) -> Checksums:
-    """The checksums of the first entries, until they have reached this size."""
+    """Return the checksums by index, stopping after the entry that reaches `max_bytes`."""
     found: Checksums = {}
     for record in records:
         if max_bytes <= 0 and record.index not in found:
@@ -112,7 +120,7 @@ def checksums_of(records: Iterable[Record], max_bytes: float = math.inf) -> Chec
 
 
 class ArchiveWriter(ArchiveSink):
-    """Stores the archive of a snapshot while that is read."""
+    """Stores the archive of a snapshot while the snapshot is being read."""
 
     def __init__(self, alias: str) -> None:
         self._alias = alias

@@ -1,4 +1,4 @@
-"""Keeps ATOMIC_REQUESTS away from views that propose changes."""
+"""Exempts views that propose changes from ATOMIC_REQUESTS."""
 
 from __future__ import annotations
 

@@ -1,12 +1,13 @@
-"""The counts of one step of a roll-out, in a form that adds up and does not grow with the traffic.
+"""The counts of one roll-out step, in a form that can be summed and does not grow with traffic.
 
-A hash puts each visitor into a *bucket*, the same one on all nodes. On a small site a bucket is one
-visitor; on a large one it has thousands. Each value gets buckets in proportion to its chance. So
-if the value makes no difference, all buckets are alike, and what differs between them is noise.
+A hash assigns each visitor to a *bucket*, the same one on all nodes. On a small site a bucket holds
+one visitor; on a large site it holds thousands. Each value gets buckets in proportion to its
+chance. So if the value makes no difference, all buckets are alike apart from random noise.
 
-A client without cookies gets a new id, and so a new draw, with each request. Each draw is a fair
-trial of the value, so each can show harm: `Group.rows`. But a thousand of them say nothing about
-other visitors, so to show that there is no harm they count as one: `Group.by_client`.
+A client without cookies gets a new id, and so a new random draw, with each request. Each draw is a
+fair trial of the value, so each counts as evidence of harm (`Group.rows`). But a thousand draws by
+one client say nothing about other visitors, so as evidence of safety they count as one
+(`Group.by_client`).
 """
 
 from __future__ import annotations
@@ -26,7 +27,10 @@ BUCKETS: Final = 512
 """The number of buckets for both values together, and the most that are kept for one value."""
 
 FEWEST_BUCKETS: Final = 32
-"""The minimum for the rarer value. The other may then exceed BUCKETS, and only a sample is kept."""
+"""The minimum number of buckets for the rarer value.
+
+The other value may then have more than BUCKETS, in which case only a sample of them is kept.
+"""
 
 Row = tuple[int, ...]
 """A `Bucket` as it is stored and sent."""
@@ -39,7 +43,7 @@ class Bucket(NamedTuple):
     """The chance that these visitors had of getting this value, in millionths."""
     number: int
     lowest_mark: int
-    """Each visitor has a random mark below MARKS. The more visitors, the lower the lowest one.
+    """The lowest of the visitors' random marks, each below MARKS. More visitors make it lower.
 
     MARKS is added to the mark of a client without cookies.
     """
@@ -65,11 +69,16 @@ class Group:
     failed: int = 0
     rows: tuple[Row, ...] = ()
     unanswered: Mapping[str, Row] = field(default_factory=dict)
-    """Requests that are still running, by an id: the time from which one counts as failed, and then
-    its bucket. They are stored because a process that is killed cannot report them."""
+    """Requests that are still running, by id.
+
+    Each row is the time from which the request counts as failed, followed by its bucket. They are
+    stored because a killed process cannot report them.
+    """
     client_rows: tuple[Row, ...] | None = None
-    """Like `rows`, but by client instead of by id. None if that makes no difference, and from
-    release 0.1.0, which ignores this field."""
+    """Like `rows`, but bucketed by client instead of by visitor id.
+
+    None if that makes no difference, and in counts from release 0.1.0, which ignores this field.
+    """
 
     @classmethod
     def of(cls, buckets: Collection[Bucket]) -> Group:
@@ -111,7 +120,7 @@ class Group:
 
 
 def _merged(rows: Iterable[Row]) -> tuple[Row, ...]:
-    """One row for each bucket."""
+    """Merge the rows that belong to the same bucket."""
     merged: dict[Row, Row] = {}
     for row in rows:
         key = row[:2]
@@ -124,7 +133,7 @@ def _merged(rows: Iterable[Row]) -> tuple[Row, ...]:
 
 @dataclass(frozen=True, slots=True)
 class Tally:
-    """The counts of one step. An empty one says that the node knows the step, and nobody came."""
+    """The counts of one step. Empty if the node knows the step but has had no requests."""
 
     node_id: str = ""
     rollout: str = ""
@@ -149,7 +158,7 @@ class Tally:
         return (self.rollout, self.step) == (rollout, step)
 
     def is_close_to(self, earlier: Tally) -> bool:
-        """Whether no sum has grown by more than a twentieth since."""
+        """Whether no sum has grown by more than 5% since `earlier`."""
         return earlier.is_for(self.rollout, self.step) and all(
             now <= 1.05 * then for now, then in zip(self._sums(), earlier._sums(), strict=True)
         )

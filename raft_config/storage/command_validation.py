@@ -44,7 +44,10 @@ _UNSTORABLE = re.compile(r"[\0\ud800-\udfff]")
 
 @lru_cache(maxsize=8)
 def check_command(data: bytes) -> AnyCommand:
-    """The command, if every node can store what it says. Raises StateMachineError, CommandError."""
+    """Decode a command, and check that every node can store its contents.
+
+    Raises StateMachineError or CommandError.
+    """
     command = decode_command(data)
     _check_names([command.request_id])
     if isinstance(command, FireSchedule):
@@ -80,8 +83,8 @@ def check_command(data: bytes) -> AnyCommand:
 def refuse_own_records(command: AnyCommand) -> None:
     """Raise InvalidCommandError if a new command changes one of the package's own records.
 
-    Entries of earlier releases may do so, and are applied. The seal is set and lifted by a move,
-    and ROLLOUTS by roll-outs.
+    Entries written by earlier releases may do so, and are still applied. Two records are exempt:
+    SEAL, which a move to another engine sets and removes, and ROLLOUTS, which roll-outs write.
     """
     values = command.values if isinstance(command, Command) else ()
     reset = command.reset if isinstance(command, (Command, CombineParts)) else ()
@@ -211,7 +214,7 @@ def _check_fire(command: FireSchedule) -> None:
 
 
 def _refuse_id_of_leader(request_id: str) -> None:
-    """Refuse an id of a scheduled change: that change would then never be made."""
+    """Refuse a request id reserved for firing a scheduled change, which would then never fire."""
     if request_id.startswith(FIRE_PREFIX) and request_id.removeprefix(FIRE_PREFIX).isdigit():
         raise InvalidCommandError(
             f"The request id {request_id} is one that the leader uses; choose another one."
@@ -246,7 +249,7 @@ def _check_texts(texts: Iterable[Any]) -> None:
 
 
 def _check_instant(instant: float) -> None:
-    if not 0 <= instant < MAX_INSTANT:  # not NaN either
+    if not 0 <= instant < MAX_INSTANT:  # also rejects NaN
         raise InvalidCommandError("The command's instants must be seconds since 1970.")
 
 

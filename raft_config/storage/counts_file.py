@@ -1,8 +1,9 @@
 """Keeps the counts of roll-outs in a file of their own, if writing them would disturb the site.
 
-With the SQLite entry of `startproject`, a transaction of the site that has read fails at once if
-somebody else is writing. Counts are written every few seconds, so their table is then moved to a
-second SQLite file beside the database. Once that exists it is used, regardless of the entry.
+With the SQLite settings that `startproject` generates, a transaction of the site that has already
+read fails at once if it tries to write while another connection is writing. Counts are written
+every few seconds, so in that case their table is moved to a second SQLite file beside the database.
+Once that file exists, it is used regardless of the settings.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from .queries import execute, select, vendor_of
 from .vendors import SQLite
 
 ALIAS: Final = "raft_config counts"
-"""It is not in DATABASES: it exists only in the current thread, within `database_of_counts`."""
+"""This alias is not in DATABASES. It exists only within `database_of_counts`, in that thread."""
 
 _DEFINITION: Final = 'SELECT "sql" FROM sqlite_master WHERE "name" = %s'
 
@@ -54,7 +55,7 @@ def database_of_counts(alias: str, *, for_writing: bool) -> Iterator[str]:
 
 
 def _copy_table(alias: str, path: Path) -> None:
-    """Create the file, with the rows that were stored so far, as by an earlier release."""
+    """Create the file, and copy the rows stored so far, for example by an earlier release."""
     table = [RolloutCounts._meta.db_table]  # noqa: SLF001 - Django's own API
     rows = [*RolloutCounts.objects.using(alias)]
     try:

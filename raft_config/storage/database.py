@@ -2,9 +2,9 @@
 
     BEGIN (SQLite: IMMEDIATE) | SELECT the node's row FOR UPDATE | step, save, ... | COMMIT
 
-Any number of processes and threads may do this at once; the row's lock makes them one node. The
-returned messages may be sent, because all is committed. The rules of Raft belong in `core`, not
-here.
+Any number of processes and threads may do this at once; the row lock makes them act as one node.
+The returned messages are safe to send, because the transaction has been committed. The rules of
+Raft belong in `core`, not here.
 """
 
 from __future__ import annotations
@@ -85,11 +85,11 @@ RETRY_SNAPSHOT_SECONDS = 60.0
 COUNTED_COLUMNS = ("node_id", "incarnation", "configuration", "durable_saves")
 
 Performed = tuple[NodeState, NodeState, list[Effect]]
-"""The state before the events, the state after them, and what may now be sent."""
+"""The state before the events, the state after them, and the effects that may now be sent."""
 
 
 def _suffix_of(place: str) -> str:
-    """The end of an incarnation that began in a copy at this place."""
+    """Return the suffix for an incarnation that was created in a database copy at `place`."""
     return sha256(place.encode()).hexdigest()[:8]
 
 
@@ -103,13 +103,13 @@ class DatabaseStorage:
         rollback_detector: RollbackDetector | None = None,
         writes: WriteRecord | None = None,
     ) -> None:
-        """`node_defaults` makes the first state of a node without a row."""
+        """`node_defaults` returns the initial state of a node that has no row yet."""
         self.alias = alias
         self.node_defaults = node_defaults
         self.created = ""
         """The incarnation that this process created, if any. A new database cannot be a copy."""
         self._own_incarnation = ""
-        """The incarnation that is known not to be shared with an original elsewhere."""
+        """The incarnation that `_is_new_copy` has already checked and found not to be a copy."""
         self.log = DatabaseLog(alias)
         self._machine = DatabaseMachine(alias)
         self._row = NodeRow(alias)
@@ -117,7 +117,7 @@ class DatabaseStorage:
         self.recent = RecentApplies()
         self._rollback_detector = rollback_detector or RollbackDetector()
         self._compact_at = 0.0
-        """Until then the log is kept, because no snapshot could be made."""
+        """The log is not compacted before this monotonic time, because the last snapshot failed."""
         self.writes = writes or WriteRecord()
 
     # -- changing the node
@@ -130,18 +130,19 @@ class DatabaseStorage:
         jitter: float,
         likely_durable: bool,
     ) -> Performed:
-        """Step and store events, one after the other, and commit all of them together.
+        """Handle the events in order, and commit their results in one transaction.
 
-        `likely_durable` is a guess: when wrong it costs time, never safety. Nothing is kept if this
-        raises: InvariantViolatedError (RolledBackError among them), a database's error, or
-        RuntimeError within `atomic` and where autocommit is off.
+        `likely_durable` guesses whether the commit needs a flush. A wrong guess costs time, never
+        safety. Nothing is stored if this method raises: InvariantViolatedError (including
+        RolledBackError), a database error, or RuntimeError if it is called within `atomic` or with
+        autocommit off.
         """
         try:
             with self.writes.attempt(), one_cursor(self.alias):
                 require_autocommit(self.alias)
                 self._flushes.rewrite_if_needed()
                 if not likely_durable and must_choose_early(self.alias):
-                    # If it needs a flush, it is rolled back and repeated; nothing was sent yet.
+                    # If a flush turns out to be needed, roll back and repeat. Nothing was sent yet.
                     with suppress(DurabilityNeededError):
                         return self._commit(events, settings, now, jitter, flush=False)
                 return self._commit(events, settings, now, jitter, flush=True)
@@ -171,7 +172,10 @@ class DatabaseStorage:
         *,
         flush: bool,
     ) -> Performed:
-        """Do it in one transaction. Raises DurabilityNeededError if that needs a flush."""
+        """Handle the events in one transaction.
+
+        Raises DurabilityNeededError if they need a flush and `flush` is False.
+        """
         with node_transaction(self.alias, durable=True, flush=flush):
             stored = self._begin(will_flush=flush)
             self.writes.note_lock_taken()
@@ -181,7 +185,7 @@ class DatabaseStorage:
                     stored, event, settings=settings, now=now, jitter=jitter
                 )
             stored.end()
-        # Before anything that depends on it is sent.
+        # Check the flush before any message that depends on this commit is sent.
         if flush:
             self._flushes.ensure_flushed()
         state = stored.state
@@ -204,7 +208,7 @@ class DatabaseStorage:
         self._flushes.ensure_flushed()
 
     def _begin(self, *, will_flush: bool) -> Transaction:
-        # Before anything else is read: two workers must never answer from the same vote (§5.2).
+        # Lock before reading anything else, or two workers could both grant a vote (§5.2).
         row = self._row.lock()
         if row is not None:
             error = self._rollback_in(row)
@@ -212,7 +216,7 @@ class DatabaseStorage:
                 may_compact = time.monotonic() >= self._compact_at
                 return Transaction(self._row, row, will_flush=will_flush, may_compact=may_compact)
             if error is not None and not self._may_begin_again(row):
-                raise error  # it may have forgotten its vote
+                raise error  # the node may have forgotten its vote
         if not will_flush:
             raise DurabilityNeededError
         row = self._create_row() if row is None else self._continue_from_copy(row)
@@ -230,21 +234,22 @@ class DatabaseStorage:
     # -- an older copy of the database
 
     def _rollback_in(self, row: Columns) -> RolledBackError | None:
-        """The error if this row counts fewer durable saves than the node has made."""
+        """Return an error if the row counts fewer durable saves than the node has made."""
         known = self._rollback_detector.saves(row["incarnation"])
         if row["durable_saves"] >= known:
             return None
         return RolledBackError(row["node_id"], row["durable_saves"], known)
 
     def _may_begin_again(self, row: Columns) -> bool:
-        """Whether no other node can rely on this one: it was the only member all the time."""
+        """Whether no other node can rely on this one, because it was and is the only member."""
         is_alone = decode_configuration(row["configuration"]).is_only_member(row["node_id"])
         return is_alone and self._rollback_detector.was_alone(row["incarnation"])
 
     def _is_new_copy(self, row: Columns) -> bool:
         """Whether a single node's database was copied, and still has the original's incarnation.
 
-        Both would count their saves in one file, and each take the other's for its own lost ones.
+        The copy and the original would count their saves in the same file, and each would mistake
+        the other's saves for saves that it has lost.
         """
         incarnation = row["incarnation"]
         if incarnation == self._own_incarnation or vendor_of(self.alias).is_file:
@@ -257,7 +262,7 @@ class DatabaseStorage:
         return False
 
     def _continue_from_copy(self, row: Columns) -> Columns:
-        """Continue from a copy as another incarnation, which counts its saves from here."""
+        """Give a copied database a new incarnation, so that its saves are counted separately."""
         if self._rollback_in(row) is not None:
             logger.warning(
                 "The database of node %s was replaced by an older copy. This node is the only one, "
@@ -272,7 +277,7 @@ class DatabaseStorage:
     def _read_checked(
         self, columns: tuple[str, ...]
     ) -> tuple[Columns | None, RolledBackError | None]:
-        """Read these columns without the lock; with an error if the database is an older copy."""
+        """Read columns without the lock. Also return an error if the database is an older copy."""
         row = self._row.read_committed(columns)
         if row is None or self._rollback_in(row) is None or self._may_begin_again(row):
             return row, None
@@ -293,7 +298,7 @@ class DatabaseStorage:
 
     @property
     def last_home(self) -> str:
-        """The home in the row that this process has read last; it costs no query."""
+        """The `home` column of the row that this process read last. Makes no query."""
         return self._row.last_home
 
     def load_sound(self) -> NodeState | None:
@@ -304,7 +309,7 @@ class DatabaseStorage:
         return self._row.stored_in(row)[0] if row is not None else None
 
     def load_with_halt(self) -> tuple[NodeState | None, bool]:
-        """`load`, and whether there is a `halted_by`, in one query."""
+        """Return the state, as `load` does, and whether the node is halted, in one query."""
         row, error = self._read_checked(LOCKED_COLUMNS)
         if row is None:
             return None, False
@@ -331,7 +336,7 @@ class DatabaseStorage:
     def answer(self, request_id: str, index: int = 0) -> Answer | None:
         """The answer to a request, while the state machine remembers it.
 
-        With the `index` of its entry, no query is needed if this process has applied it.
+        Given the `index` of the request's entry, no query is needed if this process applied it.
         """
         found = self.recent.answers.get(request_id)
         if found is not None and found.index == index:
@@ -339,14 +344,15 @@ class DatabaseStorage:
         return self._machine.answer(request_id)
 
     def due_times(self, limit: int) -> list[tuple[float, int]]:
-        """When the next scheduled changes are due, and their ids; the next one first."""
+        """Return (due time, id) of the next scheduled changes, earliest first."""
         return self._machine.due_times(limit)
 
     def check_proposal(self, commands: Sequence[AnyCommand]) -> None:
         """Refuse commands that this node, as leader, should not add to the log.
 
-        Raises UnavailableError for a state machine that it does not have yet, InvalidCommandError
-        if too many changes or requests would wait. A few more do no harm, so no lock is held.
+        Raises UnavailableError for a state machine that this node does not have yet, and
+        InvalidCommandError if there would be too many scheduled changes or open requests. Exceeding
+        those limits slightly is harmless, so no lock is held.
         """
         for command in commands:
             refuse_own_records(command)
@@ -374,7 +380,7 @@ class DatabaseStorage:
             return False
         return any(
             self.answer(command.request_id) is None for command in wanted
-        )  # others are retries
+        )  # a command that already has an answer is a retry
 
     @contextmanager
     def _frozen(self) -> Iterator[NodeState]:
@@ -393,7 +399,7 @@ class DatabaseStorage:
             return state, head, Spool(whole_snapshot(self.alias, head), folder)
 
     def snapshot_to_send(self) -> tuple[SnapshotMeta, Spool]:
-        """A whole snapshot of all that is applied, with its place in the log."""
+        """Return a whole snapshot as of last_applied, and its position in the log."""
         with self._frozen() as state:
             index = state.last_applied
             configuration, term = state.configuration_at(index), self.log.term_at(index)
@@ -415,7 +421,7 @@ class DatabaseStorage:
         return (row["last_applied"], row["values_hash"]) if row is not None else (0, 0)
 
     def checked_hash(self) -> tuple[int, int]:
-        """The last index at which every node keeps its hash, and that hash; 0 if there is none."""
+        """Return the last index at which all nodes record their hash, and that hash; or (0, 0)."""
         row = self._row.read_committed(("checked_index", "checked_hash"))
         return (row["checked_index"], row["checked_hash"]) if row is not None else (0, 0)
 
@@ -425,9 +431,10 @@ class DatabaseStorage:
         return str(error or row["halted_by"]) if row is not None else ""
 
     def write_fault(self, *, trial: bool = False) -> WriteFault | None:
-        """Why this node cannot write; None if nothing shows that. Its real writes decide first.
+        """Return why this node cannot write, or None if no fault is known.
 
-        Only a command that an operator runs may ask for a `trial`: see `write_faults`.
+        The results of real writes take precedence. Only a management command that an operator runs
+        may request a `trial` write: see `write_faults`.
         """
         if fault := self.writes.fault():
             return fault
@@ -435,5 +442,5 @@ class DatabaseStorage:
         return found[0] if found else None
 
     def rolled_back(self) -> RolledBackError | None:
-        """The error if the database is an older copy of itself; None if it is not known to be."""
+        """Return an error if the database is known to be an older copy of itself, else None."""
         return self._read_checked(COUNTED_COLUMNS)[1]

@@ -1,4 +1,4 @@
-"""The entry in DATABASES for a node. Settings import it, so it needs nothing of Django."""
+"""A node's entry in DATABASES. Settings modules import this, so it must not depend on Django."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from os import PathLike, fspath
 from typing import Any
 
 LOCK_TIMEOUT_SECONDS = 20.0
-"""How long a process waits for the others of its node before "database is locked"."""
+"""How long a process waits for the node's other processes before "database is locked"."""
 
 
 def sqlite_database(path: str | PathLike[str]) -> dict[str, Any]:

@@ -1,14 +1,16 @@
 """Identifies a node's database, by its place and by marks, to distinguish it from copies.
 
-A copy has every row of the original. So the node's row names the *place* at which the database was
-last known to be the node's own: something that a dump or a copied file does not take along.
+A copy has every row of the original. So the node's row stores its *home*: the *place* at which the
+database was last known to be the node's own. A place is a property that a dump or a copied file
+does not preserve.
 
     SQLite       the inode of the file
     PostgreSQL   the identifier of the server's data, which a standby shares, and the database's oid
     MySQL        the database's name, and the time at which one of its tables was created
 
 A clone of a whole disk has the same place. Only a *mark* distinguishes it: a random string that is
-written into one of the two, and then searched for. `node.copies` decides what follows from both.
+written into one database, and then searched for in the other. `node.copies` decides what to do
+about places and marks.
 """
 
 from __future__ import annotations
@@ -25,7 +27,7 @@ from .local.files import database_file, is_in_memory
 from .queries import vendor_of
 
 ELSEWHERE: Final = "elsewhere"
-"""The home of a database whose original was seen. No place has this name."""
+"""The home of a copy whose original has been found running. No real place has this name."""
 
 MOVED: Final = "moved"
 """The home of a single node that was moved. The old inode is dropped, as a copy may reuse it."""
@@ -35,7 +37,7 @@ KEPT_MARK_CHARACTERS: Final = 1024
 
 
 def place_of(alias: str) -> str:
-    """Where the database is now. It stays the same through restarts, and for any host name."""
+    """Return the database's current place, which restarts and other host names do not change."""
     vendor = vendor_of(alias)
     if not vendor.is_file:
         return vendor.place()
@@ -50,7 +52,7 @@ def home_of(alias: str) -> str:
 
 
 def set_home(alias: str, home: str) -> None:
-    """Store a place, ELSEWHERE or MOVED, and a new mark that any earlier copy lacks."""
+    """Store a place, ELSEWHERE or MOVED as the home, and add a mark that earlier copies lack."""
     Node.objects.using(alias).update(home=home)
     leave_mark(alias)
 

@@ -1,18 +1,19 @@
 """Turns the flush (fsync) of a COMMIT on or off; `core.effects.must_be_durable` decides.
 
-SQLite has to know before the transaction begins, PostgreSQL only before it ends. In MySQL
-every commit is durable.
+With SQLite the choice must be made before the transaction begins; with PostgreSQL, only before it
+ends. In MySQL every commit is durable.
 
-SQLite does not report every failed flush. It flushes its WAL in a commit, which reports a failure.
-It also flushes in the checkpoint that a commit may begin, which does not; and a failure in a commit
-of the site reaches only the site. Linux then treats the pages as written. If they had relaxed
-commits, the WAL has a gap, and after a power cut SQLite does not read the durable commits behind
-it.
+SQLite does not report every failed flush of its WAL. A commit reports its own failure. But the
+checkpoint that a commit may trigger does not, and a failure in one of the site's commits is
+reported only to the site. Linux then treats the pages as written. If those pages held unflushed
+commits, the WAL has a gap, and after a power cut SQLite does not read the durable commits that
+follow the gap.
 
-So each process opens the WAL itself, and checks with Linux for a failed flush after each durable
+So each process opens the WAL itself, and asks Linux whether a flush has failed after each durable
 commit, before any message is sent. Linux reports every failure once to each open file, no matter
-which process caused it. A failure before this process opened the file is not reported, so the WAL
-is written again then. A database server shuts down instead, and restarts with what it has flushed.
+which process caused it. Failures from before the file was opened are not reported, so a process
+rewrites the WAL when it opens it. Database servers need none of this: they shut down after a failed
+flush, and restart from what was flushed.
 """
 
 from __future__ import annotations
@@ -39,11 +40,11 @@ from .vendors.sqlite import locked_atomic
 REWRITTEN_AT_ONCE_BYTES = 1024 * 1024
 
 MAX_WAL_BYTES = 64 * 1024 * 1024
-"""A larger WAL is emptied. SQLite never shortens it, and each new process would write it again."""
+"""A larger WAL is truncated. SQLite never shrinks it, and each new process would rewrite it."""
 
 
 def is_likely_durable(event: Event) -> bool:
-    """Whether this event will probably need a flush: a guess, because SQLite must know early."""
+    """Guess whether this event will need a flush. SQLite must know before the transaction."""
     if not isinstance(event, Receive):
         return not isinstance(event, (Tick, Wake, Fetch, ApplyCommit, AllowLeadership))
     message = event.envelope.message
@@ -69,12 +70,13 @@ def node_transaction(
 ) -> AbstractContextManager[None]:
     """`atomic`, for a transaction that locks a row which other processes may change meanwhile.
 
-    It must see what they commit while it waits. At a higher isolation level it would fail, or read
-    old rows, so our transactions do not use the project's level. Nor do they wait for ever.
-    `durable` is Django's word for the outermost block; it causes no flush.
+    The transaction must see what those processes commit while it waits for the lock. At a higher
+    isolation level it would fail or read old rows, so the project's level is not used. The wait for
+    the lock has a timeout. `durable` is Django's argument, which requires this to be the outermost
+    block; it causes no flush.
     """
     vendor = vendor_of(alias)
-    # Within a test case a transaction is open already. It is too late to choose anything.
+    # Within a test case a transaction is already open, so its options cannot be set.
     if vendor.connection.in_atomic_block:
         return transaction.atomic(using=alias, durable=durable)
     return vendor.transaction(durable=durable, flush=flush)
@@ -82,7 +84,7 @@ def node_transaction(
 
 @contextmanager
 def relaxed_transaction(alias: str) -> Iterator[None]:
-    """A `node_transaction` for what no other node relies on: its commit is not flushed."""
+    """A `node_transaction` whose commit is not flushed, for data that no other node relies on."""
     with node_transaction(alias, flush=False):
         relax_this_commit(alias)
         yield
@@ -95,18 +97,18 @@ def must_choose_early(alias: str) -> bool:
 
 
 class DurabilityNeededError(Exception):
-    """The transaction began without a flush, but its step needs one. Do it again."""
+    """The transaction began without a flush, but its step needs one. Repeat it with a flush."""
 
 
 def may_have_lost(error: OperationalError) -> bool:
-    """Whether a flush may have failed, and not only the attempt to get the lock."""
+    """Whether the error may be a failed flush, rather than just a failure to get the lock."""
     return "locked" not in str(error)
 
 
 def shows_old_rows(error: OperationalError) -> bool:
     """Whether SQLite refused to write because the connection still reads an older result.
 
-    Python 3.10 cannot distinguish this from a lock that was held for too long.
+    Python 3.10 cannot distinguish this from a lock timeout.
     """
     cause = error.__cause__
     name = getattr(cause, "sqlite_errorname", "SQLITE_BUSY_SNAPSHOT")
@@ -118,8 +120,8 @@ def write_wal_again(alias: str) -> None:
 
     Linux reports such a failure once, and then treats the pages as written: the next flush succeeds
     without them. The WAL would have a gap before the next durable commit, and after a power cut
-    SQLite reads only up to the gap. Writing the same bytes again, under the lock of all writers,
-    changes nothing for readers.
+    SQLite reads only up to the gap. Rewriting the same bytes while holding the write lock does not
+    affect readers.
     """
     if not vendor_of(alias).is_file:
         return
@@ -179,7 +181,7 @@ class FlushWatch:
         self._lock = threading.Lock()
         self._is_in_doubt = False
         self._opened = (0, 0)
-        """The process that opened the file, and its inode. A forked process opens it again."""
+        """The id of the process that opened the WAL, and its inode. A forked child reopens it."""
         self._descriptor = -1
         self._wal_bytes = 0
         self._close: Callable[[], object] = int  # nothing to close yet
@@ -189,7 +191,7 @@ class FlushWatch:
         self._is_in_doubt = self._is_in_doubt or may_have_lost(error)
 
     def rewrite_if_needed(self) -> None:
-        """Write again what may be lost. Raises OperationalError."""
+        """Rewrite the WAL if a flush may have failed. Raises OperationalError."""
         if self._is_in_doubt:
             with self._lock:
                 self._write_again()
@@ -200,16 +202,16 @@ class FlushWatch:
             with self._lock:
                 self._is_in_doubt = self._has_failed() or self._is_in_doubt
                 self._write_again()
-                if self._wal_bytes > MAX_WAL_BYTES:  # as after a restore
+                if self._wal_bytes > MAX_WAL_BYTES:  # for example after a restore
                     self._empty_wal()
 
     def _empty_wal(self) -> None:
-        """Nothing happens while another connection is using it; the next write tries again."""
+        """Truncate the WAL. If another connection is using it, the next write tries again."""
         vendor, self._wal_bytes = vendor_of(self._alias), 0
         try:
             with vendor.waiting_at_most(0):
                 vendor.select("PRAGMA wal_checkpoint(TRUNCATE)")
-        except OperationalError as error:  # the commit is on the disk all the same
+        except OperationalError as error:  # the commit is already on disk
             self.note_failure(error)
 
     def _write_again(self) -> None:

@@ -1,7 +1,8 @@
 """Settings that were left in the database `default` when the node got a database of its own.
 
-Nothing copies them, because several nodes may share that database. So the new, empty one must not
-be taken for a site that never had settings: it would serve the defaults.
+They are not copied automatically, because several nodes may share that database. So the new, empty
+database must not be mistaken for that of a site that never had settings: the node would serve the
+defaults.
 """
 
 from __future__ import annotations
@@ -30,11 +31,11 @@ class LeftBehind(str, Enum):
     NOTHING = ""
     SETTINGS = "settings"
     UNKNOWN = "unknown"
-    """It does not answer."""
+    """The former database cannot be queried."""
 
 
 def left_behind(alias: str) -> LeftBehind:
-    """For a node in the database `alias`, in which no setting was ever changed."""
+    """Check the former database of a node that has never changed a setting in `alias`."""
     try:
         with _former_tables(alias) as tables:
             is_used = Change._meta.db_table in tables and has_changes(FORMER_ALIAS)  # noqa: SLF001 - Django's API
@@ -44,7 +45,7 @@ def left_behind(alias: str) -> LeftBehind:
 
 
 def last_change_left_behind(alias: str) -> float:
-    """When a change was last made or planned in the former database; 0 if there was none."""
+    """When a change was last made or scheduled in the former database; 0 if there was none."""
     with _former_tables(alias) as tables:
         models = [model for model in (Change, PlanRecord) if model._meta.db_table in tables]  # noqa: SLF001 - Django's API
         histories = (model.objects.using(FORMER_ALIAS) for model in models)
@@ -54,7 +55,7 @@ def last_change_left_behind(alias: str) -> float:
 
 @contextmanager
 def _former_tables(alias: str) -> Iterator[list[str]]:
-    """The names of the tables there. A connection that is opened for this is closed again."""
+    """Yield the former database's table names. Close the connection if this call opened it."""
     connection = connections[FORMER_ALIAS]
     vendor = vendor_class(connection)
     # A project's test may be forbidden to query it, and SQLite would create a missing file.

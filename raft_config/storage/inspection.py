@@ -19,12 +19,12 @@ from .state_machine import HASHES, DatabaseMachine, hash_of
 
 @dataclass(frozen=True, slots=True)
 class Examined:
-    """A whole node. The log is short enough for that, because it is compacted."""
+    """A node's state, log and snapshot. The log is compacted, so it fits into memory."""
 
     state: NodeState
     base: tuple[int, int]
     entries: tuple[Entry, ...]
-    """Every row of the log, also one that does not belong there."""
+    """Every row of the log table, including any that should not be there."""
     snapshot: SnapshotMeta | None
     snapshot_data: bytes
     data: bytes
@@ -32,9 +32,9 @@ class Examined:
     values_hash: int
     expected_hash: int
     members: Configuration
-    """The members in the table for people."""
+    """The members according to the `Member` table, which mirrors the configuration for display."""
     checksums: archive.Checksums
-    """If the snapshot is abridged: those of the history through its index, as it is now."""
+    """If the snapshot is abridged: checksums of the current history, up to the snapshot's index."""
     history_entries: int
 
     @property

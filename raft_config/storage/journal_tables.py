@@ -1,4 +1,4 @@
-"""The latest events and measurements of a node, for people, in two tables that never grow.
+"""A node's latest events and measurements, for operators, in two tables of bounded size.
 
 They are not replicated, and no other node relies on them. So their commits are not flushed, and a
 power cut may lose the last seconds.
@@ -28,7 +28,7 @@ SAMPLES = 360
 
 @dataclass(slots=True)
 class Measured:
-    """What one process has measured in the time of a sample; other processes add to it."""
+    """One process's measurements in one sample interval. Those of all processes are combined."""
 
     term: int = 0
     commit_index: int = 0
@@ -43,7 +43,7 @@ class Measured:
 
 
 SUMS = ("ticks", "late_ticks", "writes", "failed_writes", "write_seconds")
-"""These are added up. Of all others, the sample keeps the highest."""
+"""These fields are summed. For the other fields, the sample keeps the maximum."""
 
 
 class Rings:
@@ -76,13 +76,13 @@ class Rings:
             Event.objects.using(self.alias).filter(pk__lte=event.pk - KEPT_EVENTS).delete()
 
     def measure(self, *measured: tuple[float, Measured]) -> None:
-        """Add what was measured at these times to their samples, in one transaction."""
+        """Add each (time, measurements) pair to the sample for that time, in one transaction."""
         with relaxed_transaction(self.alias):
             for at, sample in measured:
                 self._add(at, sample)
 
     def _add(self, at: float, measured: Measured) -> None:
-        """Add to the sample of this time, which replaces the one in its slot from an hour ago."""
+        """Add to the sample for the time `at`, overwriting an older sample in the same slot."""
         start = at - at % SAMPLE_SECONDS
         slot = int(start // SAMPLE_SECONDS) % SAMPLES
         rows = Sample.objects.using(self.alias).select_for_update().filter(pk=slot)
@@ -104,7 +104,7 @@ class Rings:
         return list(Event.objects.using(self.alias)[:limit])
 
     def happened_since(self, kind: str, at: float) -> bool:
-        """Whether there is such an event from that time on."""
+        """Whether an event of this kind happened at or after the time `at`."""
         return Event.objects.using(self.alias).filter(kind=kind, at__gte=at).exists()
 
     def subjects_since(self, kind: str, at: float, detail: str = "") -> list[str]:
@@ -116,7 +116,7 @@ class Rings:
         return Event.objects.using(self.alias).filter(kind__in=kinds).first()
 
     def disagreement(self) -> str:
-        """The node that had other values in the last comparison; "" if there is none."""
+        """The node whose values differed in the last comparison; "" if there is none."""
         rows = select(self.alias, _LAST_COMPARISON)
         return next((subject for kind, subject in rows if kind == "disagreement"), "")
 

@@ -25,7 +25,7 @@ from .queries import Table, execute, name_of, select
 from .vendors import Row
 
 STORED_CHUNK_BYTES = 256 * 1024
-"""How much of a snapshot taken here goes into one row."""
+"""The size of each row of a snapshot that this node stores."""
 
 Found = TypeVar("Found")
 
@@ -54,7 +54,7 @@ _DELETE_CHUNKS = f'DELETE FROM {CHUNKS.name} WHERE "incoming" = %s'  # noqa: S60
 
 
 class DatabaseLog(LogView):
-    """The stored log of the node in the database `alias`; each question is one indexed query."""
+    """The stored log of the node in the database `alias`. Each lookup is one indexed query."""
 
     def __init__(
         self, alias: str, base: tuple[int, int] | None = None, tail: tuple[Entry, ...] = ()
@@ -80,7 +80,7 @@ class DatabaseLog(LogView):
         return base_term if index == base_index else None
 
     def entries(self, start: int, *, max_entries: int, max_bytes: int) -> Sequence[Entry]:
-        """No row beyond the bounds is loaded."""
+        """Return the entries from `start`. Rows beyond the limits are never loaded."""
         if self.tail and start >= self.tail[0].index:
             return within_bounds(self.tail[start - self.tail[0].index :], max_entries, max_bytes)
         bounds = {"start": start, "end": start + max_entries}
@@ -93,7 +93,7 @@ class DatabaseLog(LogView):
         return found if found and found[0].index == start else ()
 
     def all_entries(self) -> tuple[Entry, ...]:
-        """Every entry, even if others are missing between them."""
+        """Return every stored entry, even if the log has gaps."""
         rows = self._entries().order_by("index").values_list(*COLUMNS)
         return tuple(_entry(*row) for row in rows)
 
@@ -130,7 +130,7 @@ class DatabaseLog(LogView):
         if replacing:
             self._entries().filter(index__gte=entries[0].index).delete()
         ENTRIES.insert(self.alias, [_row(entry) for entry in entries])
-        # A follower often applies the entry before these in the same step.
+        # Keep the preceding entry too: a follower often applies it in the same step.
         before = [entry for entry in self.tail[-1:] if entry.index == entries[0].index - 1]
         self.tail = (*before, *entries) if self._base is not None else ()
 

@@ -1,8 +1,8 @@
 """The node's row: a `NodeState` as columns, read and written in plain SQL.
 
-What is not a number, a string or a boolean is JSON there (`core.encoding`). A new field of
-`NodeState` needs a column. So does one of a role: the first two releases fail on a key that they do
-not know, and an operator may go back to them.
+A field that is not a number, a string or a boolean is stored as JSON (`core.encoding`). A new field
+of `NodeState` needs a column. A new field of a role also needs its own column: the first two
+releases fail on an unknown JSON key, and an operator may downgrade to them.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ PLAIN_COLUMNS = (
     "rest_changed_at",
     "quiet_since",
 )
-"""Those that hold a field of `NodeState` as it is."""
+"""The columns that hold a field of `NodeState` without encoding."""
 
 STATE_COLUMNS = (
     *PLAIN_COLUMNS,
@@ -64,7 +64,7 @@ Columns = dict[str, Any]
 _ROLES: Final[Mapping[str, type[Role]]] = {role.name: role for role in get_args(Role)}
 
 _DECODER: Final = Decoder(ignores_unknown=True)
-"""While a node is restarted, a process of a newer release may have written the row."""
+"""Ignores unknown keys: during a restart, a newer release may have written the row."""
 
 
 def encode_state(state: NodeState) -> Columns:
@@ -124,7 +124,7 @@ def decode_role(name: str, text: str, lag: str | None = None) -> Role:
 
 @lru_cache(maxsize=32)
 def decode_configuration(text: str) -> Configuration:
-    """Cached, because the same few are read with each event."""
+    """Decode a configuration. Cached, because the same few are read for every event."""
     return _DECODER.decode(Configuration, json.loads(text))
 
 
@@ -152,15 +152,15 @@ class NodeRow:
 
     def lock(self) -> Columns | None:
         """Lock the row, within a transaction, and return it; None if there is none."""
-        # SQLite has no lock on rows: its transaction has locked the whole database.
+        # SQLite has no row locks: the transaction has already locked the whole database.
         has_locks = connection_of(self.alias).features.has_select_for_update
         return self._read(LOCKED_COLUMNS, "FOR UPDATE" if has_locks else "")
 
     @contextmanager
     def frozen(self) -> Iterator[Columns | None]:
-        """The row, in a transaction in which no table seems to change, while writes go on.
+        """Yield the row in a transaction that sees all tables as of one instant, without a lock.
 
-        Within another transaction it is too late to choose that, so the lock is taken instead.
+        Within another transaction the isolation level cannot be set, so the lock is taken instead.
         """
         vendor = vendor_of(self.alias)
         is_nested = vendor.connection.in_atomic_block
@@ -175,15 +175,15 @@ class NodeRow:
         execute(self.alias, _update_of(*columns), [*columns.values()])
 
     def remember(self, row: Columns, state: NodeState, tail: tuple[Entry, ...]) -> None:
-        """Remember the state in a committed row: the next event most often finds the same row.
+        """Cache the decoded state of a committed row: the next event usually finds the same row.
 
-        `tail` are the last entries of the log. The row counts the durable saves, so nothing can be
-        appended without changing it.
+        `tail` holds the last entries of the log. It is valid while the row is unchanged, because
+        every append increments the row's count of durable saves.
         """
         self._known = row, state, tail
 
     def stored_in(self, row: Columns) -> tuple[NodeState, tuple[Entry, ...]]:
-        """The state in a row with all its columns, and the last entries if they are known."""
+        """Return the state in a row with all LOCKED_COLUMNS, and the last entries if cached."""
         known = self._known
         if known is None or known[0] != row:
             known = self._known = row, decode_state(row), ()

@@ -1,11 +1,11 @@
 """A whole snapshot for peers, while the stored one is abridged (see `snapshots`).
 
 Any process of the leader may have to send the next chunk, so the chunks are in the database. They
-are written and deleted a few at a time, by the one process that has the `Lease`. The row of the
-lease names the snapshot only while all of its chunks are there.
+are written and deleted a few at a time, by the one process that holds the `Lease`. The lease's row
+has the snapshot's metadata only while all of its chunks are stored.
 
-No other node relies on any of this, so nothing is flushed. The snapshot's entries are committed,
-and if a power cut takes it away, the transfer begins again with another one.
+No other node relies on these rows, so nothing is flushed. The snapshot covers only committed
+entries, and if it is lost in a power cut, the transfer restarts with a new snapshot.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from .queries import Table, execute
 from .spool import Spool
 
 LEASE_SECONDS: Final = 10.0
-"""A process that has not renewed its lease for this long is taken for dead."""
+"""A process that has not renewed its lease for this long is presumed dead."""
 
 CHUNKS_AT_ONCE: Final = 8
 
@@ -52,9 +52,10 @@ class SendingLog(DatabaseLog):
         return super().snapshot_chunk(offset, max_bytes)
 
     def compact(self, meta: SnapshotMeta, data: bytes, keep_from: int) -> tuple[int, int]:
-        """Keep the entries after a new outgoing snapshot, but only once: the log must stay short.
+        """Compact the log, but keep the entries that follow a new outgoing snapshot.
 
-        Otherwise a peer that took long to install it would need the next one at once.
+        Otherwise a peer that is slow to install that snapshot would need the next one at once. The
+        entries survive only one compaction, because the log must stay short.
         """
         stored = super().snapshot
         sent = self._outgoing(stored)
@@ -68,7 +69,7 @@ class SendingLog(DatabaseLog):
         for text in _row(self.alias).exclude(meta="").values_list("meta", flat=True):
             meta: SnapshotMeta = _DECODER.decode(SnapshotMeta, json.loads(text))
             is_ours = meta.configuration.generation == stored.configuration.generation
-            if is_ours and meta.last_included_index >= self.base[0]:  # the log continues it
+            if is_ours and meta.last_included_index >= self.base[0]:  # no gap before the log
                 return meta
         return None
 
@@ -81,7 +82,7 @@ class Lease:
     """The right to make a whole snapshot on this node. Every method may raise LeaseLostError."""
 
     def __init__(self, alias: str) -> None:
-        """Take it. This withdraws the outgoing snapshot, and deletes its chunks."""
+        """Acquire the lease. This withdraws the outgoing snapshot, and deletes its chunks."""
         self._alias, self._holder = alias, uuid.uuid4().hex
         with relaxed_transaction(alias):
             NodeRow(alias).lock()
@@ -114,7 +115,7 @@ class Lease:
 
     @contextmanager
     def _step(self) -> Iterator[None]:
-        """A short transaction, and a pause as long, in which the node does its other work."""
+        """Run a short transaction, then pause for as long, so the node can do its other work."""
         with relaxed_transaction(self._alias):
             NodeRow(self._alias).lock()
             begun_at = time.monotonic()

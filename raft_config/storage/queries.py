@@ -1,7 +1,7 @@
-"""Plain SQL for what every read, every write and every page of the admin does.
+"""Plain SQL for the queries that run on every read, every write and every admin page.
 
-Django compiles a query each time, which takes longer than a small database needs to answer it.
-Everything rare uses the models, which are easier to read.
+The ORM compiles a query each time, which takes longer than a small database needs to run it.
+Infrequent queries use the models, which are easier to read.
 
 A process that only reads settings imports this module, perhaps before the models can be imported.
 """
@@ -46,7 +46,7 @@ _kept = _Kept()
 
 @contextmanager
 def one_cursor(alias: str) -> Iterator[None]:
-    """Let the statements in the block share a cursor: one for each makes a write a fifth slower."""
+    """Share one cursor in the block. A cursor for each statement makes a write a fifth slower."""
     connection = connections[alias]
     with connection.cursor() as cursor:
         before, _kept.found = _kept.found, (alias, vendor_class(connection)(connection, cursor))
@@ -57,7 +57,7 @@ def one_cursor(alias: str) -> Iterator[None]:
 
 
 def vendor_of(alias: str) -> Vendor:
-    """The database behind this thread's connection. Nothing is opened."""
+    """Return the `Vendor` for this thread's connection, without connecting."""
     kept_for, vendor = _kept.found
     if vendor is not None and kept_for == alias:
         return vendor
@@ -66,7 +66,7 @@ def vendor_of(alias: str) -> Vendor:
 
 
 def connection_of(alias: str) -> BaseDatabaseWrapper:
-    """The connection of this thread. Django's lookup takes as long as a short query."""
+    """Return this thread's connection. Django's own lookup takes as long as a short query."""
     return vendor_of(alias).connection
 
 
@@ -92,8 +92,8 @@ class Table:
         self._forget = f'DELETE FROM {self.name} WHERE "index" <= %(index)s'  # noqa: S608 - likewise
 
     def insert(self, alias: str, rows: Sequence[Row], on_conflict: str = "") -> None:
-        # Not `executemany`. It releases Python's global lock for each row, and a busy process takes
-        # long to get that back, while this transaction keeps the node locked.
+        # Avoid `executemany`: it releases the GIL for each row, and a busy process is slow to
+        # reacquire it, while this transaction keeps the node locked.
         if len(rows) == 1:
             vendor_of(alias).execute(f"{self._insert} {self._row} {on_conflict}", rows[0])
         else:
@@ -135,19 +135,19 @@ def batches(rows: Iterable[Row]) -> Iterator[list[Row]]:
 
 
 def insert_if_missing(alias: str, row: Model) -> None:
-    """Store it unless its key is there. If another process is storing that key, wait for it."""
+    """Insert the row unless its key exists. Wait if another process is inserting that key."""
     key, *_ = columns = [field.attname for field in row._meta.fields]  # noqa: SLF001 - Django's own API
     values = tuple(getattr(row, column) for column in columns)
     Table(type(row), *columns).insert(alias, [values], vendor_of(alias).on_conflict(f'"{key}"', ()))
 
 
 def placeholders(values: Sized) -> str:
-    """One for each value, in brackets: for `IN`, or a row of `VALUES`."""
+    """Return "(%s, %s, ...)" with a placeholder for each value, for `IN` or `VALUES`."""
     return f"({', '.join(['%s'] * len(values))})"
 
 
 def name_of(model: type[Model]) -> str:
-    """The quoted name of its table."""
+    """Return the quoted name of the model's table."""
     return f'"{model._meta.db_table}"'  # noqa: SLF001 - Django's own API
 
 
@@ -167,7 +167,7 @@ class PollResult(NamedTuple):
 
     identity: Identity = Identity()
     work_at: float = math.inf
-    """When the driver has timed work next."""
+    """When the driver's next timed work is due."""
     has_rollout: bool = False
 
 
@@ -208,9 +208,9 @@ def poll_node(alias: str) -> PollResult:
 def stored_settings(
     alias: str, names: Iterable[str] | None = None
 ) -> tuple[Identity, dict[str, Value]]:
-    """The identity, and the values of these settings that are set, or of all of them.
+    """Return the identity, and the stored values of `names`, or of all settings.
 
-    It is one query, so they belong together.
+    Both come from one query, so they are consistent.
     """
     wanted = [*(names or ())]
     which = "" if names is None else f'WHERE "name" IN {placeholders(wanted)}'

@@ -1,7 +1,7 @@
 """Resets a node's database: from a backup or a dump, as a survivor, or as a new member.
 
-The database forgets what it has promised to other nodes. So the caller must give it another
-incarnation. It also begins another generation of the cluster, unless the node has no log.
+A reset erases what the node has promised to other nodes, so the caller must give the node a new
+incarnation. The caller must also start a new generation of the cluster, unless the node has no log.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from .state_machine import HASHES, VALUES, DatabaseMachine, hash_of
 from .transaction import mirror_members
 
 ProgressListener = Callable[[int, int], None]
-"""Called during long work with how much is done, and how much there is."""
+"""Called during a long operation with the amount done and the total."""
 
 
 def ignore_progress(_done: int, _total: int) -> None:
@@ -41,12 +41,12 @@ def ignore_progress(_done: int, _total: int) -> None:
 
 
 def begin_as_newcomer(alias: str, state: NodeState, *, unused: NodeState | None = None) -> bool:
-    """Forget everything: the node is `state`, which has no log.
+    """Erase the node's data, and store `state`, which has no log.
 
-    `unused` is the state of a node that seemed never to have been used. Nothing is forgotten, and
-    the answer is False, if a change was made there after all, or another node belongs to its
-    cluster. Another process may have replaced that state already: its successor stays, because
-    members may know that one by now.
+    `unused` is the state of a node that seemed never to have been used. If a change was made on the
+    node after all, or its cluster has another member, erase nothing and return False. If another
+    process has already replaced that state, keep the new state and return True, because members may
+    know its incarnation by now.
     """
     with node_transaction(alias, durable=True):
         row = NodeRow(alias).lock()
@@ -68,7 +68,7 @@ def has_changes(alias: str) -> bool:
 
 
 def may_take_another_id(alias: str) -> bool:
-    """Whether this is a single node that has never stored anything, so that its id is free."""
+    """Whether this is a single node that has never stored anything, so that its id may change."""
     row = Node.objects.using(alias).values_list("node_id", "configuration").first()
     return row is not None and _is_alone(*row) and not _has_traces(alias)
 
@@ -90,10 +90,10 @@ def begin_from_backup(
     *,
     muted: str = "",
 ) -> None:
-    """Forget everything, and begin with this snapshot, as of the state's snapshot_index.
+    """Replace the node's data with the snapshot `data`, which is at `state.snapshot_index`.
 
-    `entries` follow it, and are not committed yet. `muted` is the value of the record MUTED, if
-    any. A backup that was taken during a move to another engine loses its seal.
+    `entries` follow the snapshot, and are not committed yet. `muted` is the value of the record
+    MUTED, if any. If the backup was taken during a move to another engine, its seal is removed.
     """
     with node_transaction(alias, durable=True):
         NodeRow(alias).lock()
@@ -119,10 +119,10 @@ def begin_as_survivor(
     *,
     muted: str = "",
 ) -> NodeState:
-    """Keep all that the log holds, committed or not, as the state machine of a new cluster.
+    """Apply the whole log, committed or not, and start a new cluster from the result.
 
-    `make_state` returns the new state for the present one, and the entries that follow it.
-    `muted` is as for `begin_from_backup`.
+    `make_state` takes the current state, and returns the new state and its first entries. `muted`
+    is as for `begin_from_backup`.
     """
     with node_transaction(alias, durable=True):
         row = NodeRow(alias).lock()
@@ -142,8 +142,8 @@ def begin_as_survivor(
 def make_room_for_dump(instance: Node, using: str) -> None:
     """Delete what the database `using` holds, before `loaddata` stores `instance` in it.
 
-    It writes row by row over what is there, and a log, values and a history from two nodes
-    contradict each other. The node's row is the first of ours in every dump of `dumpdata`.
+    `loaddata` overwrites row by row, which would mix the logs, values and histories of two nodes.
+    The node's row is the first of this app's rows in every dump made by `dumpdata`.
 
     Raises CommandError for a member of a cluster: the others rely on what this node has stored.
     """
@@ -158,7 +158,7 @@ def make_room_for_dump(instance: Node, using: str) -> None:
         if model is not Node:
             model._base_manager.using(using).all().delete()  # noqa: SLF001 - own API
     if _is_alone(instance.node_id, instance.configuration):
-        # The node of the dump may still be running, even on this machine.
+        # The node that was dumped may still be running, even on this machine.
         instance.incarnation = uuid.uuid4().hex
 
 
@@ -184,7 +184,7 @@ def snapshot_through_end(alias: str, folder: Path | None = None) -> tuple[NodeSt
 def _apply_whole_log(
     alias: str, row: Columns, on_progress: ProgressListener
 ) -> tuple[NodeState, State]:
-    """The state in the locked row, and the head of a snapshot after the last entry."""
+    """Apply the rest of the log. Return the state in `row`, and the resulting snapshot head."""
     state, machine = decode_state(row), DatabaseMachine(alias)
     log = DatabaseLog(alias, base=(row["base_index"], row["base_term"]))
     machine.apply_all(log, state.last_applied, state.last_log_index, on_progress=on_progress)
@@ -194,8 +194,9 @@ def _apply_whole_log(
 def _mute(alias: str, head: State, muted: str, index: int) -> None:
     """Store the record MUTED, if there is one, and add it to the snapshot.
 
-    It cannot be an entry of the new log: until that is applied, a running process would take this
-    copy for the original, and register it as a site that sends.
+    The record cannot be written by an entry of the new log: until that entry was applied, a running
+    process would mistake this copy for the original, and register it as a site that sends
+    notifications.
     """
     if muted:
         VALUES.upsert(alias, [(MUTED, muted, index)])

@@ -1,7 +1,7 @@
-"""What a process knows from the entries that it has applied itself. Each fact saves a query.
+"""Caches what a process learns from the entries that it applies itself, to save queries.
 
-Other processes of the node apply entries too. So a fact holds only for an unbroken run of indexes
-that this process has applied.
+Other processes of the node apply entries too. So a cached fact is valid only for a consecutive
+range of indexes that this process has applied.
 """
 
 from __future__ import annotations
@@ -17,13 +17,13 @@ class RecentApplies:
 
     def __init__(self) -> None:
         self.answers: dict[str, Answer] = {}
-        """By request id, for the threads that wait."""
+        """Answers by request id, for the threads that are waiting for them."""
         self._same_schedules = (0, -1)
-        """Between these two values of last_applied, no schedule has changed."""
+        """The schedule did not change between these two values of last_applied."""
         self._conditions = (object(), 0)
         """The result of `conditions_token`, and the version file's token for which it is valid."""
         self.scheduled_names: tuple[int | None, int, frozenset[str]] = (None, 0, frozenset())
-        """A token of the version file, last_applied then, and the settings in the schedule."""
+        """A version file token, last_applied at that time, and the scheduled settings' names."""
         self._lineage = ("", "")
 
     def follow(self, lineage: tuple[str, str]) -> None:
@@ -33,7 +33,7 @@ class RecentApplies:
             self._lineage = lineage
 
     def note(self, machine: DatabaseMachine, before: int, after: int) -> None:
-        """A transaction was committed, in which `machine` took last_applied to `after`."""
+        """Record a committed transaction that moved last_applied from `before` to `after`."""
         if len(self.answers) > MAX_ANSWERS:
             self.answers = {}
         self.answers.update(machine.answers)
@@ -60,7 +60,8 @@ class RecentApplies:
     def conditions_token(self, file_token: int) -> object:
         """A token that changes whenever conditions may have changed.
 
-        Unlike the version file's token, it survives this process's own applies of plain values.
+        Unlike the version file's token, it stays the same when this process applies values without
+        conditions.
         """
         token, known = self._conditions
         return token if known == file_token else file_token

@@ -45,14 +45,15 @@ class RaftRouter:
 
 
 def is_replicated(model: type[Any]) -> bool:
-    """Whether it is a `ReplicatedModel`, or the table of one's ManyToManyField."""
+    """Whether the model is a `ReplicatedModel`, or the automatic through model of one."""
     return hasattr(model._meta.auto_created or model, "is_replicated_by_raft")  # noqa: SLF001 - Django's own API
 
 
 def _migrates_replicated(app_label: str, model_name: str | None) -> bool:
-    """A migration's models have no base classes, so today's model of that name decides.
+    """Whether a migration operation is for a `ReplicatedModel`.
 
-    If there is none, as after a rename or for RunPython, all models of the app decide.
+    Historical models lack their base classes, so the current model of that name is checked. If
+    there is none, as after a rename or for RunPython, all models of the app must be replicated.
     """
     models = apps.all_models.get(app_label, {})
     named = [models[model_name]] if model_name in models else models.values()

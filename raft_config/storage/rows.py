@@ -1,4 +1,4 @@
-"""History, scheduled changes and answers <-> the rows they are stored in."""
+"""Converts history records, scheduled changes and answers to and from database rows."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ def records_of(rows: QuerySet[Change]) -> Iterator[Record]:
 
 
 def last_records(alias: str, names: Iterable[str], limit: int) -> list[Record]:
-    """The newest changes under a few names, newest first; without maintenance."""
+    """Return the latest changes of these settings, newest first, except maintenance changes."""
     wanted = [*names]
     which = f'WHERE "name" IN {placeholders(wanted)} AND "origin" <> %s'
     statement = f'{CHANGES.select} {which} ORDER BY "index" DESC, "name" LIMIT %s'
@@ -87,19 +87,19 @@ def record_of(row: Row) -> Record:
 
 
 def plan_row(plan: Plan) -> Row:
-    """A plan as a row of PLANS."""
+    """A `Plan` as a row of PLANS."""
     what = plan.index, plan.schedule_id, dump_json(dict(plan.values))
     replaced = dump_json([*map(dump_scheduled, plan.replaced)]) if plan.replaced else None
     return *what, plan.apply_at, plan.expires_at, plan.is_cancelled, replaced, *_note_row(plan.note)
 
 
 def plans_of(rows: QuerySet[PlanRecord]) -> Iterator[Plan]:
-    """The plans in these rows, each decoded when it is needed."""
+    """The `Plan` objects in these rows, decoded lazily."""
     return map(plan_of, rows.values_list(*PLAN_COLUMNS, *NOTE_COLUMNS))
 
 
 def plan_of(row: Row) -> Plan:
-    """The plan in a row of PLANS."""
+    """The `Plan` in a row of PLANS."""
     index, id_, values, apply_at, expires_at, is_cancelled, replaced, *note = row
     what = index, id_, json.loads(values), apply_at, expires_at, bool(is_cancelled)
     earlier = tuple(map(load_scheduled, json.loads(replaced))) if replaced else ()

@@ -1,16 +1,18 @@
 """Snapshots of the tables, at a cost that does not grow with the age of a site.
 
-A *whole* snapshot is the state with its `archive`. Backups, peers and etcd get that. It is never in
-memory at once, and a large one is never made under the node's lock.
+A *whole* snapshot is the state (its *head*) with the `archive`. Backups, peers and etcd get a whole
+snapshot. It is streamed instead of being held in memory, and a large one is never made under the
+node's lock.
 
 A write that compacts the log stores a whole snapshot only while the archive is small. Otherwise it
-stores an *abridged* one, and the tables stand for the rest (thesis §5.2):
+stores an *abridged* one, which leaves the archive in its tables (thesis §5.2):
 
     {"17":2790218342,...}          a checksum for each entry of the history, for `raft_verify`
     {"answered":...,"values":...}  a snapshot without history, plans and files
 
-That never leaves the node: `outgoing` has a whole one for a peer that needs it. Its digest has a
-prefix, so a process of an earlier release finds it wrong, and neither installs nor uploads it.
+An abridged snapshot never leaves the node: `outgoing` provides a whole one for a peer that needs
+it. The digest of an abridged snapshot has a prefix, so an earlier release sees a mismatch, and
+neither installs nor uploads it.
 """
 
 from __future__ import annotations
@@ -33,7 +35,7 @@ from .log import DatabaseLog
 from .machines import file_contents
 
 CHECKSUMMED_BYTES: Final = 48 * 1024 * 1024
-"""The most history that one compaction reads. The usual 16 MiB of changes make 32 MiB of it."""
+"""The most history that one compaction reads. The usual 16 MiB of log produce 32 MiB of history."""
 
 
 def whole_snapshot(alias: str, head: State, *, only_settings: bool = False) -> Iterator[bytes]:
@@ -46,7 +48,7 @@ def whole_snapshot(alias: str, head: State, *, only_settings: bool = False) -> I
 
 
 def max_whole_bytes() -> int:
-    """With a larger archive, the stored snapshot is abridged."""
+    """Return the archive size above which the stored snapshot is abridged."""
     return get_config().timing.snapshot_bytes // 4
 
 
@@ -58,7 +60,7 @@ class StoredSnapshot(NamedTuple):
 
     @classmethod
     def of_log(cls, log: DatabaseLog) -> StoredSnapshot:
-        """What is stored now; empty if nothing is."""
+        """Return the snapshot that is stored now, or an empty one."""
         meta = log.snapshot
         return cls(b"".join(log.pieces()), meta.is_abridged) if meta else cls(b"")
 
@@ -66,7 +68,7 @@ class StoredSnapshot(NamedTuple):
     def of_tables(
         cls, alias: str, head: State, checksums: Checksums | None = None
     ) -> StoredSnapshot:
-        """What to store for `head`. Without `checksums`, those of the last snapshot are kept."""
+        """Build the snapshot to store. Without `checksums`, extend those of the last snapshot."""
         if not archive.is_larger_than(alias, max_whole_bytes()):
             return cls(b"".join(whole_snapshot(alias, head)))
         found = _continued_checksums(alias) if checksums is None else checksums
@@ -79,12 +81,12 @@ class StoredSnapshot(NamedTuple):
 
     @property
     def content(self) -> bytes:
-        """The snapshot that it contains."""
+        """The snapshot itself, without the line of checksums."""
         return self.data.partition(b"\n")[2] if self.is_abridged else self.data
 
     @property
     def checksums(self) -> Checksums:
-        """Those of an abridged snapshot. Raises ValueError if it is damaged."""
+        """The history checksums of an abridged snapshot. Raises ValueError if it is damaged."""
         return {int(index): found for index, found in json.loads(self._first_line).items()}
 
     @property
@@ -100,7 +102,7 @@ def _continued_checksums(alias: str) -> Checksums:
     log, known = DatabaseLog(alias), Checksums()
     if (meta := log.snapshot) and meta.is_abridged:
         stored = StoredSnapshot.of_log(log)
-        if stored.digest == meta.digest:  # a damaged one must not stop all writes
+        if stored.digest == meta.digest:  # a damaged snapshot must not stop all writes
             known = stored.checksums
     later = archive.history(alias, max(known, default=0))
     return known | archive.checksums_of(later, CHECKSUMMED_BYTES)

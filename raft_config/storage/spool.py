@@ -1,4 +1,4 @@
-"""Bytes that may be too many for memory: a snapshot on its way to a peer, or a backup."""
+"""A buffer for data that may not fit into memory: a snapshot for a peer, or a backup."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ IN_MEMORY_BYTES: Final = 4 * 1024 * 1024
 
 
 class Spool:
-    """Keeps its bytes in a temporary file without a name, which no crash can leave behind.
+    """Keeps its bytes in an unnamed temporary file, so that a crash leaves nothing behind.
 
     Iterating gives them in pieces of PIECE_BYTES, as often as needed. Raises OSError.
     """

@@ -84,7 +84,10 @@ _DUE = f"""
 """  # noqa: S608 - our own names
 
 _IS_REQUEST = Q(expires_at__isnull=False, expires_at=F("apply_at"))
-"""A scheduled change ends after its start, or never. A request has its deadline in both columns."""
+"""Matches approval requests, which have their deadline in both columns.
+
+A scheduled change expires after its start, or never.
+"""
 
 APPLIED_AT_ONCE_BYTES = 4 * 1024 * 1024
 """How much of the log may be in memory while it is applied."""
@@ -127,9 +130,9 @@ class DatabaseMachine:
         self.answers: dict[str, Answer] = {}
         """The answers to the commands that this object has applied, by their request ids."""
         self.has_relisted = False
-        """Whether it has repaired the record MACHINES: the stored snapshot may lack a machine."""
+        """Whether the record MACHINES was repaired. The stored snapshot may lack a machine."""
         self.has_rescheduled = False
-        """Whether it has changed the schedules."""
+        """Whether this object has changed the schedule."""
         self.has_stored_conditions = False
 
     def apply_all(
@@ -158,7 +161,7 @@ class DatabaseMachine:
     def apply(self, entries: Sequence[Entry], committed: int = 0) -> ApplyResult:
         """Apply entries; stop before one that cannot be applied.
 
-        The log is searched for skips of these entries, up to the index `committed`.
+        The log is searched, up to the index `committed`, for commands that skip these entries.
         """
         commands: dict[int, AnyCommand] = {}
         problem: StateMachineError | CommandError | None = None
@@ -187,8 +190,8 @@ class DatabaseMachine:
     ) -> tuple[int, tuple[int, StateMachineError] | None]:
         """Store what the commands change. Returns what to add to the hash of all values.
 
-        If a state machine of the project cannot apply its command here, the second value is that
-        command's index and the error, and nothing from there on is applied.
+        If a state machine of the project cannot apply its command on this node, the second value is
+        that command's index and the error. That command and the later ones are not applied.
         """
         state = self.touched_by(commands)
         before = dict(state.values)
@@ -200,7 +203,7 @@ class DatabaseMachine:
             changes = apply(state, command, index)
             try:
                 for name in state.used_machines:
-                    machine_named(name)  # Without it, this node could take no snapshot.
+                    machine_named(name)  # A node that lacks the machine could not take a snapshot.
                 if isinstance(command, SkipCommand):
                     skips.require_skipped(command, state.answered.get(command.skipped_request_id))
                 if isinstance(command, MachineCommand) and changes.answer == Answer(index):
@@ -249,7 +252,11 @@ class DatabaseMachine:
         return State(self.values(names), self._answers_of(request_ids), scheduled)
 
     def _scheduled_for(self, commands: Iterable[AnyCommand]) -> dict[int, Scheduled]:
-        """The scheduled changes that these commands name. For a temporary change, also all ends."""
+        """Load the scheduled changes that these commands refer to.
+
+        If any command refers to one, or involves a temporary value, also load the ends of all
+        temporary values.
+        """
         named: set[int] = set()
         is_temporary = False
         for command in commands:
@@ -278,7 +285,7 @@ class DatabaseMachine:
         return state
 
     def snapshot(self, *, only_settings: bool = False) -> bytes:
-        """A whole snapshot in memory; see `dump_snapshot`. Raises as `head`."""
+        """Return a whole snapshot in memory; see `dump_snapshot`. Raises the same as `head`."""
         head = self.head(only_settings=only_settings)
         return b"".join(whole_snapshot(self.alias, head, only_settings=only_settings))
 
@@ -303,9 +310,9 @@ class DatabaseMachine:
         return head, writer.checksums
 
     def rewind(self, stored: StoredSnapshot, index: int) -> None:
-        """Go back to the stored snapshot, which is of that index, to apply the log again.
+        """Restore the stored snapshot, taken at `index`, so that the log can be applied again.
 
-        An abridged one leaves the files as they are: their commands can be repeated.
+        An abridged snapshot leaves the files unchanged: their commands are safe to repeat.
         """
         if stored.is_abridged:
             archive.forget_after(self.alias, index)
@@ -331,7 +338,7 @@ class DatabaseMachine:
     def unlisted_machines(self, listed: Iterable[str]) -> list[str]:
         """The state machines that are in use, but missing from the record MACHINES.
 
-        `stale --prune` of an earlier release took that record for a setting, and removed it.
+        In an earlier release, `stale --prune` mistook that record for a setting, and removed it.
         """
         removed = self._rows(Change).filter(name=MACHINES, new_text=None)
         texts = removed.values_list("old_text", flat=True)
@@ -354,7 +361,7 @@ class DatabaseMachine:
         return [scheduled_of(row) for row in rows]
 
     def due_times(self, limit: int) -> list[tuple[float, int]]:
-        """When the next scheduled changes are due, and their ids. Under a seal there are none."""
+        """Return (due time, id) of the next scheduled changes; none while the node is sealed."""
         rows = select(self.alias, _DUE, {"seal": SEAL, "limit": limit})
         return [(apply_at, id_) for apply_at, id_ in rows]
 
@@ -394,7 +401,7 @@ class DatabaseMachine:
         if not trims:
             return
         for table, rows in ((CHANGES, self._rows(Change)), (PLANS, self._rows(PlanRecord))):
-            # As of that command, so that it does not matter where a batch ends.
+            # Count from that command's index, so that the result does not depend on batch sizes.
             indexes = rows.filter(index__lte=trims[-1]).values_list("index", flat=True)
             for last in indexes.order_by("-index").distinct()[HISTORY_ENTRIES:][:1]:
                 table.forget(self.alias, last)
@@ -404,7 +411,7 @@ class DatabaseMachine:
 
 
 def _names_in(command: AnyCommand) -> Iterable[str]:
-    """The names in the command itself, without those of a scheduled change that it makes."""
+    """The names in the command itself, without those in a scheduled change that it fires."""
     if isinstance(command, Command):
         return (*command.values, *command.reset, *command.expected, *command.switch)
     if isinstance(command, Bookmark):

@@ -18,7 +18,7 @@ class NodeSummary:
 
     state: NodeState
     halted_by: str = ""
-    """Why it applies no more entries; "" if nothing is wrong."""
+    """Why the node has stopped applying entries; "" if nothing is wrong."""
     is_rolled_back: bool = False
     values_hash: int = 0
     checked_index: int = 0
@@ -28,15 +28,15 @@ class NodeSummary:
     snapshot_bytes: int = 0
     is_sealed: bool = False
     next_change_at: float | None = None
-    """When the next scheduled change is due. Under a seal there is none."""
+    """When the next scheduled change is due; None if there is none or the node is sealed."""
     leader_since: float | None = None
-    """When it learned who leads its term, or that nobody does; None if that is forgotten."""
+    """When the node learned who leads its term, or that there is no leader; None if unknown."""
     lost_contact_at: float | None = None
-    """When it last heard the leader that it has lost; None if that is not known."""
+    """When the node last heard from the leader that it lost; None if unknown."""
     disagreement: str = ""
-    """The node that had other values in the last comparison; "" if there is none."""
+    """The node whose values differed in the last comparison; "" if there is none."""
     driven_at: float | None = None
-    """When the last sample with a tick began; None if there is none."""
+    """The start of the latest sample in which the driver ticked; None if there is none."""
 
 
 def _latest_event(column: str, condition: str) -> str:
@@ -76,7 +76,7 @@ def read_columns(alias: str, now: float) -> Columns | None:
 
 
 def summarize(columns: Columns, state: NodeState, rollback: Exception | None) -> NodeSummary:
-    """Interpret the result of `read_columns`. `rollback` is the error if it is an older copy."""
+    """Interpret the result of `read_columns`. `rollback` is set for an older database copy."""
     return NodeSummary(
         state=state,
         halted_by=str(rollback or columns["halted_by"]),

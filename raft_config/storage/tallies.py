@@ -1,4 +1,4 @@
-"""What a node has counted for the guard of a roll-out, and what it has seen of the other nodes.
+"""A node's request counts for the guard of a roll-out, and those received from other nodes.
 
 The rows are not replicated, and their commits are not flushed. A roll-out has two:
 
@@ -28,10 +28,10 @@ from .queries import insert_if_missing
 COUNTS, GUARD = "/counts", "/guard"
 
 CURRENT_SECONDS: Final = 30.0
-"""A node that has not checked a roll-out for longer may be unable to store its counts."""
+"""A node that has not checked a roll-out for this long may be unable to store its counts."""
 
 NEWER_RELEASE: Final = "(a newer release)"
-"""A made-up node, whose counts the previous release is made to wait for."""
+"""A fictitious node. The previous release waits for its counts: see `restrain_earlier_release`."""
 
 _DECODER: Final = Decoder(ignores_unknown=True)
 
@@ -46,7 +46,7 @@ class Point:
     old: float | None
     requests: int = -1
     visitors: int = -1
-    """The visitors of both values, to measure their arrival rate; -1 from release 0.1.0."""
+    """The number of visitors with either value, for their arrival rate; -1 from release 0.1.0."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,15 +69,15 @@ class Progress:
     """The nodes whose tallies are required, but did not arrive this time."""
     points: tuple[Point, ...] = ()
     verdict: str = ""
-    """Why the roll-out has to be taken back; it stays until that is done."""
+    """Why the roll-out must be taken back. Kept until the take-back has succeeded."""
     problem: str = ""
     """Why the take-back, or else the next step, has failed."""
     hold: Hold | None = None
-    """It stays until a person takes the next step, regardless of later counts."""
+    """A hold remains until a person starts the next step, regardless of later counts."""
     notices: tuple[str, ...] = ()
     """The ids of the notices that are in the history already."""
     outdated: tuple[str, ...] = ()
-    """Those of the `missing` nodes whose release counts in an earlier format."""
+    """The `missing` nodes whose release stores its counts in an earlier format."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,7 +115,7 @@ class Tallies:
 
     @_writing
     def add(self, tally: Tally, now: float, answered: Collection[str] = ()) -> None:
-        """Add to this node's tally, or replace that of another step. See `Group.settled`."""
+        """Add to this node's tally, replacing a tally of another step. See `Group.settled`."""
         with relaxed_transaction(self.alias):
             insert_if_missing(self.alias, RolloutCounts(tally.rollout + COUNTS))
             row = self._row(tally.rollout + COUNTS)
@@ -143,7 +143,7 @@ class Tallies:
 
     @_writing
     def claim(self, key: str, now: float, seconds: float) -> bool:
-        """True for one process of the node in that many seconds, also if the clock was set back."""
+        """Return True to one process of the node every `seconds`, even if the clock is set back."""
         is_due = Q(looked_at__lte=now - seconds) | Q(looked_at__gt=now + CURRENT_SECONDS)
         if not self._row(key).exclude(is_due).exists():  # most processes take no lock
             with relaxed_transaction(self.alias):
@@ -153,7 +153,7 @@ class Tallies:
 
     @_reading
     def progress(self, rollout: str) -> Progress:
-        """The stored progress; that of the previous release until this one has stored its own."""
+        """Return the stored progress, falling back to the row of the previous release."""
         rows = self._both(rollout, GUARD).exclude(progress="{}")
         texts = dict(rows.values_list("rollout", "progress"))
         if text := texts.get(rollout + GUARD):
@@ -166,14 +166,15 @@ class Tallies:
             self._row(rollout + GUARD).update(progress=dump_json(progress))
 
     def restrain_earlier_release(self, rollout: str, step: int) -> None:
-        """Keep processes of the previous release from passing this step. They can still take back.
+        """Stop the previous release from advancing past this step. It can still take back.
 
-        They wait for each node whose counts they have once seen, so we name one that never answers.
+        Its processes wait for every node whose counts they have ever seen, so add a node that never
+        answers.
         """
         text = self._row(rollout).values_list("progress", flat=True).first()
         if text is None or Tally(NEWER_RELEASE, rollout, step) in _progress(text).others:
             return
-        found = json.loads(text)  # as it is: their tallies have fields that ours lack
+        found = json.loads(text)  # not decoded: their tallies have fields that ours lack
         found["others"] = [*found.get("others", ()), Tally(NEWER_RELEASE, rollout, step)]
         with relaxed_transaction(self.alias):
             self._row(rollout).filter(progress=text).update(progress=dump_json(found))

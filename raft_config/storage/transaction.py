@@ -54,8 +54,9 @@ class Transaction:
         must_flush: bool = False,
         may_compact: bool = True,
     ) -> None:
-        """`row` is the locked row. `will_flush` and `must_flush` are about the commit.
+        """`row` is the locked row.
 
+        `will_flush` says that the commit can be flushed, and `must_flush` that it has to be.
         `may_compact` is False while no snapshot can be made: see `NoSnapshotError`.
         """
         alias = self.alias = stored.alias
@@ -90,7 +91,10 @@ class Transaction:
             self._compact(effect)
 
     def apply(self, first: int, last: int) -> Applied:
-        """A halted node tries one entry each time, so it continues by itself after an upgrade."""
+        """Apply the committed entries from `first` to `last`.
+
+        A halted node retries one entry on each call, so it resumes by itself after an upgrade.
+        """
         size = 0
         applied, committed = first - 1, max(last, self.state.commit_index)
         while applied < last:
@@ -111,7 +115,7 @@ class Transaction:
             self.note_halt(f"Entry {applied + 1}: {problem}" if problem else "")
             if problem:
                 break
-        if self.machine.has_relisted:  # as if the log were long enough for a new snapshot
+        if self.machine.has_relisted:  # force a new snapshot, as if the log were long enough
             size += get_config().timing.snapshot_bytes
         return Applied(applied, size, self._may_compact)
 
@@ -141,7 +145,7 @@ class Transaction:
         self._must_flush = True
 
     def note_halt(self, reason: str) -> None:
-        """Store why this release cannot apply an entry, and log it once; "" if it can."""
+        """Store why this release cannot apply an entry, and log it once. "" clears the halt."""
         if reason == self._halted_by:
             return
         self._halted_by = self._columns["halted_by"] = reason

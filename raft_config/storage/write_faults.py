@@ -1,10 +1,10 @@
 """Why a node cannot write to its database: from an error, an inspection, or a trial write.
 
 Real writes are the best evidence (`write_record`), but a node may not have made one lately. The
-inspection only reads, so it cannot notice a lock that another program holds, or a server's full
-disk. The trial takes the write lock, writes more than a page and rolls it back. That it succeeds
-proves little, because nothing reaches the disk, and it delays the site's own writes. So it is for
-commands such as `raft_doctor`, never for a page.
+inspection only reads, so it cannot detect a lock that another program holds, or a server's full
+disk. The trial takes the write lock, writes more than a page and rolls back. A successful trial
+proves little, because nothing reaches the disk, and a trial delays the site's own writes. So use it
+only in commands such as `raft_doctor`, never in a view.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ LOCK_SECONDS: Final = 1
 
 ROOM_BYTES: Final = 1024 * 1024
 TRIAL_ROWS: Final = 8
-"""Each has a thousand characters: together more than fits into a page of any database."""
+"""Each row has a thousand characters, so together they exceed a page of any database."""
 
 
 def fault_of(error: DatabaseFailure) -> WriteFault:
@@ -45,7 +45,7 @@ def fault_of(error: DatabaseFailure) -> WriteFault:
 
 
 def fault_in(alias: str, error: DatabaseFailure) -> WriteFault:
-    """Classify an error, checking the files too: SQLite opens none on a read-only disk."""
+    """Classify an error. Also check permissions: SQLite cannot open a file on a read-only disk."""
     fault = fault_of(error)
     if fault is WriteFault.AWAY and vendor_of(alias).is_file:
         path = Path(database_file(alias))
@@ -67,7 +67,7 @@ def is_fault_of_database(error: BaseException) -> bool:
 
 @contextmanager
 def advising_migrate(alias: str) -> Iterator[None]:
-    """Add the remedy to an error about missing tables. It keeps its class and its cause."""
+    """Add advice to run `migrate` to an error about missing tables, keeping its class and cause."""
     try:
         yield
     except DatabaseFailure as error:
@@ -79,7 +79,7 @@ def advising_migrate(alias: str) -> Iterator[None]:
 
 
 def find_fault(alias: str, *, trial: bool = True) -> tuple[WriteFault, str] | None:
-    """The fault, and what the database says; None if none is found. Takes a second at most.
+    """Return the fault and the database's message, or None. Takes a second at most.
 
     Without `trial`, nothing is written and no write lock is taken.
     """
@@ -97,7 +97,8 @@ def find_fault(alias: str, *, trial: bool = True) -> tuple[WriteFault, str] | No
             _read_each_table(alias)
             Node.objects.using(alias).select_for_update().values_list("pk").first()
             texts = [secrets.token_hex(MAX_COMMENT_CHARACTERS // 2) for _ in range(TRIAL_ROWS)]
-            # Not from PostgreSQL's sequence: it is not rolled back, and events are deleted by id.
+            # Use explicit ids: PostgreSQL's sequence is not rolled back, and old events are deleted
+            # by id.
             Event.objects.using(alias).bulk_create(
                 Event(pk=-number, at=0.0, kind="trial", detail=text)
                 for number, text in enumerate(texts, 1)
@@ -127,7 +128,7 @@ def _inspect(alias: str) -> tuple[WriteFault, str] | None:
 def require_readable(alias: str) -> None:
     """Raise OperationalError after a second if another program has locked out even readers.
 
-    A server would let them wait for ever, behind a migration for example.
+    A database server would let readers wait forever, for example behind a migration.
     """
     vendor = vendor_of(alias)
     if vendor.is_file:
@@ -142,7 +143,7 @@ def require_readable(alias: str) -> None:
 
 
 def _read_each_table(alias: str) -> None:
-    """One query that names each column, so that a missing migration is found."""
+    """Select every column of every table in one query, to detect a missing migration."""
     parts = []
     for model in apps.get_app_config("raft_config").get_models():
         columns = (str(field.column) for field in model._meta.fields)  # noqa: SLF001 - Django's own API

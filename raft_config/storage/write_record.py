@@ -1,4 +1,4 @@
-"""What became of the node's latest real writes, in memory that its processes share.
+"""The outcome of the node's latest real writes, in memory that its processes share.
 
 A database that cannot be written cannot record that itself. A member of a cluster writes with each
 heartbeat, so its record is never more than a few seconds old.
@@ -21,19 +21,19 @@ from .vendors import WriteFault
 from .write_faults import fault_of
 
 LOCKED_SECONDS: Final = 2.0
-"""A write that has waited this long is locked out. A node holds the lock for milliseconds."""
+"""A write that has waited this long counts as blocked. A node holds the lock for milliseconds."""
 
 LONGEST_WAIT_SECONDS: Final = 90.0
-"""No write waits longer, so the process that left such a mark has been killed."""
+"""No write waits longer, so an older `waiting` time was left by a process that was killed."""
 
 KEPT_SECONDS: Final = 15.0
-"""How long a failure counts. A single node may not write again for weeks."""
+"""How long a failure is reported. A single node may not write again for weeks."""
 
 RETRY_SECONDS: Final = 3.0
-"""A write that has failed is repeated within this time, if anybody still needs it."""
+"""A failed write is retried within this time, if it is still needed."""
 
 FAULTS: Final = tuple(WriteFault)
-"""The word holds a position in here, so a new fault goes last."""
+"""The `failed` word stores an index into this tuple, so add new faults at the end."""
 
 _PER_MILLISECOND: Final = 16
 
@@ -53,15 +53,15 @@ class WriteRecord:
 
     @contextmanager
     def attempt(self) -> Iterator[None]:
-        """For a transaction, which begins by waiting for the lock."""
+        """Track a transaction: record when it starts waiting for the lock, and why it fails."""
         words = self._words()
         if self._age(words[WAITING]) > LONGEST_WAIT_SECONDS:
             words[WAITING] = self._now()
         try:
             yield
         except DatabaseFailure as error:
-            # A connection that was cut says nothing about the next one. If the database is really
-            # away, every read shows it.
+            # A dropped connection says nothing about the next one. If the database is really
+            # unreachable, every read shows that.
             if (fault := fault_of(error)) is not WriteFault.AWAY:
                 words[FAILED] = self._now() * _PER_MILLISECOND + FAULTS.index(fault)
             raise
@@ -72,13 +72,16 @@ class WriteRecord:
         self._words()[WAITING] = 0
 
     def note_stored(self, *, is_durable: bool) -> None:
-        """A heartbeat alone proves little: it needs no room on the disk, and no flush."""
+        """Clear the last failure after a durable save, or once the failure is no longer recent.
+
+        Storing a heartbeat proves little: it needs no disk space and no flush.
+        """
         words = self._words()
         if is_durable or self._age(words[FAILED] // _PER_MILLISECOND) > RETRY_SECONDS:
             words[FAILED] = 0
 
     def fault(self) -> WriteFault | None:
-        """Why writes fail now; None if none is known to. It makes no query."""
+        """Return why writes currently fail, or None if no fault is known. Makes no query."""
         words = self._words()
         failed_at, place = divmod(words[FAILED], _PER_MILLISECOND)
         if self._age(failed_at) <= KEPT_SECONDS and place < len(FAULTS):
@@ -90,6 +93,6 @@ class WriteRecord:
         return int(self._monotonic() * 1000)
 
     def _age(self, at: int) -> float:
-        """In seconds. Infinite for no mark, and for one from before a restart of the machine."""
+        """Return the seconds since `at`; infinity if it is 0, or in the future after a reboot."""
         now = self._now()
         return (now - at) / 1000 if 0 < at <= now else float("inf")

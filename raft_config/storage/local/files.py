@@ -31,17 +31,17 @@ SAVES_BITS = 40
 
 
 def map_words(path: str, count: int) -> tuple[memoryview, int]:
-    """The first `count` words, and the file's inode. Raises OSError, also if the disk is full.
+    """Map the file's first `count` words, and return them with the file's inode.
 
-    A new file contains zeros. They are written, because storing a word on a full disk would
-    otherwise end the process (SIGBUS). They are appended, so a process that creates the file at
-    the same time as another one overwrites nothing.
+    Raises OSError, including when the disk is full. A new file is filled with zeros. They are
+    really written, because storing a word on a full disk would otherwise kill the process (SIGBUS).
+    They are appended, so two processes that create the file at the same time overwrite nothing.
     """
     flags = os.O_RDWR | os.O_APPEND | getattr(os, "O_NOFOLLOW", 0)  # not on Windows
     try:
         descriptor = os.open(path, flags)
     except FileNotFoundError:
-        # Only now: in /tmp, Linux refuses O_CREAT for an existing file of another user.
+        # Use O_CREAT only for a missing file: in /tmp, Linux refuses it for another user's file.
         descriptor = os.open(path, flags | os.O_CREAT, 0o600)
     try:
         _share_like_folder(descriptor, Path(path).parent)
@@ -65,16 +65,16 @@ def create_shared(path: Path) -> None:
 
 
 def _share_like_folder(descriptor: int, folder: Path) -> None:
-    """Let those who may write in the folder use the file: a web server and a worker, for example.
+    """Give access to the file to the users who can write to its folder.
 
-    They often run as two users who share a SQLite file by their group. In a folder that everybody
-    may write in, such as /tmp, the file stays its owner's.
+    A web server and a worker, for example, often run as two users who share a SQLite file through
+    their group. In a world-writable folder, such as /tmp, the file stays private to its owner.
     """
     if not hasattr(os, "geteuid"):
         return  # on Windows, a file inherits the rights of its folder
     found, around = os.fstat(descriptor), folder.stat()
     is_ours = os.geteuid() in (0, found.st_uid)
-    # A file with a second name may be a trick to make root give it away.
+    # A hard link may be a trick to make root change the owner of another file.
     if not is_ours or found.st_nlink > 1 or around.st_mode & stat.S_IWOTH:
         return
     with suppress(OSError):  # a file system without owners, or a group that the owner is not in
@@ -134,7 +134,7 @@ def _temporary_path(config: RaftConfig, incarnation: str, ending: str) -> str:
 def _adopt_file_of_0_1(folder: Path, node_id: str, incarnation: str, path: Path) -> None:
     """Continue with the file of version 0.1.0, whose name contained the database's host and port.
 
-    A second name for the same file: processes of both versions share it during a rolling restart.
+    Create a hard link, so that processes of both versions share the file during a rolling restart.
     """
     found: dict[int, Path] = {}
     for saves in folder.glob(f"raft_config-{node_id}-{'?' * 16}.version.saves"):
@@ -171,7 +171,7 @@ def is_in_memory(connection: BaseDatabaseWrapper) -> bool:
 
 
 def database_file(alias: str) -> str:
-    """The database file. If its path is a link, the other files are beside the target."""
+    """Return the database file's path with symlinks resolved; the other files are beside it."""
     return str(_files_of(alias)[0])
 
 

@@ -1,24 +1,25 @@
 """Recognises a database that was replaced by an older copy of itself.
 
-A vote and an acknowledged entry count for ever (Raft §5.2, §5.4). A database that was replaced by
-an older copy of itself has forgotten some of them: a file restored from yesterday, a virtual
-machine's snapshot, or a standby that lagged when it was promoted. With its votes, the others could
-elect a leader that lacks an acknowledged change. So such a node takes part in nothing until it has
-joined again.
+A vote and an acknowledged entry are binding forever (Raft §5.2, §5.4). A database that was replaced
+by an older copy of itself has forgotten some of them: a file restored from yesterday, a virtual
+machine's snapshot, or a standby that lagged when it was promoted. With such a node's vote, the
+others could elect a leader that lacks an acknowledged change. So the node does not take part in the
+cluster until it has joined again.
 
-The node's row counts its durable saves, those that other nodes rely on. After each commit, and
-before anything is sent, the count is also written to the saves file (see `files`). A row
-that counts fewer than the file is an older copy.
+The node's row counts its durable saves, which are those that other nodes rely on. After each
+commit, and before anything is sent, the count is also written to the saves file (see `files`). A
+row with a lower count than the file is an older copy.
 
     word 0   24 bits: whose count it is | 40 bits: durable saves
     word 1   the same, as of the last save at which the node was the only member
 
-The file may be behind: a process died before it wrote, or a power cut lost what was not flushed.
-It is never ahead of what was durable, so no node is refused by mistake. If the file is lost too, or
-went back with the whole disk, only the other nodes can notice (see `core.fencing`).
+The file's count may be too low, if a process died before writing it or a power cut lost the write.
+It is never higher than the durable count, so no node is refused by mistake. If the file is lost
+too, or was restored with the whole disk, only the other nodes can detect the older copy (see
+`core.fencing`).
 
 A node that was the only member has promised nothing to others. Its operator has restored a backup,
-and the node continues from it as another incarnation.
+and the node continues from that backup with a new incarnation.
 """
 
 from __future__ import annotations
@@ -59,7 +60,7 @@ class RollbackDetector:
     """Compares the durable saves of a node with the count in its saves file."""
 
     def __init__(self, path_of: Callable[[str], str] = lambda _incarnation: "") -> None:
-        """`path_of` gives an incarnation's saves file, "" for a database that has no copies."""
+        """`path_of` returns an incarnation's saves file, or "" if there can be none."""
         self._path_of = path_of
         self._file = _SavesFile(0, "", "", [0] * WORDS)
         self._check_at = 0.0
@@ -91,13 +92,13 @@ class RollbackDetector:
             file = _SavesFile(os.getpid(), incarnation, path, [0] * WORDS)
         elif time.monotonic() < self._check_at:
             return file.words
-        # Replaced as a whole, and only once it is mapped: another thread may be reading it.
+        # Replace `_file` in one step, and only after mapping: another thread may be reading it.
         self._file = file = self._mapped(file) if file.path else file
         self._check_at = time.monotonic() + CHECK_SECONDS
         return file.words
 
     def _mapped(self, file: _SavesFile) -> _SavesFile:
-        """The file, mapped again if it was replaced, with what this process knew of it."""
+        """Map the file again if it was replaced, carrying over any higher counts."""
         with suppress(OSError):
             if file.inode and Path(file.path).stat().st_ino == file.inode:
                 return file
@@ -122,8 +123,8 @@ def _map(path: str) -> tuple[str, tuple[memoryview, int]]:
     try:
         return path, map_words(path, WORDS)
     except PermissionError:
-        # A file in /tmp is for the user whose process came first. The other user's processes save
-        # often enough to recognise an older copy by a file of their own.
+        # A file in /tmp belongs to the user whose process created it. Another user's processes use
+        # a file of their own; they save often enough to detect an older copy with it.
         path = f"{path}.{getattr(os, 'geteuid', int)()}"  # 0 on Windows
         return path, map_words(path, WORDS)
 

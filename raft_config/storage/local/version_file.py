@@ -10,12 +10,13 @@ map (see `files`). The values are loaded again only when it has changed.
     driven   when the driver last ticked, on the clock of `served`
     waiting, failed   what became of the latest writes: see `storage.write_record`
 
-The token is not the version itself: two processes that apply one change each may publish them in
-the other order, and after a power cut the version may be lower than before. A change committed
-before a token was read is part of what is loaded next; a later change has another token.
+The token is not the version itself, because two processes that each apply a change may publish them
+in reverse order, and after a power cut the version may be lower than before. A change committed
+before a token was read is included in the next load; a later change publishes a new token.
 
 With a database server the file is named after the node's incarnation, so the code that reads or
-writes the node's row says which one it is. `process.refresher` finds the changes of other machines.
+writes the node's row passes the incarnation to `follow`. Changes made on other machines are found
+by `process.refresher`.
 """
 
 from __future__ import annotations
@@ -39,11 +40,11 @@ logger = logging.getLogger("raft_config")
 
 TOKEN, VERSION, SERVED, PLANNED, DRIVEN = 0, 1, 2, 3, 5
 WAITING, FAILED = 32, 33
-"""The words of the file. Processes of an earlier release use those in between."""
+"""Positions of words in the file. Processes of an earlier release use the positions in between."""
 WORDS = 34
 
 MOVED = 1
-"""The token in a file that the node no longer uses: its processes look for the new one at once."""
+"""The token left in a file that the node no longer uses, so that readers switch files at once."""
 
 CHECK_SECONDS = 1.0
 """How often to check whether the file was replaced."""
@@ -66,10 +67,10 @@ class VersionFile:
         """0 before the file is mapped, -1 when it cannot be."""
         self._check_at = 0.0
         self.words: Words = _unshared_words()
-        """Readers compare words[TOKEN]. Do not keep this object: it is replaced with the file."""
+        """Readers compare words[TOKEN]. Keep no reference: a new file replaces this object."""
 
     def follow(self, incarnation: str) -> None:
-        """Use the file of the database that has this incarnation, as it is now."""
+        """Switch to the file that belongs to this incarnation."""
         if incarnation != self._incarnation:
             self._incarnation, self._check_at = incarnation, 0.0
         self._check_if_due()
@@ -79,7 +80,7 @@ class VersionFile:
         return self.words
 
     def token(self) -> int:
-        """Differs from an earlier one if a process of this machine has published anything since."""
+        """Return the token, which changes whenever a process on this machine publishes."""
         self._check_if_due()
         return self.words[TOKEN]
 
@@ -94,7 +95,7 @@ class VersionFile:
         Returns the token that was replaced, and the new one.
         """
         self._check_if_due()
-        # The token first: a process that finds the version there relies on a new token.
+        # Write the token first: a process that sees the new version expects a new token too.
         token = new_token()
         before, self.words[TOKEN] = self.words[TOKEN], token
         self.words[VERSION] = version
@@ -119,7 +120,7 @@ class VersionFile:
         return seconds if self.words[DRIVEN] and seconds >= 0 else None
 
     def plan(self, tick_at: float) -> float:
-        """Note when the driver will tick next; return what the last driver process had noted."""
+        """Record when the driver will tick next, and return the time recorded before."""
         planned = self.planned()
         self.words[PLANNED] = int(tick_at * 1e9)
         return planned
@@ -139,13 +140,13 @@ class VersionFile:
                 self._map_if_replaced(version_path(self._config, self._incarnation))
 
     def check_again(self) -> None:
-        """Make the next use check whether the file was replaced, or left by another node."""
+        """Make the next use check whether the file was replaced or marked MOVED."""
         self._check_at = 0.0
 
     def _map_if_replaced(self, path: str) -> None:
-        """Map the file, even if it was deleted or the node now has another one."""
+        """Map the file at `path`, unless it is mapped already and has not been replaced."""
         if not path:
-            return  # nowhere to write, as in a read-only container: the row is enough
+            return  # nowhere to write, as in a read-only container: polling the row suffices
         if path == self._path and self._inode > 0:
             with suppress(OSError):
                 if Path(path).stat().st_ino == self._inode:
@@ -194,6 +195,6 @@ def version_file_of(config: RaftConfig) -> VersionFile:
 
 
 def note_served(**_: object) -> None:
-    """Django's signal `request_finished`: the web tier is alive."""
+    """Record that a web process is alive. A receiver of the signal `request_finished`."""
     with suppress(ConfigurationError):  # the system checks report it, and so does every read
         version_file_of(get_config()).note_served()

@@ -4,11 +4,11 @@ Their `apply` runs in the transaction that moves last_applied, and all their sta
 database: in tables of the project, or as a snapshot of their attributes. So a command's changes are
 committed together with its entry, or not at all, and each command takes effect exactly once.
 
-A command may fail in two ways. An error that it causes is its answer: every node undoes its changes
-and goes on. But if the database or the operating system fails, or this release lacks the state
-machine, only this node may have the problem. It must not go on without the command, so it stops
-before it. `failures` tells the two apart.
+A command may fail in two ways. An error caused by the command itself becomes its answer: every node
+undoes the command's changes and continues. But if the database or the operating system fails, or
+this release lacks the state machine, the problem may affect only this node. The node must not skip
+the command, so it halts before that entry. `failures` distinguishes the two cases.
 
-Nodes apply the same entries in different batches, processes and requests. None of that may show in
+Nodes apply the same entries in different batches, processes and requests. None of that may affect
 the result of a command.
 """

@@ -23,7 +23,7 @@ THREAD: Final = "raft-on-commit"
 
 
 class _Queue:
-    """One callback after the other. The process does not end before they have run."""
+    """Runs callbacks one at a time. The process does not exit until they have run."""
 
     def __init__(self) -> None:
         self._pool = ThreadPoolExecutor(1, THREAD)
@@ -49,10 +49,10 @@ def _run(callback: Callable[[], object]) -> None:
 
 @contextmanager
 def callbacks_deferred(alias: str, *, dropped: bool = False) -> Iterator[None]:
-    """Queue what the block gives to `on_commit`, once the transaction of `alias` is committed.
+    """Queue the block's `on_commit` callbacks when the transaction of `alias` commits.
 
-    This holds for every database. `on_commit` names the default one unless it is given another,
-    and would call back at once if the node has a separate one.
+    This applies to every connection. `on_commit` uses the default database unless it is given
+    another, and would run the callback at once if the node has a separate database.
     """
     after_commit = connections[alias].on_commit
 
@@ -61,13 +61,13 @@ def callbacks_deferred(alias: str, *, dropped: bool = False) -> Iterator[None]:
             after_commit(lambda: _queue_of(os.getpid()).add(func), robust=True)
 
     with ExitStack() as stack:
-        for connection in connections.all():  # Each thread has its own.
+        for connection in connections.all():  # Connections are per thread.
             vars(connection)["on_commit"] = on_commit
             stack.callback(vars(connection).pop, "on_commit")
         yield
 
 
 def wait_for_callbacks(seconds: float) -> None:
-    """Wait until the callbacks that this process has queued have run, unless this is one."""
+    """Wait for the callbacks that this process has queued, unless called from a callback."""
     if not threading.current_thread().name.startswith(THREAD):
         wait(_queue_of(os.getpid()).latest, seconds)

@@ -1,4 +1,4 @@
-"""Applies one command of a state machine, and turns what happens into its answer."""
+"""Applies one command of a state machine, and turns its result or error into the answer."""
 
 from __future__ import annotations
 
@@ -29,8 +29,8 @@ SHOWN_CHARACTERS: Final = 120
 def apply_command(alias: str, index: int, command: MachineCommand, *, again: bool = False) -> str:
     """Have a state machine apply a command; return its result as JSON, "" for None.
 
-    `again`: its callbacks have run before. Raises StateMachineError if this node cannot apply the
-    command now.
+    `again` means that the command's callbacks have already run, so they are dropped. Raises
+    StateMachineError if this node cannot apply the command now.
     """
     machine = machine_named(command.machine)
     if machine is None:
@@ -54,7 +54,8 @@ def apply_command(alias: str, index: int, command: MachineCommand, *, again: boo
         if isinstance(error, SoftTimeLimitExceeded):
             raise  # This worker had to stop here; the next one applies the entry.
         if (fault := statements.fault) and vendor.connection.get_rollback():
-            # It has ended the whole transaction, as a deadlock does in MySQL. The next one retries.
+            # The error aborted the whole transaction, as a deadlock does in MySQL. The next
+            # transaction retries the command.
             raise fault from fault.__cause__
         if fault or is_fault_of_node(error):
             raise StateMachineError(
@@ -81,7 +82,8 @@ def shortened(text: str) -> str:
 def _result_of(machine: Machine, index: int, command: Any) -> str:
     with (
         writable(),
-        # One node applies it within the request that sent it, and must behave like the others.
+        # One node may apply the command within the web request that sent it. That request's
+        # language and time zone must not make its result differ from the other nodes'.
         translation.override(None),
         timezone.override(None),
     ):
@@ -93,7 +95,7 @@ def _result_of(machine: Machine, index: int, command: Any) -> str:
 
 
 class _Statements:
-    """Sees the errors of the database, also those that `apply` catches."""
+    """An execute wrapper that records database errors, including those that `apply` catches."""
 
     def __init__(self, vendor: Vendor) -> None:
         self._vendor = vendor
@@ -115,7 +117,7 @@ class _Statements:
         return found
 
     def raise_what_was_caught(self) -> None:
-        """Raise an error that `apply` has caught, if its result would hide lost changes."""
+        """Re-raise an error that `apply` caught, if returning a result would hide lost changes."""
         if self.fault is not None:
             raise self.fault
         vendor = self._vendor

@@ -1,8 +1,8 @@
-"""Digests of the project's state machines, by which the nodes find out that they differ.
+"""Digests of the project's state machines, which nodes compare to detect differences.
 
-A digest costs as much as a snapshot, so no command pays for one. A node takes them on request,
-which lets idle nodes be compared. Under steady writes no two nodes are at the same index, so each
-also takes them at every multiple of CHECKED_ENTRIES.
+A digest costs as much as a snapshot, so it is not computed for each command. A node computes its
+digests on request, which lets idle nodes be compared. Under steady writes no two nodes are at the
+same index, so each also computes them at every multiple of CHECKED_ENTRIES.
 """
 
 from __future__ import annotations
@@ -47,16 +47,17 @@ def stored_digests(alias: str, node_id: str) -> tuple[StateDigest, ...]:
 
 
 def note_applied(alias: str, index: int) -> None:
-    """Take the digests if all nodes do so at this index. The caller holds the node's lock."""
+    """Store digests if `index` is a multiple of CHECKED_ENTRIES. The caller holds the lock."""
     if index % CHECKED_ENTRIES == 0 and names_of_machines():
-        with transaction.atomic(using=alias):  # A failed query must not end the caller's.
+        # A failed query must not abort the caller's transaction.
+        with transaction.atomic(using=alias):
             found = _digests()
             transaction.set_rollback(True, using=alias)
         _store(alias, index, found, kept=[])
 
 
 def take_digests(alias: str) -> None:
-    """Take the digests now, without the node's lock; none if entries are applied meanwhile."""
+    """Compute digests without the lock; store them unless entries were applied meanwhile."""
     row = NodeRow(alias)
     before = row.read_committed(("incarnation", "last_applied")) if names_of_machines() else None
     if before is None or not before["last_applied"]:
@@ -67,7 +68,8 @@ def take_digests(alias: str) -> None:
         if now is None or any(now[name] != before[name] for name in before):
             return
         known = set(MachineDigest.objects.using(alias).values_list("index", flat=True))
-        # An idle node drops the earlier ones: they would outlast a repair, or a change of format.
+        # An idle node drops its earlier digests, which would be stale after a repair or a change of
+        # format.
         checked = [] if index in known else [index - index % CHECKED_ENTRIES]
         _store(alias, index, found, kept=checked)
 
@@ -95,7 +97,7 @@ def _digests() -> dict[str, str]:
 
 
 def _comparable(machine: Machine) -> bytes:
-    """Its state without the order of its rows, which a database does not promise."""
+    """Return the machine's state in a form that does not depend on the order of its rows."""
     if fingerprint := getattr(machine.load(), "fingerprint", None):
         return bytes(fingerprint())
     data = machine.snapshot()
@@ -106,7 +108,7 @@ def _comparable(machine: Machine) -> bytes:
 
 
 def _unordered(value: Any, *, is_row: bool = False) -> Any:
-    """Sort each list, unless it is in a list: then it is a row, and its order names its columns."""
+    """Sort each list, except a list within a list: that is a row, whose column order matters."""
     if isinstance(value, dict):
         return {key: _unordered(inner) for key, inner in value.items()}
     if not isinstance(value, list):

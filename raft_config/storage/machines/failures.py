@@ -1,8 +1,8 @@
-"""Whether an error in `apply` is the fault of the command, or may be that of this node alone.
+"""Decides whether an error in `apply` is caused by the command, or may affect only this node.
 
-The class of a database's error does not say: PostgreSQL raises OperationalError both for a full
-disk and for a string that is too long for an index. Its code does. In doubt the node stops, which
-loses nothing, while a wrong answer would let the nodes differ from then on.
+The class of a database error is not enough: PostgreSQL raises OperationalError both for a full disk
+and for a string that is too long for an index. So the error code is used. When in doubt the node
+halts, which loses nothing, whereas a wrong answer would make the nodes diverge for good.
 """
 
 from __future__ import annotations
@@ -18,12 +18,12 @@ def is_fault_of_node(error: BaseException) -> bool:
 
 
 def is_local_database_error(error: BaseException) -> bool:
-    """Whether it says something about the database: a missing table, a full disk, a deadlock."""
+    """Whether the error concerns this database: a missing table, a full disk, a deadlock."""
     if not isinstance(error, DatabaseFailure):
         return False
     return not vendor_raising(error).is_caused_by_command(error)
 
 
 def described(error: BaseException) -> str:
-    """Its class and its message, on one line."""
+    """Return the error's class and message, on one line."""
     return " ".join(f"{type(error).__name__}: {error}".split())

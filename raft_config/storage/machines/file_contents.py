@@ -1,7 +1,7 @@
-"""The contents of files that are settings, as a state machine of its own.
+"""The contents of file settings, kept by a built-in state machine.
 
-A file arrives in parts, because an entry of the log is smaller than a file. It is stored under its
-digest, so that several settings, the history and planned changes share it.
+A file arrives in parts, because it may not fit into one log entry. It is stored under its digest,
+so that several settings, the history and scheduled changes can share it.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ class FileContents:
     {"digest": "9f86...", "at": 1766300000.0, "offset": 0, "data": "iVBOR..."}
     {"drop": ["9f86..."], "before": 1766300000.0}
 
-    A file that was requested since `before` is kept: a change that names it may be on its way.
+    A file that was stored again since `before` is kept: a change that refers to it may be pending.
     """
 
     def apply(self, index: int, command: dict[str, Any]) -> None:  # noqa: ARG002 - not needed
@@ -37,7 +37,7 @@ class FileContents:
             return
         stored, _ = files.get_or_create(pk=command["digest"], defaults={"stored_at": command["at"]})
         before = bytes(stored.content)
-        if len(before) == command["offset"]:  # otherwise it is here already, stored by another node
+        if len(before) == command["offset"]:  # otherwise another node has already stored this part
             stored.content = before + b64decode(command["data"])
         stored.stored_at = command["at"]
         stored.save(using=files.db)
@@ -67,7 +67,7 @@ def stream(alias: str) -> Iterator[bytes]:
 
 
 def restore(alias: str, pieces: Iterable[bytes]) -> None:
-    """Replace all files by those of a snapshot, which may be cut anywhere."""
+    """Replace all files with those of a snapshot, whose pieces may be split at any byte."""
     execute(alias, f"DELETE FROM {name_of(FileContent)}")  # noqa: S608 - our own name
     unread, source = bytearray(), iter(pieces)
 

@@ -30,7 +30,7 @@ logger = logging.getLogger("raft_config.storage")
 
 
 class ProjectStateMachine(Protocol):
-    """What a project writes. Its state is in its attributes, or in the node's database."""
+    """The class that a project implements. Its state is in attributes or in the node's database."""
 
     def apply(self, index: int, command: Any) -> Any:
         """Carry out the command of the entry at `index`. It must do the same on every node."""
@@ -43,7 +43,7 @@ class ProjectStateMachine(Protocol):
 
 
 class Machine:
-    """A state machine of the project. This one keeps its state in tables."""
+    """Wraps a state machine of the project that keeps its state in tables."""
 
     def __init__(self, name: str, alias: str, make: Callable[[], ProjectStateMachine]) -> None:
         self.name = name
@@ -73,25 +73,26 @@ class Machine:
         return returned
 
     def snapshot(self) -> bytes:
-        """The whole state. Raises what the project's code does."""
+        """Return the whole state. Errors from the project's code propagate."""
         return bytes(self._made.snapshot())
 
     def restore(self, data: bytes) -> None:
-        """Replace the whole state. Raises what the project's code does."""
+        """Replace the whole state. Errors from the project's code propagate."""
         self._made.restore(data)
 
 
 class MachineInAttributes(Machine):
-    """Keeps its state in memory, where it would outlive a rollback, but not its process.
+    """Wraps a state machine of the project that keeps its state in attributes.
 
-    So each command gets a new object, restored from the snapshot that the command before has
-    stored. No object is reused: a node that did so would keep what a snapshot leaves out.
+    Attributes would survive a rollback, but not the end of the process. So each command gets a new
+    object, restored from the snapshot that the previous command stored. No object is reused,
+    because it would keep any state that the snapshot omits.
     """
 
     def __init__(self, name: str, alias: str, make: Callable[[], ProjectStateMachine]) -> None:
         super().__init__(name, alias, make)
         self._first_state = super().snapshot()
-        # Objects may share their state, in an attribute of the class.
+        # Instances may share their state through a class attribute.
         self._lock = threading.RLock()
 
     def load(self) -> ProjectStateMachine:
@@ -137,7 +138,7 @@ class _QueryError(BaseException):
 
 
 def keeps_attributes(made: ProjectStateMachine) -> bool:
-    """Whether it can take a snapshot, and restore it, without any database. No query is made."""
+    """Whether `made` can take and restore a snapshot without a database. No query is run."""
 
     def refuse(*_: object) -> NoReturn:
         raise _QueryError
@@ -145,7 +146,7 @@ def keeps_attributes(made: ProjectStateMachine) -> bool:
     with ExitStack() as stack:
         for connection in connections.all():
             stack.enter_context(connection.execute_wrapper(refuse))
-            if connection.in_atomic_block:  # Django would take the refusal for a failed write.
+            if connection.in_atomic_block:  # Django would treat the refusal as a failed write.
                 stack.callback(connection.set_rollback, connection.get_rollback())
         try:
             made.restore(bytes(made.snapshot()))
@@ -184,7 +185,7 @@ def require_machine(name: str) -> None:
 
 
 _making = threading.RLock()
-"""The first state of a class must be taken once, before any command of this process."""
+"""Ensures that each machine's initial state is captured once, before any command is applied."""
 
 
 @lru_cache(maxsize=1)
@@ -233,7 +234,7 @@ def restore_all(names: Iterable[str], snapshots: Mapping[str, bytes]) -> None:
     MachineDigest.objects.using(alias).all().delete()
     for machine in filter(None, map(machine_named, names)):
         if isinstance(machine, MachineInAttributes) and machine.name not in snapshots:
-            continue  # as on a node that has never had a command for it
+            continue  # like a node that has never applied a command for this machine
         try:
             with writable(), callbacks_deferred(alias):
                 machine.restore(snapshots.get(machine.name, b""))

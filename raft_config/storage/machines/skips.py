@@ -1,8 +1,9 @@
 """Commands that an operator has skipped, because they stop every node.
 
-The entry that says so comes later in the log than the command. So a node looks ahead, through what
-is committed, before it applies a command. It cannot always see that far: a node that catches up
-with corrected code may apply the command first. It finds out at the skip, and undoes it.
+The `SkipCommand` comes later in the log than the command that it skips. So a node searches the
+later committed entries before it applies a command. It cannot always see far enough: a node that
+catches up with corrected code may apply the command first. It detects that when it reaches the
+skip, and undoes the command.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ if TYPE_CHECKING:
     from ..state_machine import DatabaseMachine
 
 SKIPPED_RESULT: Final = json.dumps({"raised": "An operator skipped this command.", "skip": True})
-"""Stored in the answer, by which a node knows that it has skipped the command. Never change it."""
+"""The result by which a node recognises that it has skipped a command. Never change it."""
 
 _SKIPS: Final = f"""
     SELECT "command" FROM {name_of(LogEntry)} WHERE "index" > %(after)s AND "index" <= %(through)s
@@ -55,7 +56,7 @@ class AppliedSkippedError(StateMachineError):
 
 
 def skipped_among(alias: str, commands: Mapping[int, AnyCommand], committed: int) -> set[int]:
-    """The indexes that these commands skip, and those after them in the log up to `committed`."""
+    """Return the indexes skipped by these commands, or by later entries up to `committed`."""
     found, last = list(commands.values()), max(commands)
     if last < committed and any(isinstance(command, MachineCommand) for command in found):
         rows = select(alias, _SKIPS, {"after": last, "through": committed, "prefix": SKIP_PREFIX})
@@ -70,13 +71,13 @@ def require_skipped(skip: SkipCommand, answer: Answer | None) -> None:
 
 
 def take_back(machine: DatabaseMachine, skip: SkipCommand, skip_index: int) -> bool:
-    """Apply the log again, from the snapshot up to the skip; return whether that has undone it."""
+    """Replay the log from the snapshot up to the skip; return whether that undid the command."""
     log = DatabaseLog(machine.alias)
     meta = log.snapshot
     applied = meta.last_included_index if meta else 0
     stored = StoredSnapshot.of_log(log)
     if stored.is_abridged and skip.machine == file_contents.MACHINE:
-        return False  # it does not have the files as they were
+        return False  # an abridged snapshot cannot restore the files
     try:
         with transaction.atomic(using=machine.alias):
             machine.rewind(stored, applied)

@@ -25,7 +25,7 @@ __all__ = [
 ]
 
 _CLASSES: Final = {"mysql": MySQL, "postgresql": PostgreSQL, "sqlite": SQLite}
-"""MySQL first: PyMySQL's errors have an SQLSTATE too, which says too little."""
+"""MySQL comes first: PyMySQL's errors also have an SQLSTATE, but it is too unspecific."""
 
 
 def vendor_class(connection: BaseDatabaseWrapper) -> type[Vendor]:
@@ -34,5 +34,5 @@ def vendor_class(connection: BaseDatabaseWrapper) -> type[Vendor]:
 
 
 def vendor_raising(error: DatabaseFailure) -> type[Vendor]:
-    """The class that knows the code of this error. One without a code is read like SQLite's."""
+    """Return the class that recognises this error's code; SQLite for an error without a code."""
     return next((vendor for vendor in _CLASSES.values() if vendor.code_of(error)), SQLite)

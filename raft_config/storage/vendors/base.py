@@ -20,7 +20,7 @@ Row = tuple[Any, ...]
 Parameters = Mapping[str, Any] | Sequence[Any]
 
 ABANDONED_SECONDS: Final = 12
-"""After this, a server ends a silent transaction: a frozen process must not block all changes."""
+"""A server aborts a transaction idle for this long, so a frozen process cannot block changes."""
 
 CONNECT_SECONDS: Final = 10
 
@@ -51,11 +51,11 @@ class Vendor:
     size_of: ClassVar = 'OCTET_LENGTH("{}")'
     """The size in bytes of a column of text."""
     is_file: ClassVar = False
-    """Whether it is a file on this machine, which this process flushes itself."""
+    """Whether the database is a file on this machine, which this process flushes itself."""
     errors_end_transaction: ClassVar = False
-    """Whether nothing can follow a failed statement but a rollback."""
+    """Whether a failed statement aborts the transaction, so that only a rollback can follow."""
     faults: ClassVar[Mapping[Any, WriteFault]] = {}
-    """By the code of an error."""
+    """Maps error codes to faults."""
 
     def __init__(
         self, connection: BaseDatabaseWrapper, cursor: CursorWrapper | None = None
@@ -87,8 +87,9 @@ class Vendor:
     def untraced(self) -> Iterator[Vendor]:
         """Use the driver's own cursor, unless the project logs or wraps its queries.
 
-        Only for what an idle process repeats: Sentry patches Django's cursor, and would get a span
-        each time. A write must pass Django's cursor, where other packages expect it.
+        Use this only for the queries that an idle process repeats: Sentry patches Django's cursor,
+        and would record a span each time. A write must go through Django's cursor, where other
+        packages expect to see it.
         """
         connection = self.connection
         if connection.execute_wrappers or connection.queries_logged:
@@ -98,7 +99,7 @@ class Vendor:
             yield type(self)(connection, cursor.cursor)
 
     def on_conflict(self, key: str, replaced: Sequence[str]) -> str:
-        """The end of an INSERT that replaces these columns, if any, of a row with the same key."""
+        """Return the INSERT clause that updates the `replaced` columns, if any, on a conflict."""
         changes = ", ".join([f"{column} = EXCLUDED.{column}" for column in replaced])
         return f"ON CONFLICT ({key}) DO {f'UPDATE SET {changes}' if replaced else 'NOTHING'}"
 
@@ -107,7 +108,7 @@ class Vendor:
     def transaction(self, *, durable: bool, flush: bool) -> AbstractContextManager[None]:  # noqa: ARG002
         """The outermost `atomic` of a node; see `durability.node_transaction`.
 
-        A server ends it after ABANDONED_SECONDS without a word from this process.
+        A database server aborts it if this process is idle for ABANDONED_SECONDS.
         """
         return transaction.atomic(using=self.connection.alias, durable=durable)
 
@@ -131,8 +132,8 @@ class Vendor:
 
     @contextmanager
     def _changed(self, change: str, restore: str) -> Iterator[None]:
-        """Change a setting of the connection for the block. Close it if that cannot be undone."""
-        try:  # the change is inside: a signal handler may raise just after the statement has run
+        """Change a connection setting for the block. Close the connection if restoring fails."""
+        try:  # includes the change: a signal handler may raise just after the statement has run
             self.execute(change)
             yield
         except BaseException:
@@ -151,7 +152,7 @@ class Vendor:
     # -- the connection that a process keeps for its reads
 
     def options_for_own_connection(self) -> dict[str, Any]:
-        """OPTIONS that name it, and end the wait for a server which neither answers nor refuses."""
+        """Return OPTIONS that name the connection, and time out if the server is unresponsive."""
         return {}
 
     def is_behind_pooler(self) -> bool:
@@ -186,7 +187,10 @@ class Vendor:
 
     @staticmethod
     def code_of(error: DatabaseFailure) -> Any:  # noqa: ARG004
-        """The code of an error of this database; None for others. Its message may be translated."""
+        """Return the error's code if it is from this vendor, else None.
+
+        Messages are not used, because they may be translated.
+        """
         return None
 
     @classmethod
@@ -195,17 +199,17 @@ class Vendor:
 
     @classmethod
     def is_caused_by_command(cls, error: DatabaseFailure) -> bool:  # noqa: ARG003
-        """Whether the same statement would fail on every node; False in doubt."""
+        """Whether the same statement would fail on every node; False when in doubt."""
         return False
 
     # -- the database as a whole
 
     def place(self) -> str:
-        """Something of a database on a server that a dump does not take along; see `home`."""
+        """Return a property of a server's database that a dump lacks; see `database_identity`."""
         return str(self.connection.settings_dict["NAME"])
 
     def unprepared_tables(self) -> list[str]:
-        """Our tables that need more than their migrations have done."""
+        """Return the app's tables that still need a conversion that migrations do not perform."""
         return []
 
     def prepare_tables(self) -> None:

@@ -1,10 +1,11 @@
 """MySQL 8 and MariaDB, with mysqlclient or PyMySQL.
 
-A table gets the collation of its database, for which "limit", "LIMIT" and "limit " are usually the
-same key, and which may not have all of Unicode. This node would then store something different from
-the others. So `migrate` converts our tables, also those that a later release adds.
+A table inherits its database's collation, which usually treats "limit", "LIMIT" and "limit " as the
+same key, and whose character set may not cover all of Unicode. This node would then store different
+data from the other nodes. So `migrate` converts our tables, including those that a later release
+adds.
 
-Only the whole server can commit without a flush, so every commit that changes a row has one.
+Flushing can be turned off only for the whole server, so every commit that changes a row is flushed.
 """
 
 from __future__ import annotations
@@ -50,7 +51,7 @@ _COMMITS: Final = (
     r"(?i)\s*(alter|create|drop|rename|truncate|lock|begin|start|commit)\b(?!\s+temporary\b)"
 )
 _FOR_LOCKS: Final = ("innodb_lock_wait_timeout", "lock_wait_timeout")
-"""One limit is for rows. The other, for tables, is a day or a year by default."""
+"""The lock timeouts for rows and for tables. The latter defaults to a day or a year."""
 _FOR_CLIENT: Final = ("wait_timeout", "net_read_timeout", "net_write_timeout")
 _PLACE: Final = """
     SELECT table_schema, UNIX_TIMESTAMP(create_time) FROM information_schema.tables
@@ -64,7 +65,7 @@ _UNPREPARED: Final = """
 
 
 class MySQL(Vendor):
-    """Its errors are known by their numbers."""
+    """Errors are recognised by their numbers."""
 
     faults: ClassVar = {
         **dict.fromkeys((1036, 1142, 1143, 1290, 1792, 1836), WriteFault.READ_ONLY),
@@ -81,7 +82,7 @@ class MySQL(Vendor):
         return super().execute(statement.replace('"', "`"), parameters, has_rows=has_rows)
 
     def on_conflict(self, key: str, replaced: Sequence[str]) -> str:
-        """Never INSERT IGNORE: it shares the row's lock, and two that then want it deadlock."""
+        """Avoid INSERT IGNORE: it takes a shared lock, and two writers that upgrade it deadlock."""
         alias, new = ("", "VALUE({})") if is_mariadb(self.connection) else ("AS new ", "new.{}")
         changes = ", ".join(f"{column} = {new.format(column)}" for column in replaced or [key])
         return f"{alias}ON DUPLICATE KEY UPDATE {changes}"
@@ -138,7 +139,7 @@ class MySQL(Vendor):
         return code in CAUSED_BY_COMMAND
 
     def place(self) -> str:
-        """The database's name, and when a table was created that no migration has changed."""
+        """Return the database's name, and the creation time of a table that no migration alters."""
         return "/".join(f"{name}/{int(created)}" for name, created in self.select(_PLACE))
 
     def unprepared_tables(self) -> list[str]:
@@ -156,7 +157,7 @@ class MySQL(Vendor):
 
     @property
     def _collation(self) -> str:
-        """Not utf8mb4_bin, which ignores spaces at the end."""
+        """The binary collation. Not utf8mb4_bin, which ignores trailing spaces."""
         return "utf8mb4_nopad_bin" if is_mariadb(self.connection) else "utf8mb4_0900_bin"
 
 

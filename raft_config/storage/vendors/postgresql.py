@@ -1,4 +1,4 @@
-"""PostgreSQL. All that a node changes is `SET LOCAL`, so it ends with the transaction."""
+"""PostgreSQL. A node changes settings only with `SET LOCAL`, so they end with the transaction."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ _PLACE: Final = """
 
 
 class PostgreSQL(Vendor):
-    """Its errors are known by their SQLSTATE."""
+    """Errors are recognised by their SQLSTATE."""
 
     read_only_query: ClassVar = "SELECT current_setting('transaction_read_only') = 'on'"
     errors_end_transaction = True
@@ -72,7 +72,7 @@ class PostgreSQL(Vendor):
     def _opening(self) -> list[str]:
         key = self.connection.alias, repr(self.connection.settings_dict["OPTIONS"])
         if key not in self.openings:
-            # Not with SELECT: after a query, the level cannot be changed any more.
+            # Use SHOW, not SELECT: after a query, the isolation level can no longer be changed.
             names = ("transaction_isolation", "lock_timeout")
             level, timeout = (self.select(f"SHOW {name}")[0][0] for name in names)
             # tcp_user_timeout is for a process that has stopped while reading a result.
@@ -91,7 +91,7 @@ class PostgreSQL(Vendor):
         return self.openings[key]
 
     def relax_this_commit(self) -> None:
-        """This also matters if nothing was changed: the lock on the row alone causes a flush."""
+        """Skip the flush. Even if nothing was changed, the row lock alone would cause one."""
         self.execute("SET LOCAL synchronous_commit TO OFF")
 
     @contextmanager
@@ -119,7 +119,7 @@ class PostgreSQL(Vendor):
         self.execute("NOTIFY raft_config")
 
     def is_behind_pooler(self) -> bool:
-        """A pooler gives each client a made-up process id."""
+        """Compare process ids: a pooler gives each client a made-up one."""
         with self.untraced() as vendor:
             ((pid,),) = vendor.select("SELECT pg_backend_pid()")
         return bool(pid != self.connection.connection.info.backend_pid)
@@ -135,7 +135,8 @@ class PostgreSQL(Vendor):
         if self.connection.get_rollback():
             return
         self.connection.check_constraints()
-        # That leaves all of them deferred, but the next command may share this transaction.
+        # `check_constraints` defers all constraints, but the next command may share this
+        # transaction.
         if names := [name for (name,) in self.select(_IMMEDIATE)]:
             self.execute(f"SET CONSTRAINTS {', '.join(names)} IMMEDIATE")
 

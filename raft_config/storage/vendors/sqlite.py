@@ -38,7 +38,7 @@ LEVELS: Final = ("OFF", "NORMAL", "FULL", "EXTRA")
 """The levels of `PRAGMA synchronous`, indexed by their numbers."""
 
 GAP_SECONDS: Final = 1.0
-"""How long a transaction waits for a gap between those of the site, before it queues."""
+"""How long to wait for a gap between the site's transactions, before queuing for the lock."""
 
 _TAKE_READ_LOCK: Final = "PRAGMA schema_version"
 _FOREIGN_KEYS: Final = """
@@ -56,7 +56,7 @@ _CAUSED_BY_COMMAND: Final = (
     r"|too many SQL variables|Expression tree is too large|too many terms|parser stack overflow"
     r"|Error binding parameter|can(not|'t) adapt type|can not be used with MySQL"
 )
-"""SQLite has one code for these and for a missing table. A driver's own errors have none."""
+"""Matched by message: SQLite gives these the code of a missing table, and drivers give none."""
 
 
 class SQLite(Vendor):
@@ -82,15 +82,15 @@ class SQLite(Vendor):
     def _run(
         self, cursor: CursorWrapper, statement: str, given: Parameters | None, *, has_rows: bool
     ) -> list[Row]:
-        """With backticks: SQLite silently reads a missing column in double quotes as a string."""
+        """Quote with backticks: SQLite silently reads a missing "column" as a string literal."""
         return super()._run(cursor, statement.replace('"', "`"), given, has_rows=has_rows)
 
     @contextmanager
     def transaction(self, *, durable: bool, flush: bool) -> Iterator[None]:
-        """The node chooses its own lock and flush; the site's choice is restored afterwards."""
+        """Use the node's own lock and flush modes, and restore the site's afterwards."""
         level = LEVELS[self.select("PRAGMA synchronous")[0][0]]
         if self.pragmas().get("journal_mode") != "WAL":
-            # With less than FULL a power cut may damage the file, and with FULL undo a commit.
+            # Below FULL, a power cut may damage the file. Even with FULL, it may undo a commit.
             fitting = LEVELS[3:] if flush else LEVELS[2:]
         else:
             fitting = LEVELS[2:] if flush else ("NORMAL", "OFF")
@@ -109,9 +109,11 @@ class SQLite(Vendor):
 
     @property
     def site_waits_for_lock(self) -> bool:
-        """False for the entry of `startproject`, whose transactions take the lock only to write.
+        """Whether the site's transactions take the write lock when they begin.
 
-        One that has read already cannot wait then: it fails at once if another has the lock.
+        With the settings of `startproject`, they take it only at their first write. A transaction
+        that has already read cannot wait then: it fails at once if another connection holds the
+        lock.
         """
         mode = self.connection.settings_dict["OPTIONS"].get("transaction_mode")
         return str(mode).upper() in {"IMMEDIATE", "EXCLUSIVE"}
@@ -119,8 +121,8 @@ class SQLite(Vendor):
     def _begin_in_gap(self) -> bool:
         """Begin at a moment when the site has no transaction; False if none comes.
 
-        EXCLUSIVE keeps new ones from reading, so they wait. SQLite itself must not wait for that
-        lock, because it would hold the lock for writing meanwhile.
+        EXCLUSIVE keeps new transactions from reading, so they wait instead of failing. Poll instead
+        of letting SQLite wait for that lock, because it would hold the write lock meanwhile.
         """
         deadline = time.monotonic() + GAP_SECONDS
         with self.waiting_at_most(0):
@@ -136,7 +138,7 @@ class SQLite(Vendor):
         return False
 
     def locks_out_readers(self) -> bool:
-        """Without WAL, a transaction does so once its changes no longer fit into memory.
+        """Without WAL, a transaction blocks readers once its changes no longer fit into memory.
 
         Another connection is tried first: a query on this one would take a lock until its end.
         """
@@ -152,7 +154,7 @@ class SQLite(Vendor):
         return False
 
     def pragmas(self) -> dict[str, str]:
-        """What the entry in DATABASES sets: names in lower case, values in upper case."""
+        """Return the pragmas in `init_command`: names in lower case, values in upper case."""
         return _pragmas_in(str(self.connection.settings_dict["OPTIONS"].get("init_command") or ""))
 
     def waiting_at_most(self, seconds: int) -> AbstractContextManager[None]:
@@ -192,7 +194,7 @@ class SQLite(Vendor):
 
     @classmethod
     def is_caused_by_command(cls, error: DatabaseFailure) -> bool:
-        # Django's own, such as for an update that finds no row.
+        # An error that Django itself raised, such as for an update that finds no row.
         is_of_django = error.__cause__ is None and not isinstance(error, _OF_DATABASES)
         is_known = re.search(_CAUSED_BY_COMMAND, str(error)) is not None
         return is_of_django or is_known or isinstance(error, _OF_COMMANDS)
@@ -206,9 +208,9 @@ def locked_atomic(
 
     `begin_first` may begin the transaction in another way, and returns whether it has.
 
-    Entering `atomic` must not fail. django-cachalot and django-cacheops count each entry, and would
-    then treat this thread as within a transaction for ever, and serve it outdated rows of the
-    project. So an error of BEGIN is raised only within the block.
+    Entering `atomic` must not fail. django-cachalot and django-cacheops count each time it is
+    entered. After a failure they would treat this thread as inside a transaction forever, and serve
+    it outdated rows of the project. So an error from BEGIN is raised only once `atomic` is entered.
     """
     failures: list[DatabaseFailure] = []
 
