@@ -13,19 +13,19 @@ the same while nodes crash and messages are lost, delayed, duplicated or reorder
   share a node, and that node votes for nobody whose log is less complete than its own.
 - Committed entries are *applied*, in order, to the state machine of each node.
 
-All of this rests on one condition: a node never forgets its term, its vote or its entries, not
-even when it crashes. So a step returns what must be stored, and its messages may be sent only after
-that (`effects`). A database that has forgotten something is kept out (`fencing`).
+All of this rests on one condition: a node never forgets its term, its vote or its entries, not even
+when it crashes. So a step returns what must be stored, and its messages may be sent only once that
+is stored (`effects`). A database that has forgotten something is excluded (`fencing`).
 
 Why a function. All that a node knows is in `NodeState`, so each of its processes can take
 the next step, and a simulator can try millions of steps in any order that a network can produce.
 
-Where to read. The values first: `configuration`, `log`, `messages`, `state`; then what goes in and
-what comes out: `events`, `effects`. Each subject of the paper has a module: `roles`, `election`,
-`replication`, `commit`, `snapshot`, `membership`, `transfer`, `read_index`; `rest` is not from
-the paper. They are called by `step`, in `raft`, and work on one `step_context`. `pipeline` (alias
-`corridor`) takes an event through a storage, and `coalescing` says which messages can wait.
-`encoding` writes these values as JSON. Only the standard library and `exceptions` are imported.
+Where to read. Start with the values: `configuration`, `log`, `messages`, `state`; then the input
+and output: `events`, `effects`. Each subject of the paper has a module: `roles`, `election`,
+`replication`, `commit`, `snapshot`, `membership`, `transfer`, `read_index`; `rest` is not from the
+paper. `raft.step` calls them with one shared `step_context`. `pipeline` (alias `corridor`) steps an
+event and stores the result, and `coalescing` decides which messages can be delayed. `encoding`
+writes these values as JSON. Only the standard library and `exceptions` are imported.
 
 "Raft §5.2" cites the extended paper by Ongaro and Ousterhout, "thesis §6.4" Ongaro's dissertation.
 docs/architecture.md lists where this implementation differs, and why.

@@ -16,7 +16,7 @@ def may_be_sent_later(message: Message) -> bool:
 
 
 def supersedes(message: Message, earlier: Message) -> bool:
-    """Whether a peer that receives `message` learns nothing more from `earlier`."""
+    """Whether `message` makes `earlier` redundant, so that `earlier` need not be sent."""
     return (
         isinstance(message, AppendEntries)
         and isinstance(earlier, AppendEntries)
@@ -28,7 +28,7 @@ def supersedes(message: Message, earlier: Message) -> bool:
 
 
 def may_be_stepped_later(message: Message, state: NodeState) -> bool:
-    """Whether a leader in this state only learns that one more peer has the whole log."""
+    """Whether the message only tells a leader that one more peer has its fully committed log."""
     return (
         isinstance(message, AppendEntriesResponse)
         and state.is_leader

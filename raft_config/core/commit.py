@@ -1,4 +1,4 @@
-"""When an entry is committed (Raft §5.3, §5.4.2), and what became of a proposal.
+"""Decides when an entry is committed (Raft §5.3, §5.4.2), and the outcome of a proposal.
 
 A leader commits an entry once a majority of the voters has stored it *and* the entry is of the
 leader's own term. All earlier entries are committed with it. Figure 8 of the paper shows how a
@@ -54,10 +54,10 @@ def majority_match_index(state: NodeState, leader: Leader) -> int:
 
 
 def agrees_at(context: StepContext, index: int, term: int) -> bool:
-    """Whether our log equals the leader's through `index`, where its entry has this `term`.
+    """Whether our log matches the leader's through `index`, where the leader's entry has `term`.
 
-    Every later leader has what is committed here (Leader Completeness, §5.4.3). One that lacks it
-    belongs to another cluster, and InvariantViolatedError is raised.
+    Every later leader has the entries committed here (Leader Completeness, §5.4.3). A leader that
+    lacks one belongs to another cluster, and InvariantViolatedError is raised.
     """
     found = context.term_at(index)
     if index > context.state.commit_index:
@@ -71,13 +71,13 @@ def agrees_at(context: StepContext, index: int, term: int) -> bool:
 
 
 def follow_commit_index(context: StepContext, index: int) -> None:
-    """Adopt the leader's commit_index; ours never goes back."""
+    """Adopt the leader's commit_index, but never decrease ours."""
     if index > context.state.commit_index:
         context.update(commit_index=index)
 
 
 def apply_commit(context: StepContext, event: ApplyCommit) -> None:
-    """Commit through this entry if it is stored here: then all before it are equal too (§5.3)."""
+    """Commit through the event's entry if it is stored here: earlier ones then match too (§5.3)."""
     is_same_log = event.generation == context.state.configuration.generation
     if is_same_log and context.term_at(event.index) == event.term:
         follow_commit_index(context, event.index)
@@ -95,9 +95,10 @@ def step_down_if_removed(context: StepContext) -> None:
 
 
 def outcome_of(state: NodeState, log: LogView, index: int, term: int) -> Outcome:
-    """What became of the command that was accepted at `index` in `term`, as far as known here.
+    """Return the outcome of the command accepted at `index` in `term`, as far as known here.
 
-    It is applied if the entry applied at `index` has this term, and lost if it has another.
+    The command was applied if the entry applied at `index` has this term. It was lost if that entry
+    has another term.
     """
     if index > state.commit_index:
         return Outcome.PENDING

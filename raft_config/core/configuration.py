@@ -1,8 +1,8 @@
 """Who belongs to the cluster: a value that is replicated in the log (thesis §4).
 
-Each change of the members is a log entry that holds the whole new `Configuration`. A node uses the
-latest one in its log as soon as it is stored, committed or not. `membership` decides when it may
-change.
+Each membership change is a log entry that holds the whole new `Configuration`. A node uses the
+latest configuration in its log as soon as it is stored, committed or not. `membership` decides when
+a change is allowed.
 """
 
 from __future__ import annotations
@@ -19,13 +19,13 @@ FIRST_VERSION = 1
 
 @dataclass(frozen=True, slots=True)
 class Member:
-    """A voter or a learner. Its id never changes; all else is data in the log."""
+    """A voter or a learner. Its id never changes; the other fields change through the log."""
 
     node_id: str
     address: str = ""
     voter: bool = True
     promote: bool = True
-    """A learner becomes a voter as soon as it has caught up."""
+    """Whether a learner becomes a voter automatically once it has caught up."""
     incarnation: str = ""
     """Identifies the node's database; "" until its first answer. See `fencing`."""
     version: int = FIRST_VERSION
@@ -40,9 +40,11 @@ class Configuration:
     index: int = 0
     removed: tuple[str, ...] = ()
     generation: str = ""
-    """Identifies the history that the log belongs to. The first members begin one. Restoring a
-    backup begins another, and so does recovering from a lost majority. Nodes of different
-    generations accept nothing from each other."""
+    """Identifies the history that the log belongs to.
+
+    Founding a cluster starts a generation. Restoring a backup starts another, and so does
+    recovering from a lost majority. Nodes of different generations accept nothing from each other.
+    """
     voters: frozenset[str] = field(init=False, repr=False, compare=False)
     by_id: Mapping[str, Member] = field(init=False, repr=False, compare=False)
     majority: int = field(init=False, repr=False, compare=False)
@@ -74,7 +76,7 @@ class Configuration:
         return min((member.version for member in self.members), default=FIRST_VERSION)
 
     def older_than(self, version: int) -> dict[str, int]:
-        """The members that are not known to speak this version, with the one that each speaks."""
+        """Map each member that is not known to speak `version` to the version that it speaks."""
         return {
             member.node_id: member.version for member in self.members if member.version < version
         }

@@ -37,7 +37,7 @@ class Append:
 
 @dataclass(frozen=True, slots=True)
 class StoreChunk:
-    """Store a chunk of the incoming snapshot. Offset 0 begins a new one."""
+    """Store a chunk of the incoming snapshot. Offset 0 starts a new snapshot."""
 
     offset: int
     data: bytes
@@ -116,7 +116,7 @@ class Refusal(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Refused:
-    """It is certain that nothing was stored."""
+    """The request was refused, and nothing was stored."""
 
     refusal: Refusal
     leader_id: str | None = None
@@ -166,7 +166,7 @@ class MembershipChanged:
 
 @dataclass(frozen=True, slots=True)
 class PeerRejected:
-    """A peer was refused, or has refused this node: one of them has the wrong database."""
+    """This node rejected a peer, or the peer rejected it: one of them has the wrong database."""
 
     node_id: str
     incarnation: str
@@ -198,7 +198,7 @@ Effect = (
 
 
 def notifications_between(before: NodeState, after: NodeState) -> list[Effect]:
-    """What listeners are notified of when one state follows another."""
+    """Return the notifications for listeners about the change from `before` to `after`."""
     found: list[Effect] = []
     if after.role is not before.role and after.role.name != before.role.name:
         found.append(RoleChanged(after.role.name, after.current_term))
@@ -213,8 +213,8 @@ def must_be_durable(before: NodeState, after: NodeState, effects: Iterable[Effec
     """Whether other nodes may rely on what this step changed, so that a crash must not lose it.
 
     They rely on terms, votes, entries, snapshots, members, and on a leader staying leader. The rest
-    (commit_index, values with last_applied, progress, deadlines) can be derived again, provided
-    that a crash loses it together and in order.
+    (commit_index, values with last_applied, progress, deadlines) can be rebuilt, provided that a
+    crash loses only whole saves, newest first.
     """
     return (
         after.current_term != before.current_term

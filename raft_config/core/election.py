@@ -3,9 +3,9 @@
     follower --timeout--> pre-candidate --majority would vote--> candidate --majority--> leader
 
 Two rules make elections safe: a node has one vote per term, and it votes only for a candidate whose
-log is at least as complete as its own. The others protect a working leader: a node asks first
-whether it could win (pre-vote, thesis §9.6), voters in contact with a leader refuse (§6), and a
-leader that cannot reach a majority steps down (check quorum, thesis §6.2).
+log is at least as complete as its own. Three more rules protect a working leader: a node first asks
+whether it could win (pre-vote, thesis §9.6), voters in contact with a leader refuse to vote (§6),
+and a leader that cannot reach a majority steps down (check quorum, thesis §6.2).
 """
 
 from __future__ import annotations
@@ -25,8 +25,8 @@ from .step_context import StepContext
 def may_campaign(state: NodeState) -> bool:
     """Whether this node may ask for votes: it must be a voter, and allowed to lead.
 
-    A node that loses its vote may still campaign until the entry that says so is committed. Its log
-    may be the only one complete enough to win (thesis §4.2.2).
+    A node that is being removed from the voters may still campaign until that change is committed.
+    Its log may be the only one complete enough to win (thesis §4.2.2).
     """
     if state.drained or not state.may_lead:
         return False
@@ -154,7 +154,7 @@ def hears_leader(context: StepContext) -> bool:
     """Whether a message from a working leader arrived within the last election timeout (§6).
 
     If this node leads, it counts as working only while it sends its heartbeats in time. After a
-    rest, the leader first gets an election timeout to show itself.
+    rest, the leader is presumed alive for one election timeout, so that it can send a heartbeat.
     """
     state, role = context.state, context.state.role
     if isinstance(role, Follower):
@@ -184,9 +184,10 @@ def _has_forgotten(context: StepContext, message: RequestPreVote | RequestVote) 
 
 
 def _lead(context: StepContext) -> None:
-    """Begin the term with a no-op: older entries can only be committed through it (§5.4.2, §8).
+    """Become leader, and append a no-op entry, which commits older entries too (§5.4.2, §8).
 
-    The very first leader writes the initial members instead, so that nodes that join later find
+    Entries of earlier terms can only be committed through an entry of the current term. The very
+    first leader writes the initial members instead of a no-op, so that nodes that join later find
     them in the log.
     """
     become_leader(context)

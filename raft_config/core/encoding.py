@@ -1,11 +1,11 @@
-"""Dataclasses as JSON and back, by their type hints: for the node's row, and between nodes.
+"""Converts dataclasses to and from JSON by their type hints, for the node's row and messages.
 
 A dataclass is an object with the fields that its constructor takes, in their order. Bytes are
 base64, a member of an enumeration is its value, and a set is a sorted list. The JSON is ASCII and
 without spaces, so the same value gives the same string everywhere.
 
-A new field needs a default and nothing else: it gets that default where an earlier release has left
-it out. A field that is renamed keeps its key with `field(metadata={"key": "former_name"})`.
+A new field only needs a default, which is used when an earlier release has omitted the field. A
+renamed field keeps its key with `field(metadata={"key": "former_name"})`.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ def _fields_by_key(kind: type) -> dict[str, Field[Any]]:
 
 
 def plain(value: Any) -> Any:
-    """What stands for the value in JSON. The fields of a dataclass stay as they are."""
+    """Return a JSON-compatible form of the value. A dataclass's fields are not converted."""
     if isinstance(value, bytes):
         return b64encode(value).decode()
     if isinstance(value, frozenset):
@@ -52,28 +52,28 @@ def plain(value: Any) -> Any:
     return {key: getattr(value, field.name) for key, field in _fields_by_key(kind).items()}
 
 
-# json.dumps would make one for each call.
+# json.dumps would create an encoder for each call.
 _ENCODER: Final = json.JSONEncoder(separators=(",", ":"), allow_nan=False, default=plain)
 
 
 def dump_json(content: object) -> str:
-    """The one JSON text of this content. Raises ValueError for NaN and infinities."""
+    """Return the canonical JSON for `content`. Raises ValueError for NaN and infinities."""
     return _ENCODER.encode(content)
 
 
 class Decoder:
-    """Makes values of parsed JSON. It converts nothing: 1 is not true, and "1" is not 1."""
+    """Builds typed values from parsed JSON, without coercion: 1 is not true, "1" is not 1."""
 
     def __init__(
         self, checks: Mapping[type, Check] | None = None, *, ignores_unknown: bool = False
     ) -> None:
-        """`checks` hold for every value of their type; `Annotated[str, check]` for one field."""
+        """`checks` apply to every value of their type. For one field, use `Annotated`."""
         self._checks = checks or {}
         self._ignores_unknown = ignores_unknown
         self._reader: Callable[[Any], Reader] = cache(self._make_reader)
 
     def decode(self, kind: type[T], found: object) -> T:
-        """Raises ValueError unless `found` is of that type, at every depth."""
+        """Return `found` as a `kind`. Raises ValueError if a type does not match, at any depth."""
         value: T = self._reader(kind)(found)
         return value
 

@@ -31,19 +31,19 @@ class Propose:
 
 @dataclass(frozen=True, slots=True)
 class Wake:
-    """Somebody on this node needs a leader, so a resting cluster has to check that it has one."""
+    """A caller on this node needs a leader, so a resting cluster must check that it has one."""
 
 
 @dataclass(frozen=True, slots=True)
 class Fetch:
-    """A peer requests its next message: the one sent to it may be waiting for a free worker."""
+    """A peer requests its next message, because it may have no free worker to receive it."""
 
     node_id: str
 
 
 @dataclass(frozen=True, slots=True)
 class Applied:
-    """The runtime has applied the entries through `index`; their commands had `size_bytes`."""
+    """The runtime has applied the entries through `index`; their commands total `size_bytes`."""
 
     index: int
     size_bytes: int = 0
@@ -53,7 +53,7 @@ class Applied:
 
 @dataclass(frozen=True, slots=True)
 class ApplyCommit:
-    """A leader has answered that this entry is committed, before its next message says so."""
+    """The leader's answer to a forwarded command says that this entry is committed."""
 
     index: int
     term: int
@@ -74,7 +74,7 @@ class TransferLeadership:
 
 @dataclass(frozen=True, slots=True)
 class AllowLeadership:
-    """Whether this node may campaign and lead: not while its peers cannot reach it."""
+    """Allow or forbid this node to campaign and lead. Forbidden while peers cannot reach it."""
 
     allowed: bool
 

@@ -1,18 +1,18 @@
 """Keep out databases that may have forgotten votes or entries.
 
-Raft is only safe if a node remembers what it has promised. After its database was wiped or replaced
-a node has the same id, but not the same memory. There are two ways to notice that.
+Raft is only safe if a node remembers what it has promised. After its database was wiped or
+replaced, a node has the same id, but not the same data. There are two ways to detect that.
 
 Each database has an *incarnation*, a random id that is written into the configuration when the node
-first answers. A database with another incarnation is not counted, and does not count the others,
+first answers. A database with another incarnation is ignored by the other nodes, and ignores them,
 until it is removed and added again.
 
 An older copy of a database has the same incarnation: a backup that was restored, or a standby that
-lagged when it was promoted. So each database also counts its *durable saves*, those that a promise
-may rest on. Each message names the count of every member, as far as its sender knows. A node that
-reads a count above its own has an older copy. It stops before it can vote or acknowledge anything.
-The count in a message is at most what was saved when it was sent. So a message that is late,
-duplicated or out of order never stops a healthy node.
+lagged when it was promoted. So each database also counts its *durable saves*, the saves that other
+nodes may rely on. Each message carries the count of every member, as far as its sender knows. A
+node that receives a count for itself that is higher than its own has an older copy. It stops before
+it can vote or acknowledge anything. The count in a message never exceeds what had been saved when
+it was sent, so a message that is late, duplicated or out of order never stops a healthy node.
 """
 
 from __future__ import annotations
@@ -27,22 +27,23 @@ MAX_TERM_JUMP = 1 << 32
 
 
 def refusal_of(state: NodeState, envelope: Envelope) -> Rejection | None:
-    """Why nothing in this message may be used; None if it may."""
+    """Return the reason to reject the whole message, or None to accept it."""
     configuration = state.configuration
     # A node that is joining takes over the generation of the cluster that adds it.
     if not configuration.is_unknown and envelope.generation != configuration.generation:
         return Rejection.OTHER_GENERATION
     if envelope.recipient_incarnation not in ("", state.incarnation):
         return Rejection.WRONG_INCARNATION
-    # After one message with the highest term that can be stored, no node could campaign again.
-    # A node that waits to be added has term 0, and must be able to follow its cluster.
+    # A single message with the highest storable term would keep every node from campaigning again.
+    # A node that waits to be added is exempt: it has term 0, and must be able to follow its
+    # cluster.
     if configuration.members and envelope.message.term > state.current_term + MAX_TERM_JUMP:
         return Rejection.TERM_TOO_FAR
     return None
 
 
 def is_known_database(state: NodeState, envelope: Envelope) -> bool:
-    """Whether the sender has the database that the members know, and the same one all this term."""
+    """Whether the sender's incarnation matches the configuration and its answers in this term."""
     member = state.configuration.by_id.get(envelope.sender)
     if member is not None and member.incarnation not in ("", envelope.sender_incarnation):
         return False

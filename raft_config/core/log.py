@@ -17,7 +17,7 @@ ENTRY_OVERHEAD_BYTES = 64
 """Counted for each entry, in addition to its command, towards the size of a batch."""
 
 ABRIDGED = "abridged:"
-"""How the digest of an abridged snapshot begins."""
+"""The prefix of an abridged snapshot's digest."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,7 +47,7 @@ class SnapshotMeta:
 
     @property
     def is_abridged(self) -> bool:
-        """Whether it lacks a part that the storage keeps elsewhere, and so cannot be sent."""
+        """Whether the snapshot omits data that the storage keeps elsewhere, so cannot be sent."""
         return self.digest.startswith(ABRIDGED)
 
 
@@ -70,7 +70,7 @@ class LogView(Protocol):
     def floor_of_term(self, index: int, term: int) -> tuple[int, int]:
         """Index and term of the last entry at or below `index` whose term is at most `term`.
 
-        The base, if no such entry is kept.
+        Returns the base if no such entry is kept.
         """
 
     @property

@@ -2,9 +2,9 @@
 
 A configuration is used as soon as it is stored, so for a while some nodes use the old one and some
 the new one. This is safe because the two differ by one voter at most, and then any majority of one
-shares a node with any majority of the other. Therefore the next change waits until the last one is
-committed, and the first of a term until the term has committed an entry (a correction that Ongaro
-published on the raft-dev list in July 2015).
+shares a node with any majority of the other. Therefore a change must wait until the previous change
+is committed. The first change of a term must also wait until an entry of that term is committed (a
+correction that Ongaro published on the raft-dev list in July 2015).
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ def change_membership(context: StepContext, event: MembershipChange) -> None:
 
 
 def bind_members(context: StepContext) -> None:
-    """Record which database answers for each member, and the protocol version it speaks."""
+    """Record each member's incarnation and protocol version in the configuration."""
     state = context.state
     configuration = state.configuration
     for member in configuration.members:

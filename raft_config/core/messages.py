@@ -16,7 +16,7 @@ from .log import Entry, SnapshotMeta
 
 @dataclass(frozen=True, slots=True)
 class RequestPreVote:
-    """Would you vote for me in the term after `term`? Changes nothing (thesis §9.6)."""
+    """Asks for a vote in the term after `term`, without changing any state (thesis §9.6)."""
 
     term: int
     last_log_index: int
@@ -42,7 +42,7 @@ class RequestVote:
     last_log_index: int
     last_log_term: int
     transfer: bool = False
-    """The leader asked for this election, so voters do not protect it (thesis §3.10)."""
+    """The leader asked for this election, so voters do not protect that leader (thesis §3.10)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +69,7 @@ class AppendEntriesResponse:
     """On success the follower's log equals the leader's through `match_index`, and is stored.
 
     A refusal repeats the request's `prev_log_index`. The hint is the follower's last entry at or
-    below it whose term is not above the request's, so that one refusal skips a whole term.
+    below that index whose term is at most `prev_log_term`, so that one refusal skips a whole term.
     """
 
     term: int
@@ -96,7 +96,7 @@ class InstallSnapshot:
 
 @dataclass(frozen=True, slots=True)
 class InstallSnapshotResponse:
-    """`next_offset` is the next byte to send. `installed`: the follower has all it needs."""
+    """`next_offset` is the next byte to send. `installed` means that no more are needed."""
 
     term: int
     last_included_index: int
@@ -137,7 +137,7 @@ class RequestTermResponse:
 
 @dataclass(frozen=True, slots=True)
 class Rest:
-    """The heartbeat of a resting leader: its whole log is committed, and the next one comes later.
+    """A resting leader's heartbeat: its log is committed, and the next comes in `interval_ms`.
 
     The response is an `AppendEntriesResponse`.
     """
@@ -150,7 +150,7 @@ class Rest:
 
 @dataclass(frozen=True, slots=True)
 class WakeUp:
-    """Stop resting: the sender needs a leader, or misses its heartbeat."""
+    """Stop resting: the sender needs a leader, or the leader's heartbeat is overdue."""
 
     term: int
 

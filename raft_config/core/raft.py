@@ -3,8 +3,8 @@
     event --> its handler --> as leader: serve the peers --> new state and effects
 
 The same state, event, time and jitter always give the same result. A step raises only
-InvariantViolatedError. Nothing of the step may be stored then: a node that stops is better than one
-that breaks a safety rule.
+InvariantViolatedError. If it does, nothing from that step may be stored: a node that stops is
+better than one that breaks a safety rule.
 """
 
 from __future__ import annotations
@@ -62,7 +62,7 @@ def step(
     if isinstance(context.state.role, Leader):
         _serve_peers(context)
     elif (lag := state.lag) not in (None, context.state.role.lag):
-        # The earliest lag counts, and lasts through any change of leader or role.
+        # Keep the earliest lag, even across a change of leader or role.
         context.set_role(replace(context.state.role, lag=lag))
     if context.state.commit_index > context.state.last_applied and not isinstance(event, Applied):
         most = context.state.last_applied + settings.max_apply_entries
@@ -101,7 +101,7 @@ def _tick(context: StepContext, event: Tick) -> None:
     if not isinstance(role, Leader):
         had_leader = context.state.leader_id is not None
         election.check_election_timeout(context, role)
-        if had_leader:  # only once: a node that nobody reaches must not keep the others awake
+        if had_leader:  # only once: an unreachable node must not keep the others awake
             rest.wake_others_if_stranded(context, event)
         return
     if not election.check_quorum(context, role):
@@ -181,7 +181,7 @@ def _receive_response(context: StepContext, envelope: Envelope) -> None:
 
 
 def _note_identity(context: StepContext, envelope: Envelope) -> None:
-    """As leader, remember which database answers for the peer, and the protocol it speaks."""
+    """As leader, record the incarnation and protocol version in the peer's response."""
     role = context.state.role
     progress = role.progress.get(envelope.sender) if isinstance(role, Leader) else None
     if progress is not None and progress.version != envelope.version:

@@ -7,8 +7,8 @@ began: a later leader would have been elected by a majority that stored its term
 §5.2), and any two majorities share a node. A node that has applied through the index may answer.
 
 The index is the *last* one in the leader's log, not commit_index. A power cut may set commit_index
-back, below a write that was already acknowledged; the last index cannot go back. The leader's log
-also contains the first entry of its term, whose commit the thesis requires.
+back, below a write that was already acknowledged; the last index cannot go back. The last index
+also covers the first entry of the leader's term, which the thesis requires to be committed.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ class ReadRound:
     """One round of requests. It answers the reads that arrived before it began."""
 
     def __init__(self, state: NodeState, read_id: str) -> None:
-        """Begin with the state that is stored now. `read_id` must be new for each round.
+        """`state` is the currently stored state. `read_id` must be unique to this round.
 
         Raises NotLeaderError.
         """
@@ -52,8 +52,9 @@ class ReadRound:
     def requests(self) -> list[Envelope]:
         """The next requests to send. Call it again if they are not answered in time.
 
-        The first call addresses only as many voters as a majority needs, the most recently active
-        ones. The second addresses the others, each later one all that have not answered.
+        The first call addresses only as many voters as a majority needs, preferring the most
+        recently active ones. The second call addresses the other voters. Later calls address all
+        that have not answered.
         """
         configuration = self.state.configuration
         silent = configuration.voters - self._confirmed_by
@@ -83,7 +84,7 @@ class ReadRound:
             self._confirmed_by.add(envelope.sender)
 
     def require_known_saves(self, load: Callable[[], NodeState]) -> None:
-        """Raise RolledBackError if our database is an older copy, which may lack what was written.
+        """Raise RolledBackError if our database is an older copy, which may lack some writes.
 
         A peer may know of saves that we have made since the round began. So the count is compared
         with that of the current state, which `load` returns.

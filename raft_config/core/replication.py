@@ -89,13 +89,14 @@ def send_heartbeats(context: StepContext) -> None:
 
 
 def answer_fetch(context: StepContext, event: Fetch) -> None:
-    """As leader, reply with the peer's next append or chunk, even if that is in flight already.
+    """As leader, reply with the peer's next append or chunk, even if it is already in flight.
 
-    It is only a copy, and the progress stays as it was. So a peer that stops fetching, or loses
-    this reply, still gets everything without a delay.
+    The reply is only a copy, and the peer's progress is unchanged. So a peer that stops fetching,
+    or loses this reply, still gets everything without a delay.
 
     The reply counts as a heartbeat, but needs no write. So a leader whose own heartbeats are
-    overdue sends none: if it cannot store, it would stay in office for as long as anybody waits.
+    overdue does not reply: otherwise a leader that cannot store anything would remain leader for as
+    long as a peer keeps fetching.
     """
     role = context.state.role
     is_working = isinstance(role, Leader) and hears_leader(context)
@@ -135,7 +136,8 @@ def _send_append(context: StepContext, peer: str, progress: Progress) -> None:
             leader_commit=state.commit_index,
         ),
     )
-    # The peer commits at most what this message proves to be equal; it learns of the rest later.
+    # The peer commits only as far as this message proves that the logs match. It learns of the rest
+    # later.
     sent_commit = min(state.commit_index, prev_log_index + len(entries))
     if entries:
         deadline = context.now + context.settings.append_retry_seconds
@@ -148,7 +150,7 @@ def _send_append(context: StepContext, peer: str, progress: Progress) -> None:
 def handle_append_entries_response(
     context: StepContext, sender: str, message: AppendEntriesResponse
 ) -> None:
-    """Learn how far the peer's log equals ours: adjust match_index and next_index (§5.3)."""
+    """Update the peer's match_index and next_index from its response (§5.3)."""
     progress = context.leader.progress[sender]
     if message.match_index > context.state.last_log_index:
         raise InvariantViolatedError(
@@ -190,7 +192,7 @@ def handle_append_entries(context: StepContext, sender: str, message: AppendEntr
     new_entries = _without_known(context, message.entries)
     if new_entries:
         context.append(new_entries)  # truncates our log at the first conflict (§5.3)
-    # What we have after the last of these entries may differ from the leader's: do not commit it.
+    # Our entries after this message's last one may differ from the leader's: do not commit them.
     last_new_index = prev_log_index + len(message.entries)
     follow_commit_index(context, min(message.leader_commit, last_new_index))
     context.reply(
@@ -204,7 +206,7 @@ def handle_append_entries(context: StepContext, sender: str, message: AppendEntr
 
 
 def _without_known(context: StepContext, entries: Sequence[Entry]) -> Sequence[Entry]:
-    """The entries from the first one that we lack, or have with another term.
+    """Drop the leading entries that we already have with the same term.
 
     A late, shorter AppendEntries must not truncate acknowledged entries (§5.3).
     """
@@ -217,9 +219,10 @@ def _without_known(context: StepContext, entries: Sequence[Entry]) -> Sequence[E
 
 
 def _require_equal(context: StepContext, entries: Sequence[Entry]) -> None:
-    """Raise InvariantViolatedError if we have another entry with the same index and term.
+    """Raise InvariantViolatedError if we have a different entry with the same index and term.
 
-    No leader makes two (Log Matching, §5.3), unless its database was replaced by an older copy.
+    A leader never creates two such entries (Log Matching, §5.3), unless its database was replaced
+    by an older copy.
     """
     stored = context.log.entries(
         entries[0].index,

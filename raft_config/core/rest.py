@@ -5,10 +5,11 @@
 The leader decides. Its heartbeats are then `Rest` messages, and a follower that gets one waits
 longer for the next. CockroachDB, TiKV and Dragonboat do the same with their idle Raft groups.
 
-Nobody notices soon if a resting leader dies. So a node that needs the leader wakes up, and tells
-the others. From then on all behave as if they had just heard the leader: a live one has an election
-timeout to send a heartbeat, and a dead one is replaced as fast as ever. A follower that is only cut
-off therefore gets no votes, because the others have woken the leader and heard it.
+If a resting leader dies, no node notices for a while. So a node that needs the leader wakes up, and
+wakes the others. They then behave as if they had just heard from the leader: a live leader has an
+election timeout to send a heartbeat, and a dead one is replaced as fast as usual. A follower that
+is merely cut off from the leader therefore gets no votes, because the others have woken the leader
+and heard from it.
 
 Only timing changes, so safety does not depend on any of this (Raft §5.6).
 """
@@ -49,7 +50,7 @@ def rest_if_quiet(context: StepContext) -> None:
 
 
 def _has_just_lost_a_follower(context: StepContext) -> bool:
-    """Whether one that is down would count as up again, because a rest allows a longer silence."""
+    """Whether a follower that is down would count as up under a rest's longer allowed silence."""
     return any(
         abs(context.now - progress.contact_at) < longest_silence(context.settings)
         for progress in context.leader.progress.values()
@@ -70,7 +71,7 @@ def continue_rest(context: StepContext) -> None:
 
 
 def _may_rest(context: StepContext) -> bool:
-    """Whether every follower that answers has everything, and no member has an earlier release.
+    """Whether all responsive followers are up to date, and no member's release is too old.
 
     A member without an incarnation has never answered, so its release is not known yet.
     """
@@ -90,7 +91,7 @@ def _may_rest(context: StepContext) -> bool:
 
 
 def _postpone_heartbeat(context: StepContext) -> None:
-    """Until each follower that is up has answered, heartbeats are repeated as often as ever."""
+    """Delay the next heartbeat, once every live follower has answered since the rest began."""
     state, role = context.state, context.leader
     contacts = {
         peer: progress.contact_at
@@ -108,7 +109,7 @@ def _postpone_heartbeat(context: StepContext) -> None:
 
 
 def handle_rest(context: StepContext, sender: str, message: Rest) -> None:
-    """Answer as to any heartbeat. With the leader's whole log, wait longer for the next one."""
+    """Handle `Rest` as a heartbeat, then rest too if this node has the leader's whole log."""
     index = message.last_log_index
     heartbeat = AppendEntries(message.term, index, message.last_log_term, (), index)
     handle_append_entries(context, sender, heartbeat)
@@ -126,20 +127,20 @@ def handle_rest(context: StepContext, sender: str, message: Rest) -> None:
 def wake_for(context: StepContext, event: events.Event) -> None:
     """Before a resting node handles an event: wake up if the event needs a leader."""
     state, role = context.state, context.state.role
-    # After too long a silence a leader does not wake up, but steps down. Its database may be an
-    # older copy, which has forgotten entries of this very term.
+    # After too long a silence a leader steps down instead of waking up. Its database may be an
+    # older copy, which has forgotten entries of the current term.
     if isinstance(role, Leader) and not check_quorum(context, role):
         return
     if isinstance(event, events.Receive):
         envelope = event.envelope
         if (
             isinstance(envelope.message, WakeUp | RequestPreVote | RequestVote)
-            # A node that was removed or wiped asks for votes for ever.
+            # A node that was removed or wiped asks for votes forever, so ignore it.
             and envelope.sender in state.configuration.by_id
             and is_known_database(state, envelope)
             and refusal_of(state, envelope) is None
         ):
-            wake(context, tell_all=False)  # the sender asks the other followers itself
+            wake(context, tell_all=False)  # the sender wakes the other followers itself
     elif isinstance(event, events.Tick):
         longest = state.rest_seconds + 2 * context.settings.election_timeout_seconds
         if isinstance(role, Follower) and not context.is_running(role.election_deadline, longest):
@@ -160,13 +161,13 @@ def wake(context: StepContext, *, tell_all: bool = True) -> None:
 
 
 def is_stranded(state: NodeState) -> bool:
-    """Whether this member knows no leader, and may not wake the others by asking for votes."""
+    """Whether this member knows no leader, and cannot campaign, which would wake the others."""
     is_member = state.node_id in state.configuration.by_id
     return is_member and state.leader_id is None and not may_campaign(state)
 
 
 def wake_others_if_stranded(context: StepContext, _event: events.Event) -> None:
-    """Or a learner that comes back to a resting cluster would wait for its next heartbeat."""
+    """Wake the others, or a learner returning to a resting cluster would wait for a heartbeat."""
     if context.settings.rest_interval_seconds and is_stranded(context.state):
         _send_wake_ups(context, tell_all=True)
 
@@ -180,5 +181,5 @@ def _send_wake_ups(context: StepContext, *, tell_all: bool) -> None:
 
 
 def handle_wake_up(context: StepContext, _sender: str, _message: WakeUp) -> None:
-    """Only answer: `wake_for` has woken this node."""
+    """Just reply: `wake_for` has already woken this node."""
     context.reply(WakeUpResponse(context.state.current_term))

@@ -44,8 +44,8 @@ def become_follower(context: StepContext, term: int, leader_id: str | None = Non
 def accept_leader(context: StepContext, sender: str, term: int, committed_index: int) -> bool:
     """Follow the sender as leader of `term`; return False if that term is over (§5.1).
 
-    If this node lacks `committed_index`, it remembers that: heartbeats may arrive although the
-    entries do not.
+    If this node has not applied `committed_index`, record that as its `Lag`: heartbeats may arrive
+    although the entries do not.
     """
     state = context.state
     if term < state.current_term:
@@ -62,7 +62,7 @@ def accept_leader(context: StepContext, sender: str, term: int, committed_index:
 
 
 def become_pre_candidate(context: StepContext) -> None:
-    """Ask before starting an election; term and vote stay as they are (thesis §9.6)."""
+    """Start a pre-vote, which changes neither the term nor the vote (thesis §9.6)."""
     context.set_role(
         PreCandidate(context.next_election_deadline(), frozenset({context.state.node_id}))
     )

@@ -1,9 +1,9 @@
 """Snapshots: shortening the log, and sending a snapshot to a peer (Raft §7, figure 13).
 
 A log cannot grow forever. A snapshot holds the values as of one index, and the entries before it
-can be deleted. A peer that needs deleted entries receives the snapshot instead, in chunks. It asks
-for the next byte that it needs, so a lost chunk is the only one sent again, and a new leader with
-the same snapshot continues where the old one stopped.
+can be deleted. A peer that needs deleted entries receives the snapshot instead, in chunks. The peer
+replies with the next offset that it needs, so only a lost chunk is sent again, and a new leader
+with the same snapshot continues where the old one stopped.
 """
 
 from __future__ import annotations
@@ -80,7 +80,7 @@ def send_chunk(context: StepContext, peer: str, progress: Progress) -> None:
         transfer = SnapshotTransfer(meta)
     term = context.state.current_term
     if meta.is_abridged:
-        # The runtime sees this transfer, and makes a whole snapshot. Until then, only heartbeats.
+        # The runtime sees this transfer, and builds a whole snapshot. Until then, send heartbeats.
         context.send(peer, AppendEntries(term, 0, 0, (), context.state.commit_index))
     else:
         data = context.log.snapshot_chunk(transfer.offset, context.settings.snapshot_chunk_bytes)

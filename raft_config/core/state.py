@@ -1,8 +1,8 @@
 """All that a node knows, as one immutable value (the "State" box of Raft figure 2).
 
-Each role is a type with its own fields, so that impossible states cannot be written down: only a
-leader has progress, only a candidate has votes. There are no rules here; the next state is made in
-a `StepContext`, by the module for each subject.
+Each role is a type with its own fields, so that impossible states cannot be represented: only a
+leader has progress, only a candidate has votes. This module has no rules. The module for each
+subject builds the next state in a `StepContext`.
 """
 
 from __future__ import annotations
@@ -44,13 +44,13 @@ class Progress:
     contact_at: float = 0.0
     """When the peer last answered in this term."""
     awaiting_deadline: float = 0.0
-    """Until then the leader waits for the response to a batch or chunk, and sends no other."""
+    """Until this time the leader awaits the response to a batch or chunk, and sends no other."""
     sent_commit: int = 0
-    """The commit_index that was last sent to it."""
+    """The commit_index that was last sent to the peer."""
     incarnation: str = ""
-    """The database that answered first in this term; answers by any other do not count."""
+    """The incarnation of the peer's first answer in this term. Others are ignored."""
     version: int = UNKNOWN_VERSION
-    """The protocol version it speaks."""
+    """The protocol version that the peer speaks."""
     snapshot: SnapshotTransfer | None = None
 
     def may_rest_at(self, last_log_index: int) -> bool:
@@ -65,18 +65,19 @@ class Transfer:
     target: str
     deadline: float
     retry_deadline: float = field(default=0.0, metadata={"key": "told_deadline"})
-    """Until then the leader waits for the target's election before it asks again."""
+    """Until this time the leader waits for the target to campaign before it asks again."""
 
 
 NO_CONTACT = 0.0
-"""In place of a time: a node without a leader does not know when it last heard one."""
+"""The contact time of a node without a leader, which does not know when it last heard one."""
 
 
 @dataclass(frozen=True, slots=True)
 class Lag:
-    """An entry that a leader has called committed before this node had applied it.
+    """An entry that a leader reported as committed before this node had applied it.
 
-    It is only for reports: no rule depends on it. It may be over; see `NodeState.lag`.
+    It is used only for reports: no rule depends on it. The entry may have been applied since;
+    `NodeState.lag` checks that.
     """
 
     index: int
@@ -156,9 +157,9 @@ class NodeState:
     commit_index: int = 0
     last_applied: int = 0
     configuration: Configuration = field(default_factory=Configuration)
-    """The latest one in the log. It is used as soon as it is stored (thesis §4.1)."""
+    """The latest configuration in the log. It is used as soon as it is stored (thesis §4.1)."""
     previous_configuration: Configuration = field(default_factory=Configuration)
-    """The one before, always committed. It is used again if the latest one is truncated."""
+    """The configuration before it, always committed. Used again if the latest is truncated."""
     snapshot_index: int = 0
     """last_included_index of the latest snapshot."""
     unsnapshotted_bytes: int = 0
@@ -175,7 +176,7 @@ class NodeState:
     rest_seconds: float = 0.0
     """While this node rests: the time between two heartbeats. 0 while it is awake; see `rest`."""
     rest_changed_at: float | None = None
-    """When it last began to rest, or woke up."""
+    """When this node last began to rest, or woke up."""
     quiet_since: float | None = None
     """Since when this node, as leader, has had nothing to do but send heartbeats."""
 
@@ -207,12 +208,15 @@ class NodeState:
 
     @property
     def lineage(self) -> tuple[str, str]:
-        """While this stays the same, an index names one entry: a restore uses indexes again."""
+        """Identifies the log: while it is unchanged, an index always refers to the same entry.
+
+        A restore reuses indexes, and changes the lineage.
+        """
         return self.incarnation, self.configuration.generation
 
     @property
     def lag(self) -> Lag | None:
-        """The committed entry that this node has been lacking for the longest time."""
+        """The oldest recorded `Lag`, or None if this node has applied its entry or is leader."""
         lag = None if isinstance(self.role, Leader) else self.role.lag
         return lag if lag is not None and lag.index > self.last_applied else None
 
@@ -220,8 +224,8 @@ class NodeState:
     def has_caught_up(self) -> bool:
         """Whether this database has applied all that was committed before it joined.
 
-        The leader writes a node's incarnation into the log when it first hears of that database.
-        So a node that has applied that entry has all that was committed before.
+        The leader writes a node's incarnation into the log when that database first answers. So a
+        node that has applied that entry has applied everything committed before it joined.
         """
         if self.is_only_voter and self.leader_id in (None, self.node_id):
             return True
@@ -230,7 +234,7 @@ class NodeState:
         for configuration in (self.configuration, self.previous_configuration):
             member = configuration.by_id.get(self.node_id)
             is_named = member is not None and member.incarnation == self.incarnation
-            # With etcd, and after a move from it, the members begin with a snapshot.
+            # With etcd, and after a move from etcd, the first members come from a snapshot.
             is_founded_here = member is not None and configuration.index == 0 < self.snapshot_index
             if is_founded_here or (is_named and configuration.index <= self.last_applied):
                 return True

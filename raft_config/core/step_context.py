@@ -1,8 +1,9 @@
 """A step in progress: the state so far and the effects so far.
 
-Seen from outside, a step is a pure function. Inside, the rules work on one `StepContext`, so that
-each sees what the earlier ones did: an entry appended in this step can be sent in it. It only keeps
-the state consistent with the log; the rules of the paper are in the modules that use it.
+Seen from outside, a step is a pure function. Inside, the rules share one `StepContext`, so that
+each sees what the earlier ones did: an entry appended in a step can be sent in the same step. The
+context only keeps the state consistent with the log; the rules of the paper are in the modules that
+use it.
 """
 
 from __future__ import annotations
@@ -46,7 +47,7 @@ class StepContext:
         self.now = now
         self.jitter = jitter
         self.request: Envelope | None = None
-        """The peer's request that this step answers, if it began with one."""
+        """The peer's request that this step answers, if any."""
         self.effects: list[Effect] = []
         self.appended: tuple[Entry, ...] = ()
         self.tail_index = state.last_log_index
@@ -80,7 +81,7 @@ class StepContext:
         self.update(rest_seconds=seconds, rest_changed_at=self.now, quiet_since=None)
 
     def count_durable_save(self) -> None:
-        """Count this step, and put the new count into its outgoing messages."""
+        """Increment `durable_saves`, and put the new count into this step's outgoing messages."""
         self.update(durable_saves=self.state.durable_saves + 1)
         saves = saves_known_to(self.state)
         for place, effect in enumerate(self.effects):
@@ -91,10 +92,10 @@ class StepContext:
     # -- time: it affects liveness, never safety
 
     def is_running(self, deadline: float, length: float) -> bool:
-        """Whether a wait that was set to at most `length` seconds is still running.
+        """Whether a timer that was set for at most `length` seconds has not expired yet.
 
-        A deadline further away than that was set before the clock was set back. It counts as
-        passed, or it could delay an election for hours.
+        A deadline further away than `length` was set before the clock was set back. It counts as
+        expired, or it could delay an election for hours.
         """
         return self.now < deadline <= self.now + length
 
@@ -205,7 +206,7 @@ class StepContext:
 
 
 def contact_of(state: NodeState, now: float) -> float | None:
-    """When the node last heard its leader, or as leader a majority; None without a leader."""
+    """When the node last heard from its leader, or as leader from a majority; else None."""
     if not isinstance(state.role, Leader):
         return state.role.heard_at if isinstance(state.role, Follower) and state.leader_id else None
     progress, members = state.role.progress, state.configuration
@@ -216,7 +217,8 @@ def contact_of(state: NodeState, now: float) -> float | None:
 def allowed_silence(state: NodeState, settings: RaftSettings, now: float) -> float:
     """For how many seconds another node may have been silent, and still count as up.
 
-    An election timeout; longer during a rest, and until there was time to answer after it.
+    Normally an election timeout. It is longer during a rest, and for one election timeout after a
+    rest, so that the other node has time to answer.
     """
     timeout = settings.election_timeout_seconds
     if state.is_resting:
@@ -233,9 +235,10 @@ def longest_silence(settings: RaftSettings) -> float:
 
 
 def is_waking(state: NodeState, settings: RaftSettings, now: float) -> bool:
-    """Whether this leader has rested, and has not heard a majority within an election timeout.
+    """Whether this leader has rested, and lacks a recent answer from a majority.
 
-    It appends nothing until it has: the responses tell it if its database is an older copy.
+    The leader appends nothing until a majority has answered within an election timeout, because the
+    responses reveal whether its database is an older copy.
     """
     timeout = settings.election_timeout_seconds
     if not isinstance(state.role, Leader) or allowed_silence(state, settings, now) == timeout:
