@@ -1,7 +1,7 @@
 """A complete node without Django, in memory.
 
-The core decides, but it stores and sends nothing. A runtime has to provide a storage, a state
-machine, a network and a clock, and this package holds a simple version of each:
+The core makes the decisions, but it stores and sends nothing. A runtime has to provide a storage, a
+state machine, a network and a clock, and this package holds a simple version of each:
 
     MemoryNode          steps an event, saves the result, and only then sends
     MemoryStorage       loses in a crash what was not saved durably, like a machine without power

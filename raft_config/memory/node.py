@@ -38,15 +38,15 @@ class Network(Protocol):
         """Send a message to its recipient. It may be lost."""
 
     def forward(self, sender: str, leader_id: str, commands: tuple[bytes, ...]) -> Accepted:
-        """Propose the commands on another node, which forwards no further. Raises ProposalError."""
+        """Propose the commands on `leader_id`, which must not forward. Raises ProposalError."""
 
 
 class MemoryNode:
     """A node that steps and saves each event, and only then sends messages.
 
     `members` are the first members: ids, `Member` values, or a callable that returns them. Every
-    node that starts with them must get the same ones. Without `members` the node is a cluster of
-    its own. With an empty list it waits until an existing cluster adds it.
+    founding node must get the same members. Without `members` the node is a single-node cluster.
+    With an empty list it waits until an existing cluster adds it.
     """
 
     def __init__(
@@ -89,7 +89,7 @@ class MemoryNode:
     # -- the node's operations
 
     def tick(self) -> float:
-        """Do what is due, and return when the next tick is."""
+        """Do the timed work that is due, and return the time of the next tick."""
         self.handle(Tick())
         return raft.next_deadline(self.state)
 
@@ -154,7 +154,7 @@ class Ticket:
 
     @property
     def outcome(self) -> Outcome:
-        """What the node where it was proposed knows about it."""
+        """The proposal's outcome, as far as the node where it was proposed knows."""
         storage = self.node.storage
         return outcome_of(storage.state, storage.log, self.index, self.term)
 

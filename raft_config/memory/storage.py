@@ -1,7 +1,7 @@
 """Log, state machine and storage in memory.
 
-A crash here is a power cut: all relaxed saves since the last durable one are lost, or only the
-latest of them, but always together and in order.
+A crash here simulates a power cut. It loses some or all of the *relaxed* (unflushed) saves since
+the last durable one, but only whole saves, newest first.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ KEPT_RESULTS = 1024
 """How many results of applied commands are kept for their callers."""
 
 KEPT_RELAXED_STATES = 64
-"""How many of the latest relaxed saves are kept as states that a crash may leave."""
+"""How many of the latest relaxed saves are kept, as states that a crash can go back to."""
 
 
 class StateMachine(Protocol):
@@ -165,9 +165,9 @@ class MemoryStorage:
         self.machine = machine
         self.results: dict[int, Any] = {}
         self.halted_by: Exception | None = None
-        """Why nothing more is applied here: the next entry could not be applied."""
+        """The error of the entry that could not be applied. While set, nothing is applied."""
         self.durable_state = state
-        """The state that the worst crash would leave now."""
+        """The state as of the last durable save, which survives any crash."""
         self._relaxed: deque[tuple[NodeState, bytes]] = deque(maxlen=KEPT_RELAXED_STATES)
         self._chunks = self._durable_chunks = b""
 
