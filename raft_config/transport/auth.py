@@ -1,12 +1,13 @@
-"""Signatures: who sent a message between nodes, and that nobody changed it.
+"""Signatures prove which node sent a message, and that the message was not changed.
 
     a  sign_request ---- method, path, 6 headers, body ----> verify_request -> Caller  b
     a  verify_reply <--- status, 6 headers, body ------------ sign_reply(caller)       b
 
-`http_signatures` has the form of the headers.
+`http_signatures` defines the format of the headers.
 
-A request is checked in this order. The cheapest checks come first, and those that reveal least.
-Only the last two steps need more than the headers, so a stranger cannot make a node read a body.
+A request is checked in the order below, starting with the checks that are cheapest and reveal
+least. Only the last two steps need more than the headers, so an outsider cannot make a node read a
+body.
 
     headers complete and well formed    AuthenticationError  401
     secret known, signature right       AuthenticationError  401
@@ -16,15 +17,15 @@ Only the last two steps need more than the headers, so a stranger cannot make a 
     body as signed                      AuthenticationError  401
     never seen before                   ReplayedError        401
 
-Cluster and node are checked after the signature, so that strangers cannot guess their ids. An
+Cluster and node are checked after the signature, so that outsiders cannot guess their ids. An
 operator still learns enough: a 401 repeats the names in the request, and says whether the secrets
-differ or the message was changed on its way.
+differ or the message was changed in transit.
 
-What this does not protect from: nodes share their secrets, so any member can sign as any other. The
-ids only tell honest nodes apart, which may be misconfigured. Nothing is encrypted; use TLS for
-that. A captured request can be replayed within `max_skew_seconds` (see `NonceCache`).
+Limits: nodes share their secrets, so any member can sign as any other. The ids only distinguish
+honest nodes, which may be misconfigured. Nothing is encrypted; use TLS for that. A captured request
+can be replayed within `max_skew_seconds` (see `NonceCache`).
 
-The members are not known here, so a `Caller` may not be a member.
+This module does not know the members, so a `Caller` is not necessarily a member.
 """
 
 from __future__ import annotations
@@ -73,13 +74,13 @@ class Caller:
     """The node whose signature is valid."""
 
     node_id: str
-    key_id: str  # the secret it signs with: a rotation is over when all show the new one
+    key_id: str  # its signing secret: a rotation is complete when all nodes use the new one
     clock_offset_seconds: int  # above 0: its clock is ahead of ours, or the message was fast
-    signature: str = field(repr=False)  # the reply is bound to it
+    signature: str = field(repr=False)  # the reply's signature covers this one
 
 
 class NonceCache:
-    """The last requests of this process, so that none is accepted twice.
+    """The nonces of the latest requests to this process, so that no request is accepted twice.
 
     This is a second line of defence, and it has holes: each process of the node has its own cache,
     a restart empties it, and after `max_size` more requests the oldest are forgotten. (Refusing new
@@ -96,7 +97,7 @@ class NonceCache:
         self._lock = threading.Lock()
 
     def remember(self, node_id: str, nonce: str) -> bool:
-        """Return whether this is the first time; a nonce too old to matter fails by its date."""
+        """Store a nonce; return whether it is new. Very old requests fail the clock check."""
         with self._lock:
             if (node_id, nonce) in self._seen:
                 return False
@@ -110,8 +111,9 @@ class NonceCache:
 class Signer:
     """Signs and verifies for one node. Keep one per process: it holds the nonces.
 
-    The first secret signs, any verifies. To rotate without a refusal: add the new one last on
-    every node, then move it to the front on every node, then remove the old one everywhere.
+    The first secret signs, and any of them verifies. To rotate secrets without refused requests:
+    append the new one on every node, then move it to the front on every node, then remove the old
+    one everywhere.
     """
 
     secrets: InitVar[Sequence[str]]
@@ -136,18 +138,18 @@ class Signer:
 
     @property
     def key_id(self) -> str:
-        """Return a name for the secret that signs, the same on all nodes that have it."""
+        """Return the id of the signing secret, which is the same on all nodes that have it."""
         return next(iter(self._keys))
 
     @property
     def key_ids(self) -> tuple[str, ...]:
-        """Return such a name for every secret that verifies; the one that signs comes first."""
+        """Return the id of every secret that verifies, the signing secret first."""
         return tuple(self._keys)
 
     def sign_request(self, method: str, path: str, body: bytes, *, receiver: str) -> dict[str, str]:
-        """Return the headers to send. Sign again for each attempt: a nonce is good for one.
+        """Return the headers to send. Sign again for each attempt: a nonce is valid only once.
 
-        `path` is all of the path that the receiver sees, without a query: `/raft/append-entries`.
+        `path` is the full path that the receiver sees, without a query: `/raft/append-entries`.
         """
         if not (METHOD.fullmatch(method) and PATH.fullmatch(path)):
             raise ValueError(
@@ -157,13 +159,13 @@ class Signer:
 
     def sign_reply(self, caller: Caller, status: int, body: bytes) -> dict[str, str]:
         """Return the headers for the reply to the request of `caller`."""
-        # Its digits: under Python 3.10, str() of an HTTPStatus is its name.
+        # Format as a number: under Python 3.10, str() of an HTTPStatus is its name.
         return self._sign(REPLY, (f"{status:d}", caller.signature), caller.node_id, body)
 
     def verify_request(
         self, method: str, path: str, headers: Mapping[str, str], body: Body
     ) -> Caller:
-        """Return who sent this to us; raise a MessageRefusedError in the order drawn above."""
+        """Return the sender, or raise MessageRefusedError. The module docstring has the order."""
         if not (METHOD.fullmatch(method) and PATH.fullmatch(path)):
             raise AuthenticationError("Nodes do not send requests to this path.")
         claims = read_claims(REQUEST, headers)
@@ -187,9 +189,9 @@ class Signer:
         headers: Mapping[str, str],
         body: Body,
     ) -> Caller:
-        """Return who answered the request that `sign_request` gave `request_headers` for.
+        """Verify the reply to the request that had `request_headers`, and return its sender.
 
-        The reply's date decides nothing: it answers a request that was made a moment ago.
+        The reply's timestamp is not checked: it answers a request that was made a moment ago.
         """
         claims = read_claims(REPLY, headers)
         caller = self._prove(REPLY, (f"{status:d}", request_headers["Signature"]), claims)
@@ -289,7 +291,8 @@ def _require_id(name: str) -> None:
 
 
 def _derive_key(secret: str) -> bytes:
-    # The project may sign other things with this secret; those signatures are invalid here.
+    # The project may sign other things with this secret. A derived key keeps those signatures from
+    # being valid here.
     return hmac.digest(secret.encode(), _PURPOSE, "sha256")
 
 

@@ -34,7 +34,7 @@ def _check_url(value: str) -> None:
 
 @dataclass(frozen=True, slots=True)
 class Question:
-    """A request that has nothing but its name."""
+    """A request without arguments."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,12 +43,12 @@ class Proposal:
 
     commands: tuple[bytes, ...]
     is_brief: bool = False
-    """Answer soon, committed or not. Only for a leader that `answers_fetch`."""
+    """Asks for a quick answer, committed or not. Only for a leader that `answers_fetch`."""
 
 
 @dataclass(frozen=True, slots=True)
 class Appended:
-    """The entry of a forwarded command."""
+    """The position in the log of a forwarded command."""
 
     index: int
     term: int
@@ -58,7 +58,7 @@ class Appended:
 
 @dataclass(frozen=True, slots=True)
 class FetchRequest:
-    """Asks for the leader's next message; `reply` is the envelope that answers the last, if any."""
+    """Asks for the leader's next message. `reply` is the response to the previous one, if any."""
 
     reply: bytes
 
@@ -72,7 +72,7 @@ class Fetched:
 
 @dataclass(frozen=True, slots=True)
 class Newcomer:
-    """A node that is to be added. The leader will post to its address, and pages show it."""
+    """A node that is to be added. The leader will post to its address, which pages also show."""
 
     node_id: NodeId
     address: Annotated[str, _check_url]
@@ -82,7 +82,7 @@ class Newcomer:
 
 @dataclass(frozen=True, slots=True)
 class OperationRequest:
-    """A `cluster.Operation`, and whether it is only planned, or forced."""
+    """A `cluster.Operation`, and whether to only preview it, or to force it."""
 
     name: str
     node_id: NodeIdOrEmpty
@@ -110,14 +110,14 @@ class Probe:
 
 @dataclass(frozen=True, slots=True)
 class Keys:
-    """The part of the reply to "describe" that a write of a secret needs."""
+    """The part of the reply to "describe" that is needed to write a secret setting."""
 
     key_ids: tuple[str, ...] | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class Reached:
-    """The part of the reply to "describe" that shows how far a node has got, and in which log."""
+    """The part of the reply to "describe" that shows how much a node has applied, of which log."""
 
     generation: str
     last_applied: int
@@ -133,7 +133,7 @@ class Digest:
 
 
 def read_reply(kind: type[T], peer: str, found: object) -> T:
-    """Make a value of what `Transport.call` has returned. Raises UnusableAnswerError."""
+    """Decode the result of `Transport.call` as a `kind`. Raises UnusableAnswerError."""
     try:
         return read(kind, found, is_newer=True)
     except InvalidMessageError as error:

@@ -4,7 +4,7 @@ Each peer has a session of its own (`sessions`), which the threads of the proces
 is sent once, since only the caller knows whether repeating it is safe. The reply is read up to
 a limit, and used only if its signature proves that this peer answered this request.
 
-The error tells what the caller may conclude:
+The class of the error says what the caller may conclude:
 
     PeerUnreachableError     there was no connection: the peer received nothing
     PeerUnavailableError     no reply, or the peer failed: it may have received the request
@@ -51,14 +51,14 @@ from .validation import load_json, read
 from .wire import MAX_BODY_BYTES, MAX_REPLY_BYTES, decode_reply, encode_envelope
 
 MAX_SESSIONS: Final = 256
-"""Sessions of one process. Where more URLs are called, the one that was idle longest is closed."""
+"""The maximum per process. Beyond it, the least recently used session is closed."""
 MAX_SHOWN: Final = 300
-"""Characters of a stranger's answer in a message: enough for each refusal of a node."""
+"""How many characters of an unsigned reply an error shows: enough for any refusal by a node."""
 
 _LONG: Final = ("fetch", "describe", "declarations")
-"""The calls whose replies may exceed MAX_REPLY_BYTES: with entries, counts, or names."""
+"""The calls whose replies may exceed MAX_REPLY_BYTES: they list entries, counts or names."""
 
-# What an unsigned answer means: it is from a proxy, or from something else that listens there.
+# How to interpret an unsigned reply, which may come from a proxy or from another server.
 _TEMPORARY: Final = {
     HTTPStatus.REQUEST_TIMEOUT,
     HTTPStatus.TOO_EARLY,
@@ -85,7 +85,7 @@ _NOT_A_NODE: Final = (
 )
 _LOGIN: Final = "A proxy or a middleware there asks for a login: turn that off for this URL."
 _BLAMES_PROXY: Final = re.compile(rb'"AuthenticationError".* proxy ')
-"""A node's refusal of a message that was changed on its way: the secrets are not the cause."""
+"""Matches a node's refusal of a message changed in transit: the secrets are not at fault."""
 _TITLE: Final = re.compile(rb"<title>([^<]+)</title>", re.IGNORECASE)
 
 
@@ -107,7 +107,10 @@ class HttpTransport:
         """By base URL; the most recently used one comes last."""
 
     def send(self, envelope: Envelope, base_url: str) -> Envelope:
-        """Send a message of Raft; return the reply. Raises PeerUnavailable-, PeerRejectedError."""
+        """Send a Raft message, and return the reply.
+
+        Raises PeerUnavailableError or PeerRejectedError.
+        """
         peer = envelope.recipient
         body = encode_envelope(envelope)
         status, content = self._call(peer, base_url, "raft", body, self.timeout_seconds)
@@ -128,7 +131,7 @@ class HttpTransport:
     ) -> dict[str, object]:
         """Make one of the `calls`; return the fields of its reply, for `read_reply`.
 
-        Raises the error that the reply names, or one of those listed above.
+        Raises the error that the reply names, or one of those in the module docstring.
         """
         body = dump_json(payload).encode()
         status, content = self._call(receiver_id, base_url, name, body, timeout_seconds)
@@ -142,7 +145,8 @@ class HttpTransport:
     def identify(self, base_url: str) -> str:
         """Return the id of the node at this URL.
 
-        The ping is addressed to this node itself, so the other one refuses it, in its own name.
+        The ping is addressed to this node's own id, so the other node refuses it, and its signed
+        refusal contains its id.
         """
         try:
             self._post(self.signer.node_id, base_url, "ping", b"{}", self.timeout_seconds)
@@ -156,7 +160,7 @@ class HttpTransport:
         )
 
     def certificate_expiry(self, receiver_id: str, base_url: str) -> float | None:
-        """Ping the peer; return when its certificate expires, if it has one. Raises as `call`."""
+        """Ping the peer; return when its certificate expires, if it has one. Raises like `call`."""
         found: list[float | None] = []
 
         def inspect(response: Response) -> None:
@@ -178,8 +182,8 @@ class HttpTransport:
             with tracing.asking(name, receiver_id):
                 return self._post(receiver_id, base_url, name, body, timeout_seconds)
         except MessageRefusedError as error:
-            # Another node answered: the receiver did nothing. A reply that was changed on its way
-            # proves neither that nor the opposite.
+            # If another node answered, the intended receiver did nothing. A reply that was changed
+            # in transit proves nothing either way.
             is_another = isinstance(error, (MisdirectedError, WrongClusterError))
             kind = PeerRejectedError if is_another else UnusableAnswerError
             raise kind(f"The reply from {base_url} was not used: {error}") from error
@@ -224,7 +228,7 @@ class HttpTransport:
             response.close()  # a connection whose reply was read to its end is kept anyway
         if "Signature" not in response.headers:
             raise _unsigned(receiver_id, url, response, content)
-        # Headers that came twice are joined here, and then match no signature.
+        # Duplicate headers are joined here, so they fail the signature check.
         self.signer.verify_reply(signed, response.status_code, response.headers, content)
         return response.status_code, content
 
@@ -247,7 +251,7 @@ def _failure(own_id: str, url: str, error: Exception) -> PeerError:
     if kind is PeerSilentError:
         return kind(f"{url} does not answer in time.")
     if any(isinstance(argument, ssl.SSLCertVerificationError) for argument in cause.args):
-        # By name, because other nodes show this message too.
+        # Name this node, because other nodes display this message too.
         return kind(
             f"Node {own_id} does not trust the certificate of {url}: {cause}. "
             f"Renew it, or name its issuer in SSL_CERT_FILE on node {own_id}."
@@ -261,7 +265,7 @@ def _read(url: str, response: Response, limit: int) -> bytes:
     """Return the body as it was sent, up to the limit."""
     found = bytearray()
     try:
-        # Until nothing more comes: a body that is shorter than its Content-Length shows only there.
+        # Read until the end: only then is a body that is shorter than its Content-Length detected.
         while chunk := response.raw.read(limit + 1 - len(found), decode_content=False):
             found += chunk
             if response.raw.length_remaining == 0:
@@ -276,7 +280,7 @@ def _read(url: str, response: Response, limit: int) -> bytes:
 def _unsigned(
     receiver_id: str, url: str, response: Response, content: bytes
 ) -> PeerUnavailableError | PeerRejectedError:
-    """Return the error for an answer that anybody may have written."""
+    """Return the error for an unsigned reply, which anybody may have written."""
     status = response.status_code
     text = (
         f"{url} answered for node {receiver_id} with status {status}, unsigned: {_shown(content)}."

@@ -1,4 +1,4 @@
-"""Errors as signed replies, and back into the same errors on the node that sent the request.
+"""Converts errors to signed replies, and back into the same errors on the calling node.
 
 A reply has the name of the error, its message, and the arguments to make it again:
 `{"error": "NotLeaderError", "detail": "Node b leads term 7; ...", "leader_id": "b", "term": 7}`.
@@ -44,7 +44,7 @@ TRAVELLING: Final[Mapping[str, tuple[int, Mapping[str, Any]]]] = {
     "UnavailableError": (503, {}),
     "OutcomeUnknownError": (504, {"request_id": str}),
 }
-"""Errors that the sender raises again: status and argument types; {} for only a message."""
+"""Errors that the caller re-raises, with their status and argument types; {} for just a message."""
 
 
 def reply_for(error: Exception) -> tuple[int, bytes] | None:

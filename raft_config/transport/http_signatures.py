@@ -1,11 +1,13 @@
 """The headers of a signed message, in the one form that is accepted for each kind.
 
-HTTP Message Signatures (RFC 9421) with HMAC-SHA256, and Content-Digest (RFC 9530). What is signed
-is a constant of the kind, so a reader compares it, and interprets nothing that a stranger wrote.
-`@authority` is not signed, because proxies rewrite it; the receiver's id is signed instead.
+HTTP Message Signatures (RFC 9421) with HMAC-SHA256, and Content-Digest (RFC 9530). The list of
+signed components is fixed for each kind, so the receiver only compares it, and never interprets an
+untrusted list. `@authority` is not signed, because proxies rewrite it; the receiver's id is signed
+instead.
 
-This uses only the standard library: http-message-signatures 3.0, which reads and writes the same
-form, needs 0.31 ms to sign and 0.22 ms to verify, this and `auth` 0.01 ms each.
+This uses only the standard library, for speed. http-message-signatures 3.0, which reads and writes
+the same format, needs 0.31 ms to sign and 0.22 ms to verify; this module and `auth` need 0.01 ms
+for each.
 """
 
 from __future__ import annotations
@@ -59,7 +61,7 @@ class SignatureForm:
 
 
 REQUEST: Final = SignatureForm("raft-request", '"@method"', '"@path"')
-# The request's signature covers its nonce, so no two are equal, and a reply answers only one.
+# The request's signature covers its nonce, so it is unique, and a reply matches only one request.
 REPLY: Final = SignatureForm("raft-reply", '"@status"', '"signature";req')
 
 
@@ -116,7 +118,10 @@ def digest_of(body: bytes) -> str:
 
 
 def mac(key: hmac.HMAC, message: bytes) -> str:
-    """The Signature header. `key` has no message yet: copying it is faster than making one."""
+    """Return the Signature header.
+
+    `key` is an HMAC without a message: copying it is faster than creating a new one.
+    """
     signed = key.copy()
     signed.update(message)
     return f"raft=:{base64.b64encode(signed.digest()).decode()}:"

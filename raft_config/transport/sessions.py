@@ -1,7 +1,7 @@
-"""The `requests` sessions through which this node reaches its peers, and an etcd.
+"""The `requests` sessions through which this node reaches its peers and etcd.
 
-A session of ours leaves out what `requests` does by default and a signed call between nodes must
-not do:
+The default session omits these features of `requests`, which a signed call between nodes must not
+use:
 
     proxies of the environment   HTTP_PROXY is meant for the internet. Heartbeats through it would
                                  make elections depend on one more machine.
@@ -12,9 +12,9 @@ not do:
     redirects                    A signature is valid for one path on one node.
     repeated attempts            So is its nonce, and only the caller knows if repeating is safe.
 
-A project that needs a proxy or client certificates names its own session in
-`RAFT_CONFIG["SESSION"]`. That session decides on all of this itself, except for redirects: they are
-never followed.
+A project that needs a proxy or client certificates sets its own session in
+`RAFT_CONFIG["SESSION"]`. That session controls all of these features itself, except for redirects,
+which are never followed.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ SEND_ERRORS: Final = (OSError, ValueError, urllib3_errors.HTTPError)
 """What `post` raises; `failure_of` classifies it."""
 _FILE_ERRORS: Final = (FileNotFoundError, PermissionError, IsADirectoryError)
 _BROKEN_TLS: Final = ("BAD_RECORD_MAC", "UNEXPECTED_EOF_WHILE_READING", "(EOF)")
-"""A connection that was damaged or cut says nothing about the certificates, or the request."""
+"""Signs of a broken connection, which says nothing about the certificates or the request."""
 
 
 def make_session(config: RaftConfig) -> Session:
@@ -69,7 +69,7 @@ def make_session(config: RaftConfig) -> Session:
 
 
 class PeerSession(Session):
-    """Prepares a URL once, and sends without what `requests` does around its adapter.
+    """A session that prepares each URL once, and passes requests straight to its adapter.
 
     Looking for cookies, proxies and redirects would take longer than sending the message.
     """
@@ -82,7 +82,7 @@ class PeerSession(Session):
         self._urls: dict[str, str | None] = {}
 
     def request(self, method: Any, url: Any, **options: Any) -> Response:  # type: ignore[override]
-        """Send what `post` gives; return the response with its body unread."""
+        """Send a request made by `post`; return the response with its body unread."""
         if url not in self._urls:
             self._urls[url] = Request(method, url).prepare().url
         prepared, body = PreparedRequest(), options["data"]
@@ -97,7 +97,7 @@ def default_session() -> Session:
 
 
 class PeerAdapter(HTTPAdapter):
-    """Finds the connections to a URL once, and does not search replies for cookies."""
+    """Caches the connection pool for each URL, and does not extract cookies from replies."""
 
     def __init__(self) -> None:
         super().__init__(pool_maxsize=MAX_CONNECTIONS)
@@ -119,9 +119,9 @@ class PeerAdapter(HTTPAdapter):
         return request.path_url
 
     def cert_verify(self, conn: Any, url: str, verify: Any, cert: Any) -> None:
-        """Trust the authorities of the system and SSL_CERT_FILE, unless the caller names others.
+        """Trust the system's CAs and SSL_CERT_FILE, unless the caller names other CAs.
 
-        `requests` would use the list of its package certifi, which an operator cannot add to.
+        `requests` would use the certifi package's bundle, which an operator cannot add to.
         """
         super().cert_verify(conn, url, verify, cert)  # type: ignore[no-untyped-call]
         if verify is True:
@@ -193,7 +193,7 @@ def failure_of(error: Exception) -> tuple[type[PeerError], BaseException]:
         return PeerUnreachableError, cause.__cause__ or cause
     if isinstance(cause, urllib3_errors.ReadTimeoutError):
         return PeerSilentError, cause
-    # A file of certificates cannot be read. `requests` raises OSError itself if it does not exist.
+    # A certificate file cannot be read. For a missing one, `requests` raises a plain OSError.
     is_of_a_file = isinstance(cause, _FILE_ERRORS) or type(error) is OSError
     is_broken = any(symptom in str(cause) for symptom in _BROKEN_TLS)
     is_of_certificates = isinstance(error, SSLError) and not is_broken
@@ -203,7 +203,7 @@ def failure_of(error: Exception) -> tuple[type[PeerError], BaseException]:
 
 
 def _cause_of(error: BaseException) -> BaseException:
-    """Return the error that those of requests and urllib3 are wrapped around."""
+    """Return the underlying error that requests and urllib3 have wrapped."""
     inner = error.args[0] if error.args else None
     if isinstance(inner, urllib3_errors.MaxRetryError):
         return inner.reason or inner

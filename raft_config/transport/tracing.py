@@ -1,4 +1,4 @@
-"""OpenTelemetry spans for a write that passes several nodes.
+"""OpenTelemetry spans for a write that passes through several nodes.
 
     raft_config.write                  the node that received the write
       raft_config.propose              forwarded to the leader, and handled there

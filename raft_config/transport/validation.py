@@ -1,9 +1,9 @@
-"""Reads JSON from other hosts strictly, as values of a given type; or raises InvalidMessageError.
+"""Strictly decodes JSON from other hosts into typed values, or raises InvalidMessageError.
 
-A field that is unknown or of another type makes the whole message invalid. So does a missing one
+An unknown field, or one of the wrong type, makes the whole message invalid. So does a missing field
 that has no default, a number outside 0 <= n < 2**63, a string that a database cannot store, and a
-value that no node could have made. Only a sender of a newer release may add fields, which are
-ignored: nodes rely on them once all members know them.
+value that no node could have produced. Only a sender with a newer release may add fields, which are
+ignored: nodes rely on a new field only once all members know it.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ def load_json(body: bytes) -> Any:
 
 
 def read(kind: type[T], found: object, *, is_newer: bool = False) -> T:
-    """Make a value of what `load_json` has found; `is_newer` ignores unknown fields."""
+    """Decode the result of `load_json` as a `kind`; `is_newer` ignores unknown fields."""
     try:
         return _DECODERS[is_newer].decode(kind, found)
     except ValueError as error:

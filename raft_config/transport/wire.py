@@ -22,7 +22,7 @@ MAX_BODY_BYTES = 16 * 1024 * 1024
 fit, as base64 and with the other fields of each entry."""
 
 MAX_REPLY_BYTES = 64 * 1024
-"""Most replies have a few numbers, or one error."""
+"""The limit for most replies, which hold only a few numbers or one error."""
 
 ANSWERS: Mapping[type[Message], type[Message]] = {
     messages.RequestPreVote: messages.PreVoteResponse,
