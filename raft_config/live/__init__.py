@@ -1,16 +1,16 @@
 """Reading the settings: `config.NAME`, and the state of a setting.
 
-Each process keeps the decoded values in memory (`cache`), and `reader` offers them as attributes. A
-read queries the database only if shared memory shows a change, or the last poll is a second old. It
-never writes, and never waits for another node. Without the database, it gives the last known
-values, or the declared defaults.
+Each process keeps the decoded values in memory (`cache`), and `reader` exposes them as attributes.
+A read queries the database only if shared memory signals a change, or the last poll is a second
+old. It never writes, and never waits for another node. If the database is unavailable, it returns
+the last known values, or the declared defaults.
 
-A request can keep one version (`pins`), and a setting can have other values for some `visitors`.
-`setting_state` decodes all that is stored for a setting. `freshness` says whether the values are
-current.
+A request can be pinned to one version (`pins`), and a setting can have different values for some
+visitors (`visitors`). `setting_state` decodes everything that is stored for a setting. `freshness`
+determines whether the values are current.
 
-`config` also writes, so it is defined in `writing.config_object`. It is offered here because
-programs and generated stubs import it from here.
+`config` also writes, so it is defined in `writing.config_object`. It is re-exported here because
+projects and generated stubs import it from this package.
 """
 
 from typing import TYPE_CHECKING

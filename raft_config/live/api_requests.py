@@ -1,8 +1,8 @@
-"""Finds the requests that Django REST framework has wrapped around one of Django.
+"""Tracks the Django REST framework (DRF) requests that wrap a Django request.
 
-A view of DRF puts its tenant on `self.request`, and DRF authenticates only within the view. Neither
-can be seen from Django's request, and DRF has no hook for it. So `notice_api_requests` extends the
-constructor of DRF's `Request`; it is called only if a project has a CONTEXT, or a view of DRF
+A DRF view may set its tenant on `self.request`, and DRF authenticates only inside the view. Neither
+is visible from the Django request, and DRF has no hook for this. So `notice_api_requests` patches
+the constructor of DRF's `Request`. It is called only if the project has a CONTEXT, or a DRF view
 behind a flag.
 """
 
@@ -20,7 +20,7 @@ _LISTENERS: Final = "_raft_config_api_listeners"
 
 @cache
 def notice_api_requests() -> None:
-    """From now on, each request of Django knows those of DRF that wrap it."""
+    """Patch DRF's `Request` so that each instance registers on the Django request it wraps."""
     from rest_framework.request import Request  # noqa: PLC0415 - only for projects that need it
 
     construct = Request.__init__
@@ -38,20 +38,20 @@ def notice_api_requests() -> None:
 
 
 def api_requests_of(request: Any) -> Sequence[Any]:
-    """The requests of DRF around this one, oldest first."""
+    """Return the DRF requests that wrap this Django request, oldest first."""
     return getattr(request, "__dict__", {}).get(_WRAPPERS, ())  # type: ignore[no-any-return]
 
 
 def on_api_request(request: Any, listener: Callable[[Any], bool]) -> None:
-    """Call `listener` with each new request of DRF that wraps this one, until it returns True."""
+    """Call `listener` with each new DRF request that wraps `request`, until it returns True."""
     notice_api_requests()
     vars(request).setdefault(_LISTENERS, []).append(listener)
 
 
 def with_api_attributes(request: Any) -> Any:
-    """Django's request, with the attributes that were put on those of DRF around it.
+    """Return the Django request, extended with the attributes of the DRF requests that wrap it.
 
-    It is not DRF's request itself, because asking that for its user would authenticate too early.
+    DRF's own request is not returned, because accessing its `user` would authenticate too early.
     """
     wrappers = api_requests_of(request)
     if not wrappers:
@@ -59,6 +59,7 @@ def with_api_attributes(request: Any) -> Any:
     merged = SimpleLazyObject(lambda: request)
     for wrapper in wrappers:
         vars(merged).update(vars(wrapper))
-    if "version" in vars(request):  # DRF always sets its own, and would hide that of the project
+    # DRF always sets its own `version`, which would hide the project's.
+    if "version" in vars(request):
         vars(merged).pop("version", None)
     return merged

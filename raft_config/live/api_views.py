@@ -1,17 +1,18 @@
-"""Closes a view of Django REST framework (DRF) for visitors who do not have its flag.
+"""Denies access to a Django REST framework (DRF) view to visitors who do not have its flag.
 
-DRF finds the user only within the view, in `initial()`, and a project may find its tenant there.
-So the flag is read right after `initial()`. That is early enough only if nothing else runs first.
+DRF authenticates the user only inside the view, in `initial()`, and a project may determine its
+tenant there. So the flag is checked right after `initial()`. If other code runs before that and
+could return a response, the flag is also checked early, before the view is called:
 
     flag --> DRF's dispatch --> initial() --> check --> handler
     flag --> check --> a cache, or another dispatch --> ... initial() --> check --> handler
 
-The early check authenticates with a stand-in for the view. The real view takes over the result, so
-that a password is hashed once and a one-time token is used once.
+The early check authenticates with a stand-in for the view. The real view reuses the result, so that
+a password is hashed only once and a one-time token is used only once.
 
-A refusal leaves DRF as an exception. DRF's own error page would show the view's name, its
-docstring and its form. A rejected token keeps its 401, without that page: its owner may well have
-the flag, and clients renew a token only after a 401.
+A refusal propagates out of DRF as an exception, because DRF's own error page would reveal the
+view's name, docstring and form. A rejected token still gets its 401, but without that page: the
+token's owner may have the flag, and clients renew a token only after a 401.
 """
 
 from __future__ import annotations
@@ -42,7 +43,7 @@ _MODULES_OF_AS_VIEW: Final = frozenset({"django.views.generic.base", "rest_frame
 
 
 def refuse_within_api(view: Any, response: HttpResponseBase | None) -> NoReturn:
-    """End the request of a running view with this response, or else with Django's own 404.
+    """Abort a running DRF view with `response`, or with Django's own 404 if that is None.
 
     If several flags refuse, the first one decides.
     """
@@ -58,11 +59,11 @@ def refuse_within_api(view: Any, response: HttpResponseBase | None) -> NoReturn:
 
 
 def _ask_for_new_token(view: Any, error: Exception) -> HttpResponseBase | None:
-    """The view's 401 as plain JSON, if the error is about the credentials that were sent."""
+    """Return the view's 401 as plain JSON if the credentials were rejected, otherwise None."""
     if not isinstance(error, AuthenticationFailed):
         return None
     challenge = view.get_authenticate_header(view.request)
-    if not challenge:  # DRF answers 403 then
+    if not challenge:  # without a challenge, DRF responds with 403
         return None
     content = getattr(view.handle_exception(error), "data", {})
     headers = {"WWW-Authenticate": challenge, "Cache-Control": "private"}
@@ -74,22 +75,22 @@ class ApiCall:
     """One call of a DRF view, before DRF has seen the request."""
 
     function: Any
-    """What is called: the result of `as_view()`, or `dispatch`, perhaps within decorators."""
+    """The callable: the result of `as_view()`, or `dispatch`. It may be wrapped in decorators."""
     instance: Any
-    """The view whose `dispatch` that is; None for the result of `as_view()`."""
+    """The view instance if `function` is its `dispatch`; None for the result of `as_view()`."""
     request: HttpRequest
     args: Sequence[Any]
     kwargs: Mapping[str, Any]
     has_flag: Callable[[Any], bool]
     redirect: Callable[[], HttpResponseBase | None]
-    """Returns the answer to a visitor without the flag; None for a 404."""
+    """Returns the response for a visitor without the flag, or None for a 404."""
 
     @property
     def view_class(self) -> Any:
         return self.function.cls if self.instance is None else type(self.instance)
 
     def leads_straight_to_initial(self) -> bool:
-        """Whether only code of Django and DRF runs before `initial()`."""
+        """Whether only Django's and DRF's own code runs before `initial()`."""
         first = inspect.unwrap(
             self.function, stop=lambda found: not _module_of(found).startswith(_HARMLESS_WRAPPERS)
         )
@@ -101,7 +102,7 @@ class ApiCall:
         return all(_module_of(step).startswith("rest_framework.") for step in steps)
 
     def check_early(self) -> HttpResponseBase | None:
-        """Check without calling the view. Returns and raises as `flags._Check.run`."""
+        """Check the flag without calling the view. Returns and raises like `flags._Check.run`."""
         if self.has_flag(self.request):
             return None
         response = None
@@ -130,19 +131,19 @@ class ApiCall:
 
     def _ask_stand_in(self) -> bool:
         api_request = self._early_request() or self._make_early_request()
-        api_request.user = api_request.user  # authenticates, and tells Django's request
+        api_request.user = api_request.user  # authenticates, and sets the Django request's user
         if self.has_flag(api_request):
             return True
         if get_config().context is None:
             return False
-        # CONTEXT may need something that the project finds in `initial()`, such as a tenant.
+        # CONTEXT may need something that the project sets in `initial()`, such as a tenant.
         stand_in = api_request.parser_context["view"]
         stand_in.check_throttles = lambda _request: None  # the real view counts the request
         stand_in.initial(api_request, *self.args, **self.kwargs)
         return self.has_flag(api_request)
 
     def _early_request(self) -> Any:
-        """The request of this view's stand-in, which all flags of the view share; or None."""
+        """Return the stand-in's DRF request, which all flags of the view share, or None."""
         for api_request in api_requests_of(self.request):
             view = api_request.parser_context.get("view")
             if isinstance(view, self.view_class) and hasattr(view, _IS_STAND_IN):
@@ -165,12 +166,12 @@ class ApiCall:
         return stand_in.request
 
     def check_after_initial(self) -> None:
-        """Have the view check the flag with DRF's request, also if its `initial()` fails."""
+        """Make the view check the flag with the DRF request, even if its `initial()` raises."""
 
         def on_request(api_request: Any) -> bool:
             view = api_request.parser_context.get("view")
             if not isinstance(view, self.view_class) or hasattr(view, _IS_STAND_IN):
-                return False  # a decorator has made this request for itself
+                return False  # a decorator created this DRF request for its own use
             if early_request := self._early_request():
                 take_over_api_request(api_request, early_request)
             view.initial = partial(self._initial_and_check, view, view.initial)
@@ -185,7 +186,8 @@ class ApiCall:
             try:
                 initial(request, *args, **kwargs)
             finally:
-                authenticate(request)  # the view may authenticate lazily, or have failed before
+                # The view may authenticate lazily, or may have failed before it authenticated.
+                authenticate(request)
         except Exception as error:
             # Only a visitor with the flag may see the error: a 403 or 429 page describes the view.
             if self.has_flag(request):
@@ -205,7 +207,10 @@ class ApiCall:
 
 
 def _module_of(function: Any) -> str:
-    """Where its code is. `__module__` does not tell, because `wraps` copies that."""
+    """Return the name of the module that contains the function's code.
+
+    `__module__` is unreliable, because `functools.wraps` copies it from the wrapped function.
+    """
     if isinstance(function, partial):  # from `method_decorator`
         function = function.func
     return str(getattr(function, "__globals__", {}).get("__name__", ""))

@@ -1,8 +1,8 @@
-"""`config.NAME = value` in a project's test, also by `mock.patch`: it ends with the test.
+"""Limits `config.NAME = value` and `mock.patch` in a project's test to that test.
 
-Where Django empties the database after the test, an assignment is a real change. In any other test
-it is a layer over the values of this process, like those of `override_config`. A setting that
-needs an approval gets such a layer in every test.
+If Django flushes the database after the test, an assignment is a real change. In any other test it
+adds a layer over this process's values, as `override_config` does. A setting that needs approval
+always gets a layer.
 """
 
 from __future__ import annotations
@@ -26,21 +26,21 @@ from ..schema import declared
 from .cache import Layer, state
 
 _layers: Final[list[tuple[str, Layer, bool]]] = []
-"""Those in force, oldest first: the setting, its layer, and whether a mock has made it."""
+"""The active layers, oldest first, as (setting name, layer, whether a mock created it)."""
 _of_pytest: Final[list[Callable[[], None]]] = []
-"""What `end_test` has to call."""
+"""The cleanup callbacks that `end_test` runs."""
 
 
 def patch(name: str, value: Any) -> None:
     """Replace a value until `unpatch`. Raises ValidationError."""
-    # Added first: a mock undoes even an assignment that has failed.
+    # Add an empty layer first, because a mock calls `unpatch` even if the assignment failed.
     empty = _add(name, {}, is_patch=True)
     _add(name, {name: value}, is_patch=True)
     _remove(empty)
 
 
 def unpatch(name: str) -> None:
-    """End the last `patch` of a setting, and the assignments to it since then."""
+    """Undo the last `patch` of a setting, and the assignments to the setting since then."""
     for assigned_name, layer, is_patch in reversed(_layers.copy()):
         if assigned_name == name:
             _remove(layer)
@@ -49,9 +49,10 @@ def unpatch(name: str) -> None:
 
 
 def assign(name: str, value: Any) -> bool:
-    """Replace a value until the running test ends. False if this has to be a real change."""
+    """Replace a value until the running test ends. Return False if a real change is required."""
     alias = get_config().database
-    # The project's own transaction refuses a change in production, and so it must in a test.
+    # A change inside the project's own transaction is refused in production, so it must be refused
+    # in a test too.
     if is_in_own_atomic_block(alias):
         return False
     case, add_cleanup = _running_case()
@@ -65,14 +66,14 @@ def assign(name: str, value: Any) -> bool:
 
 
 def end_test() -> None:
-    """End the assignments of a test of pytest, which has no `addCleanup`."""
+    """Undo the assignments of a pytest test, which has no `addCleanup`."""
     while _of_pytest:
         _of_pytest.pop()()
 
 
 def _running_case() -> tuple[type[unittest.TestCase] | None, Callable[[Callable[[], None]], None]]:
-    """The class of unittest whose test or set-up is running, and how to be called after it."""
-    # Async tests and live servers have other threads, but the runner is in the main one.
+    """Return the running unittest class (or None), and a function that registers a cleanup."""
+    # Async tests and live servers use other threads, but the test runner is in the main thread.
     for frame, _line in traceback.walk_stack(main_frame()):
         if frame.f_code.co_name == "run":
             test = frame.f_locals.get("self")

@@ -1,4 +1,4 @@
-"""Where the attributes of a visitor come from: the user, and the functions of the project."""
+"""The sources of a visitor's attributes: the user, and the project's context functions."""
 
 from __future__ import annotations
 
@@ -22,7 +22,10 @@ Found = TypeVar("Found")
 
 
 def query(function: Callable[..., Found], *arguments: Any) -> Found:
-    """Call a function that may query. In a coroutine, where Django refuses that, use a thread."""
+    """Call a function that may query the database.
+
+    In a coroutine, Django forbids that, so the function runs in a thread instead.
+    """
     try:
         return function(*arguments)
     except SynchronousOnlyOperation:
@@ -30,7 +33,7 @@ def query(function: Callable[..., Found], *arguments: Any) -> Found:
 
 
 def attributes_from(function: object, key: str, about: object) -> dict[str, Any]:
-    """What the project's function in RAFT_CONFIG[key] says about a request or a user."""
+    """Return the attributes that the function in RAFT_CONFIG[key] gives for a request or user."""
     if function is None or about is None:
         return {}
     return lower_names(load_callable(function, name_of(key))(about))
@@ -42,7 +45,7 @@ def lower_names(attributes: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def evaluated(attribute: Any) -> Any:
-    """The value of an attribute that the project gave as a function, a query or a lazy object."""
+    """Evaluate an attribute that the project supplied as a callable, query or lazy object."""
     if callable(attribute) and not isinstance(attribute, Manager):
         attribute = attribute()
     if isinstance(attribute, LazyObject):
@@ -55,7 +58,7 @@ def evaluated(attribute: Any) -> Any:
 
 
 def language_spellings(language: str) -> list[str]:
-    """A language in both spellings, and the one it is a variant of: de-ch, de_ch and de."""
+    """Return both spellings of a language code, and its base language: de-ch, de_ch and de."""
     code = language.replace("_", "-")
     return [code, code.replace("-", "_"), code.partition("-")[0]] if "-" in code else [code]
 

@@ -1,12 +1,12 @@
-"""Keeps the values of the node in memory, for each process.
+"""Caches the node's values in the memory of each process.
 
     nothing has changed   -> the values that were decoded last    (compares a word of memory)
     otherwise             -> decode what `process.refresher` has loaded
 
-If nothing can be loaded (before `migrate`, without the database, in a test that must not use it),
-reads get the values that were loaded last, or the declared defaults.
+If nothing can be loaded (before `migrate`, during a database outage, or in a test without database
+access), reads return the last loaded values, or the declared defaults.
 
-A request can keep one version: see `pins`. `reader` offers the values as attributes.
+A request can be pinned to one version: see `pins`. `reader` exposes the values as attributes.
 """
 
 from __future__ import annotations
@@ -57,11 +57,11 @@ class ProcessValues:
     def __init__(self) -> None:
         self.layers: list[Layer] = []
         self.overlay: Mapping[str, Any] = {}
-        """All layers of values that tests have added, as one; later ones win."""
+        """The layers that tests have added, merged into one mapping. Later layers win."""
         self.forget()
 
     def add_layer(self, values: Mapping[str, Any]) -> Layer:
-        """Let all threads read these values, until `remove_layer`. Raises ValidationError."""
+        """Override these values in all threads, until `remove_layer`. Raises ValidationError."""
         layer = {name: value for name, (value, _text) in clean_each(values).items()}
         with _overlay_lock:
             self.layers.append(layer)
@@ -80,7 +80,7 @@ class ProcessValues:
     def forget(self) -> None:
         self.loaded: Loaded | None = None
         self.without_conditions: tuple[object, set[str]] = (None, set())
-        """A token, and names that have no conditions for as long as it stays the same."""
+        """A token, and the names known to have no conditions while that token is current."""
         for refresher in [*refreshers.values()]:
             refresher.forget()
 
@@ -91,12 +91,12 @@ _load_listeners: Final[list[Callable[[], None]]] = []
 
 
 def on_load(call: Callable[[], None]) -> None:
-    """Call this function whenever this process has loaded values."""
+    """Register a function to be called each time this process loads new values."""
     _load_listeners.append(call)
 
 
 def latest() -> Loaded:
-    """The values that this node has applied last."""
+    """Return the latest values that this node has applied, ignoring any pin."""
     refresher, settings = refresher_of(get_config()), declared()
     try:
         stored = refresher.stored()
@@ -110,7 +110,8 @@ def latest() -> Loaded:
     except NoTestDatabaseError:
         stored = None
     if not apps.ready:
-        refresher.expire()  # tests may follow, and must not find what `AppConfig.ready` has read
+        # Tests may run next, and must not see the values read in `AppConfig.ready`.
+        refresher.expire()
     if stored is None:
         state.loaded = None
         return _defaults(refresher, settings)
@@ -127,9 +128,9 @@ def latest() -> Loaded:
 
 
 def may_have_conditions(names: Collection[str], recent: RecentApplies) -> bool:
-    """False if none of these settings has conditions now, or is switched off.
+    """Return False if none of these settings currently has conditions or is switched off.
 
-    It loads no other values, so what a write costs does not grow with the number of settings.
+    No other values are loaded, so the cost of a write does not grow with the number of settings.
     """
     config, settings = get_config(), declared()
     refresher = refresher_of(config)
@@ -156,7 +157,7 @@ def may_have_conditions(names: Collection[str], recent: RecentApplies) -> bool:
         identity, stored = query_committed(
             config, query, lambda found: found[0].version >= published
         )
-    except Exception:  # noqa: BLE001 - `latest` says what is wrong, and finds something to use
+    except Exception:  # noqa: BLE001 - `latest` reports the error and provides a fallback
         return True
     if any(has_conditions(value.text) for value in stored.values()):
         return True
@@ -166,7 +167,7 @@ def may_have_conditions(names: Collection[str], recent: RecentApplies) -> bool:
 
 
 def shows(index: int) -> bool:
-    """Whether reads show `index`, which this node has applied, or a later version."""
+    """Whether reads reflect at least `index`, which this node must already have applied."""
     if latest().version >= index:
         return True
     refresher_of(get_config()).try_again()  # a cached poll or failure may predate `index`
@@ -180,14 +181,14 @@ def _level_of_reader() -> int:
 
 
 def _defaults(refresher: Refresher, settings: Mapping[str, Setting]) -> Loaded:
-    """The declared defaults, for reads while nothing can be loaded; never kept."""
+    """Return the declared defaults, for reads while nothing can be loaded. Never cached."""
     found = _decoded(settings, {})
     return Loaded(refresher, refresher.file.words, 0, 0, settings, {}, is_complete=False, **found)
 
 
 @hides_secrets
 def _decoded(settings: Mapping[str, Setting], texts: Mapping[str, str]) -> dict[str, Any]:
-    """The fields of `Loaded` that follow from the environment, these texts and the defaults."""
+    """Compute the fields of `Loaded` from the environment, the encoded values and the defaults."""
     fixed = environment_values()
     found = {name: setting.default for name, setting in settings.items()}
     conditional: dict[str, Conditional] = {}
@@ -198,11 +199,12 @@ def _decoded(settings: Mapping[str, Setting], texts: Mapping[str, str]) -> dict[
             continue
         try:
             if is_off(text):
-                off[name] = found[name]  # it is off even if what it holds cannot be read
+                off[name] = found[name]  # it is off even if its value cannot be decoded
                 found[name] = settings[name].decode(text)
                 off[name] = settings[name].decode_given(text)
                 continue
-            # A secret has no conditions, but it may have been declared one after they were stored.
+            # A secret cannot have conditions, but the setting may have been declared secret after
+            # its conditions were stored.
             if settings[name].secret or not has_conditions(text):
                 found[name] = settings[name].decode(text)
                 continue
@@ -241,6 +243,7 @@ def note_migrated(*, using: str, **_: object) -> None:
         state.forget()
         identity = query_committed(config, partial(queries.poll_node, using)).identity
         refresher = refresher_of(config)
-        # If another user runs the migrations, the servers could not open a file made here.
+        # Do not create the version file. If migrations run as a different system user, the web
+        # servers could not open it.
         if refresher.file.exists(identity.incarnation):
             refresher.publish(identity.version, identity.incarnation)

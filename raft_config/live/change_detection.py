@@ -1,12 +1,12 @@
-"""Tells whether a visitor's attributes may have changed since they were looked up.
+"""Detects whether a visitor's attributes may have changed since they were looked up.
 
-A project finds its tenant in a middleware, a decorator or the view, and a setting may be read
-before and after that. Calling CONTEXT for every read would repeat its queries. So it is called
-again only when something that it may read was assigned: an attribute of the request, something
-within such an attribute (the user, the session, META), or a context variable. A `threading.local`
-cannot be watched.
+A project may set its tenant in a middleware, a decorator or the view, and a setting may be read
+both before and after that. Calling CONTEXT for every read would repeat its queries. So CONTEXT is
+called again only after an assignment to something that it may read: an attribute of the request,
+something inside such an attribute (the user, the session, META), or a context variable. Changes to
+a `threading.local` cannot be detected.
 
-Objects are compared by identity. That runs no code of the project, and evaluates nothing lazy.
+Objects are compared by identity, so no project code runs and no lazy object is evaluated.
 """
 
 from __future__ import annotations
@@ -22,13 +22,13 @@ from ..compat import lazy_target, loaded_relations, loaded_session, project_cont
 from .api_requests import api_requests_of
 
 MAX_ITEMS: Final = 500
-"""A larger dict or list, such as an uploaded table, is data and would slow down every read."""
+"""A larger container, such as an uploaded table, is not watched: it would slow every read."""
 
 _SCALARS: Final = frozenset({str, int, bool, bytes, float, tuple, type(None)})
 
 
 class Fingerprint:
-    """The attributes of one object, as they are now."""
+    """A record of one object's attributes, for detecting later assignments."""
 
     def __init__(self, found: object) -> None:
         self._containers = _containers_of(found)
@@ -46,7 +46,7 @@ class Fingerprint:
 
 
 class DeepFingerprint(Fingerprint):
-    """Of a user and a request, of what is within their attributes, and of context variables."""
+    """A fingerprint of a user and a request, their attributes' contents, and context variables."""
 
     def __init__(self, user: object, request: object) -> None:
         objects = (user, request, *api_requests_of(request))
@@ -62,7 +62,7 @@ class DeepFingerprint(Fingerprint):
 
 
 def _with_relations(container: Collection[Any]) -> list[object]:
-    """Its items, and the related objects that they have loaded, such as the profile of a user."""
+    """Return the container's items and their cached related objects, such as a user's profile."""
     found = [_target(item) for item in container if type(item) not in _SCALARS]
     models = [item for item in found if issubclass(type(item), Model)]
     return [*found, *(related for model in models for related in loaded_relations(model))]
@@ -73,7 +73,10 @@ def _target(value: Any) -> Any:
 
 
 def _containers_of(value: Any) -> list[Collection[Any]]:
-    """Live views of what can be assigned in it. This asks no proxy, which might run a query."""
+    """Return live views of the items or attributes of `value`.
+
+    This bypasses attribute access on proxies, which might run a query.
+    """
     value = _target(value)
     kind = type(value)
     if issubclass(kind, (dict, list, set)):
@@ -83,7 +86,7 @@ def _containers_of(value: Any) -> list[Collection[Any]]:
         attributes = object.__getattribute__(value, "__dict__")
     except AttributeError:
         return []
-    if type(attributes) is not dict:  # of a class
+    if type(attributes) is not dict:  # a class has a mappingproxy instead
         return []
     session = loaded_session(attributes)
     return [attributes.values()] if session is None else [attributes.values(), session.values()]

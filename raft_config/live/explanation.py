@@ -27,7 +27,7 @@ logger = logging.getLogger("raft_config")
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """What became of one condition."""
+    """The result of evaluating one condition."""
 
     condition: str
     decides: bool
@@ -49,7 +49,7 @@ class Explanation:
     """The condition that decides; "" if none holds."""
     verdicts: tuple[Verdict, ...] = ()
     is_certain: bool = True
-    """False if the real visitor may get another value. The reason then says on what it depends."""
+    """False if the real visitor may get another value. `reason` then says what that depends on."""
     assumed: tuple[str, ...] = ()
     """Translated phrases for what was assumed about the visitor, such as "language is en"."""
 
@@ -59,7 +59,7 @@ class Explanation:
 
 class _Check(NamedTuple):
     holds: bool | None
-    """None if that depends on something unknown."""
+    """None if the result depends on an unknown attribute."""
     reason: str
 
 
@@ -79,14 +79,14 @@ def explain(name: str, visitor: Visitor) -> Explanation:
 
 
 def explain_conditions(name: str, conditional: Conditional, visitor: Visitor) -> Explanation:
-    """Like `explain`, for a value that need not be saved."""
+    """Like `explain`, but for a conditional value that may not have been saved yet."""
     with pinned() as loaded:
         salt = loaded.salt_for(name, conditional)
     deciding, value = visitor.decide(name, conditional, salt)
     try:
         with for_everybody():  # as in `decide`
             checks = [] if visitor.has_failed else list(_checks(conditional, visitor, salt))
-    except Exception:  # in an attribute that `decide` did not get to
+    except Exception:  # raised by an attribute that `decide` did not evaluate
         logger.exception("The conditions of %s cannot be explained", name)
         visitor.has_failed = True
     if visitor.has_failed:
@@ -111,7 +111,7 @@ def explain_conditions(name: str, conditional: Conditional, visitor: Visitor) ->
 
 
 def _checks(conditional: Conditional, visitor: Visitor, salt: str) -> Iterator[_Check]:
-    """One for each condition, up to the first that surely holds."""
+    """Yield a check for each condition, up to the first one that certainly holds."""
     taken: defaultdict[str, float] = defaultdict(float)
     perhaps: defaultdict[str, float] = defaultdict(float)  # shares of conditions that may hold
     for _text, condition, _value in conditional.rules:
@@ -146,7 +146,10 @@ def _check_comparisons(condition: Condition, visitor: Visitor) -> _Check:
 def _check_share(
     condition: Condition, visitor: Visitor, salt: str, start: float, perhaps: float
 ) -> _Check:
-    """Earlier shares cover the places up to `start`, and may cover `perhaps` more."""
+    """Check whether the visitor's position is within the condition's share.
+
+    Earlier shares cover the positions up to `start`, and may cover `perhaps` percent more.
+    """
     of, who, end = condition.share_of, _who(visitor), start + (condition.share or 0)
     place = condition.place_of(visitor, salt)
     if of and _is_unknown(of, visitor):
@@ -187,7 +190,7 @@ def _who(visitor: Visitor) -> str:
 def _uncertain(
     setting: Setting[Any], rules: Iterable[tuple[str, Condition, Any]], usual: Any, visitor: Visitor
 ) -> str:
-    """Such as "Cannot tell: on if ada is in Beta testers; else off"."""
+    """Describe an uncertain result: "Cannot tell: on if ada is in Beta testers; else off"."""
     cases = []
     for _text, condition, value in rules:
         clause, *others = condition.clauses
@@ -213,7 +216,10 @@ def _assumptions(conditional: Conditional, visitor: Visitor) -> Iterator[str]:
 
 
 def find_user(username: str, reader: Any = None) -> Any:
-    """The user, or None if there is none. A `reader` who may not see users gets the name back."""
+    """Return the user with this username, or None if there is none.
+
+    If `reader` is not allowed to see other users, no lookup is made and the username is returned.
+    """
     if reader is not None and not permissions.sees_users(reader):
         return reader if username == reader.get_username() else username
     users = get_user_model()
@@ -224,9 +230,9 @@ def find_user(username: str, reader: Any = None) -> Any:
 
 
 def described_visitor(username: str | None, known: Iterable[str], reader: Any = None) -> Visitor:
-    """A visitor from texts: a user's name, and attributes like "country=CH". See `find_user`.
+    """Build a visitor from a username and strings like "country=CH". See `find_user`.
 
-    Raises InvalidCommandError for an unknown user, or a text of another form.
+    Raises InvalidCommandError for an unknown user or a malformed attribute.
     """
     pairs = [text.partition("=") for text in known]
     for attribute, sign, _value in pairs:

@@ -1,4 +1,4 @@
-"""Settings as flags of OpenFeature, for its provider in Python and for its protocol over HTTP."""
+"""Evaluates settings as OpenFeature flags, for the Python provider and the HTTP protocol."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def evaluate(config: Reader, name: str, visitor: Visitor) -> Evaluation:
     """Evaluate a setting for this visitor. Where `config` would fall back, return an error."""
     loaded = current()
     if not (name in state.overlay or declared()[name].is_from_environment):
-        # A test without the database has the defaults too, but nothing has failed.
+        # A test without database access also gets the defaults, but that is not an error.
         if not loaded.is_complete and loaded.refresher.problem is not None:
             return Evaluation(error_code="GENERAL", error="This node cannot read its settings.")
         if name in loaded.unreadable:

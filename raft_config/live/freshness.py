@@ -1,14 +1,14 @@
-"""Are this node's values current? The one answer, which every interface only formats.
+"""Determines whether this node's values are current. The interfaces only format the result.
 
-    current   the node is in contact with a majority, and has applied what it has heard of
+    current   the node is in contact with a majority, and has applied every change it knows of
     unknown   something is wrong, but nothing shows that the node lacks a change
-    behind    the node has never caught up, or the cluster has gone on without it
+    behind    the node has never caught up, or the cluster has advanced without it
 
-Only *behind* takes a node out of service, so it needs evidence that another node has more. A fault
-that may hit all nodes at once, such as a lost majority, leaves the answer *unknown*. A node with
-old values returns to service when no node that has more answers any longer.
+Only *behind* takes a node out of service, so it requires evidence that another node has applied
+more entries. A fault that may affect all nodes at once, such as a lost majority, results in
+*unknown*. A node with stale values returns to service when no node with newer values responds.
 
-A healthy node answers from its own row. One that is in doubt asks the others (`node.following`).
+A healthy node needs only its own row. A node in doubt queries its peers (`node.following`).
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from .cache import latest, shows
 from .value_set import Loaded
 
 LATE_SECONDS: Final = 5.0
-"""How long a node may lack an entry, or a heartbeat that was due. An election takes less."""
+"""How long an entry may be missing, or a heartbeat overdue. An election takes less time."""
 
 
 class Verdict(str, Enum):
@@ -40,19 +40,22 @@ class Verdict(str, Enum):
 
 
 class Reason(str, Enum):
-    """Why the values may not be current. Programs compare these words; causes come first."""
+    """Why the values may not be current.
+
+    Programs compare these strings, so they must not change. Causes are listed before their effects.
+    """
 
     DATABASE = "database"
-    """It cannot be read, or the node's writes fail."""
+    """The database cannot be read, or the node's writes fail."""
     COPY = "copy"
     NO_LEADER = "no leader"
     NOTHING_APPLIED = "nothing applied"
-    """An empty database cannot know whether the cluster is new, until it hears a leader."""
+    """A node with an empty database needs a leader to tell it whether the cluster is new."""
     CATCHING_UP = "catching up"
     NO_MEMBER = "no member"
     HALTED = "halted"
     NOT_FOLLOWING = "not following"
-    """The cluster has changes that do not arrive."""
+    """The cluster has changes that are not reaching this node."""
     DISAGREEMENT = "disagreement"
     KEY_MISSING = "key missing"
     OTHER_CLUSTER = "other cluster"
@@ -62,23 +65,29 @@ class Reason(str, Enum):
 EVIDENCE: Final = frozenset(
     {Reason.NOTHING_APPLIED, Reason.CATCHING_UP, Reason.NO_MEMBER, Reason.NOT_FOLLOWING}
 )
-"""The reasons that show a node to be behind. The others only cast doubt."""
+"""The reasons that prove that a node is behind. The others only make the verdict unknown."""
 
 NEVER_CURRENT: Final = frozenset({Reason.NOTHING_APPLIED, Reason.CATCHING_UP})
-"""Such a node may serve defaults, which could turn on what was switched off."""
+"""The reasons that mean that a node has never been up to date.
+
+Such a node may serve defaults, which could turn on a setting that was switched off.
+"""
 
 
 @dataclass(frozen=True, slots=True)
 class Freshness:
-    """The default is the answer of a healthy node."""
+    """The result of a freshness check. The field defaults describe a healthy node."""
 
     reasons: tuple[Reason, ...] = ()
     since: float | None = None
-    """Until when the values were known to be current; None if they are, or that is not known."""
+    """When the values were last known to be current; None if they still are, or if unknown."""
     has_values: bool = True
-    """False if this process has loaded none, and serves the defaults."""
+    """False if this process has not loaded any values, and serves the defaults."""
     is_last_resort: bool = False
-    """The node is behind, but no node with newer values answers. Old values beat no site."""
+    """The node is behind, but no node with newer values responds.
+
+    Serving stale values is better than taking the site down.
+    """
 
     @property
     def verdict(self) -> Verdict:
@@ -96,11 +105,13 @@ class Freshness:
 
 
 _last: Final[WeakKeyDictionary[Node, tuple[NodeState, Freshness]]] = WeakKeyDictionary()
-"""What this process found when it could last read the node's row."""
+"""The state and result from the last time that this process could read the node's row."""
 
 
 def freshness() -> Freshness:
-    """Judge the values of this process. It writes nothing, and does not hang with the database.
+    """Check whether this process's values are current.
+
+    This writes nothing, and does not hang if the database does.
 
     Raises ConfigurationError.
     """
@@ -126,7 +137,7 @@ def freshness() -> Freshness:
 
 
 def _judge_row(node: Node) -> tuple[NodeState, Freshness]:
-    """What the node's own database shows."""
+    """Return the node's state, and its freshness according to its own database alone."""
     stored, is_halted = node.storage.load_with_halt()
     state, now = stored or node.first_state(), node.clock()
     found = {
@@ -137,7 +148,7 @@ def _judge_row(node: Node) -> tuple[NodeState, Freshness]:
         ),
     }
     since = None
-    # No change can pass the only voter by. It elects itself when it is first used.
+    # The only voter cannot miss a change. It elects itself when it is first used.
     if not (state.is_only_voter and state.leader_id in (None, state.node_id)):
         contact_at, lag = contact_of(state, now), state.lag
         silence = allowed_silence(state, node.config.timing, now) + LATE_SECONDS
@@ -148,7 +159,8 @@ def _judge_row(node: Node) -> tuple[NodeState, Freshness]:
         is_stuck = lag is not None and _is_late(since, now) and not (is_halted or is_new)
         found |= {
             Reason.DATABASE: node.storage.writes.fault() is not None,
-            # A node that cannot store, or has no driver, goes on naming its last leader.
+            # A node that cannot write, or has no driver, still names its last leader. So check the
+            # time of the last contact instead.
             Reason.NO_LEADER: contact_at is None or abs(now - contact_at) > silence,
             Reason.NOTHING_APPLIED: not state.last_applied,
             Reason.CATCHING_UP: is_new and bool(state.last_applied),
@@ -157,7 +169,7 @@ def _judge_row(node: Node) -> tuple[NodeState, Freshness]:
             Reason.OTHER_CLUSTER: _has_lost_member(node, state, silent_since=now - silence),
         }
     reasons = [reason for reason, is_so in found.items() if is_so]
-    # Nobody knows since when the values of two nodes have differed.
+    # There is no record of when the values of two nodes began to differ.
     is_dated = bool({*reasons} - {Reason.DISAGREEMENT, Reason.OTHER_CLUSTER})
     return state, Freshness(since=since if is_dated else None).with_reasons(*reasons)
 
@@ -170,14 +182,17 @@ def _start_of(lag: Lag, node: Node) -> float | None:
 
 
 def _has_lost_member(node: Node, state: NodeState, *, silent_since: float) -> bool:
-    """Whether a member answers only as a node of another cluster. Only a leader hears that."""
+    """Whether a member now responds only as part of another cluster. Only a leader can tell."""
     peers = state.role.progress if isinstance(state.role, Leader) else {}
     silent = {name for name, peer in peers.items() if peer.contact_at < silent_since}
     return bool(silent) and not silent.isdisjoint(node.journal.in_other_clusters())
 
 
 def _without_database(node: Node, loaded: Loaded) -> Freshness:
-    """The process serves the values that it loaded last. What spoke against them still does."""
+    """Return the freshness of the last loaded values while the database is unavailable.
+
+    Earlier evidence that the node is behind still applies.
+    """
     state, before = _last.get(node) or (node.latest.seen, Freshness())
     age = loaded.age_seconds
     since = before.since or (node.clock() - age if math.isfinite(age) else None)
@@ -189,18 +204,18 @@ def _without_database(node: Node, loaded: Loaded) -> Freshness:
 
 
 def _with_evidence(node: Node, state: NodeState, found: Freshness) -> Freshness:
-    """If the doubt has lasted, ask the others whether they have gone on, and are still there."""
+    """If the problem persists, check whether peers have newer values and are still reachable."""
     has_lost_contact = not {Reason.DATABASE, Reason.NO_LEADER}.isdisjoint(found.reasons)
     is_lasting = Reason.HALTED in found.reasons or (
         has_lost_contact and _is_late(found.since, node.clock())
     )
-    # The members of a copy are those of another site.
+    # In a copied database, the members belong to the original site, so do not query them.
     if not is_lasting or Reason.COPY in found.reasons:
         return found
     if not found.has_values or not NEVER_CURRENT.isdisjoint(found.reasons):
         return found
     elsewhere = node.following.furthest(state)
-    # Our own index is read after theirs. So the node that has the most is never behind.
+    # Read our own index after theirs, so that the most advanced node never appears to be behind.
     version = latest().version
     if elsewhere.last_applied > version:
         evidence = Reason.NO_MEMBER if elsewhere.has_removed_us else Reason.NOT_FOLLOWING

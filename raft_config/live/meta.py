@@ -1,4 +1,4 @@
-"""What `config.meta` returns. It is loaded on first use, because most sites never ask."""
+"""The type of `config.meta`. It is imported on first use, because most sites do not need it."""
 
 from __future__ import annotations
 

@@ -32,7 +32,7 @@ class Pin:
 
     def get(self) -> Loaded:
         if self.loaded is None:
-            with self.lock:  # threads of one request may come here at once
+            with self.lock:  # several threads of one request may get here at once
                 if self.loaded is None:
                     self.loaded = latest()
                     self.for_visitor = self.loaded.for_visitor
@@ -63,7 +63,7 @@ def current() -> Loaded:
 def pinned(*, newest: bool = False) -> Iterator[Loaded]:
     """Let every read in the block see one version, in this thread or asynchronous task.
 
-    A version that is already pinned stays so, unless `newest` asks for the latest.
+    If a version is already pinned, it is kept, unless `newest` is true.
     """
     around = pin.get()
     if around is not None and not newest:
@@ -78,6 +78,6 @@ def pinned(*, newest: bool = False) -> Iterator[Loaded]:
 
 
 def move_pin() -> None:
-    """After a write within `pinned`, let its later reads see it."""
+    """Reset the pin after a write inside `pinned`, so that later reads see the change."""
     if pin.get() is not None:
         pin.set(Pin())

@@ -1,4 +1,4 @@
-"""Keeps a page behind a flag out of the caches that answer before the flag is checked."""
+"""Keeps a flag-protected page out of caches that respond before the flag is checked."""
 
 from __future__ import annotations
 
@@ -18,7 +18,10 @@ logger = logging.getLogger("raft_config")
 
 
 class PrivatePage:
-    """Create it before the view runs, and pass the view's result to `protect`."""
+    """Marks a response as private.
+
+    Create it before the view runs, and pass the view's result to `protect`.
+    """
 
     def __init__(self, request: HttpRequest) -> None:
         self.request = request
@@ -30,7 +33,7 @@ class PrivatePage:
             response.add_post_render_callback(self._make_private)
         elif isinstance(response, HttpResponseBase):
             self._make_private(response)
-        else:  # data, from which django-ninja makes the response later
+        else:  # plain data, which django-ninja turns into a response later
             keep_from_cache(self.request)
             if visitor := served_visitor():
                 visitor.is_behind_flag = True
@@ -42,7 +45,10 @@ class PrivatePage:
             self._delete_shared_copy()
 
     def _delete_shared_copy(self) -> None:
-        """By default, a `cache_page` behind the flag uses the same key as the cache middleware."""
+        """Delete the page from the site-wide cache, which would serve it without the flag.
+
+        By default, a `cache_page` behind the flag uses the same key as the cache middleware.
+        """
         cache = caches[settings.CACHE_MIDDLEWARE_ALIAS]
         key = get_cache_key(self.request, method=self.request.method or "GET", cache=cache)
         if key and cache.delete(key):

@@ -41,15 +41,15 @@ the method existed. Each is defined as `_NAME`, and found by `__getattr__`."""
 class Reader:
     """The declared settings as attributes and items.
 
-    The class gets a property for each declared name at the first read; it costs a fraction of
-    what `__getattr__` would.
+    On the first read, the class gets a property for each declared name, because a property is much
+    faster than `__getattr__`.
     """
 
     _offered: Mapping[str, Setting] = {}
 
     @classmethod
     def offer(cls, settings: Mapping[str, Setting]) -> None:
-        """Make a property of each declared setting."""
+        """Create a property for each declared setting."""
         if cls._offered is settings:
             return
         with _offering:
@@ -110,7 +110,8 @@ class Reader:
             found = copy.deepcopy(overlaid[name])
             return value_for_visitor(name, found) if isinstance(found, Conditional) else found
         loaded = current()
-        if name in loaded.values:  # without `_value_in`: templates read this way
+        # Inlined from `_value_in` for speed, because templates read this way.
+        if name in loaded.values:
             return loaded.copy_of(name, loaded.for_visitor[name])
         return self._value_in(loaded, name)
 
@@ -122,11 +123,11 @@ class Reader:
         raise KeyError(_unknown(name))
 
     def latest(self, name: str) -> Any:
-        """The value that this node has applied last, even if an earlier version is pinned."""
+        """Return the latest value that this node has applied, even if an older one is pinned."""
         return self[name] if self.is_overlaid(name) else self._value_in(latest(), name)
 
     def is_overlaid(self, name: str) -> bool:
-        """Whether a test has replaced its value."""
+        """Whether a test has overridden the setting's value."""
         return name in state.overlay
 
     def __contains__(self, name: object) -> bool:
@@ -184,7 +185,7 @@ _open_blocks: Final[ContextVar[tuple[tuple[object, AbstractContextManager[Any]],
 
 
 class _Reusable:
-    """A context manager that may be nested in itself, and shared by threads and tasks."""
+    """A reentrant context manager that threads and tasks can share."""
 
     def _enter(self, block: AbstractContextManager[T]) -> T:
         found = block.__enter__()
@@ -193,7 +194,7 @@ class _Reusable:
 
     def __exit__(self, *error: object) -> None:
         blocks = list(_open_blocks.get())
-        # Usually the last one, but a generator may have been suspended within a later block.
+        # Usually this is the last block, but a generator may be suspended inside a later one.
         last = max(number for number, (owner, _) in enumerate(blocks) if owner is self)
         _, block = blocks.pop(last)
         _open_blocks.set(tuple(blocks))
@@ -201,7 +202,7 @@ class _Reusable:
 
 
 class ContextReader(_Reusable):
-    """The settings for one visitor; as a context manager, for all reads within."""
+    """Reads settings for one visitor. As a context manager, it applies to all reads inside."""
 
     def __init__(self, reader: Reader, visitor: Visitor) -> None:
         self._reader, self._visitor = reader, visitor
@@ -220,7 +221,10 @@ class ContextReader(_Reusable):
 
 
 class _Pinned(_Reusable):
-    """`pinned` as a decorator too. contextlib's decorator does not await coroutine functions."""
+    """`pinned` as a context manager and decorator.
+
+    contextlib's own decorator does not await coroutine functions.
+    """
 
     def __enter__(self) -> Loaded:
         return self._enter(pinned())
@@ -277,7 +281,7 @@ def _getter(name: str, *, copies: bool) -> Callable[[Reader], Any]:
 def unknown_attribute(name: str) -> AttributeError:
     """The error for `config.NAME` where no such setting is declared."""
     # name=None keeps Python 3.12 from adding a hint of its own.
-    if name.islower() and name.upper() not in declared():  # such as `is_enabled`, of other apps
+    if name.islower() and name.upper() not in declared():  # such as another library's `is_enabled`
         problem = (
             f"config has no method or setting {name}. Read a setting or a flag as config.NAME or "
             f'config["NAME"], and for a given user as config.context(user=user).NAME.'

@@ -1,4 +1,4 @@
-"""A roll-out as it is stored, and the conditions of its steps."""
+"""The stored form of a roll-out, and the conditions of its steps."""
 
 from __future__ import annotations
 
@@ -21,27 +21,27 @@ _UNITS: Final = {"d": 86400, "h": 3600, "m": 60, "s": 1}
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """Who gets the new value next, and for how long at least."""
+    """One step of a roll-out: who gets the new value, and the minimum duration."""
 
     condition: str
     seconds: int
 
     @property
     def duration(self) -> str:
-        """As it is typed: 90m, 1d."""
+        """The duration in the form that users type, such as 90m or 1d."""
         unit = next(unit for unit, seconds in _UNITS.items() if self.seconds % seconds == 0)
         return f"{self.seconds // _UNITS[unit]}{unit}"
 
 
 @dataclass(frozen=True, slots=True)
 class Rollout:
-    """What is rolled out, in which steps, and how far it is."""
+    """A roll-out: its new value, its steps and its progress."""
 
     id: str
     value: str
-    """The stored text of the new value."""
+    """The encoded new value."""
     before: str | None
-    """The stored text that a take-back restores; None if the setting was not set."""
+    """The encoded value to restore if the roll-out is taken back; None if it was not set."""
     steps: tuple[Step, ...]
     step: int = 0
     """The index of the current step, from 0."""
@@ -66,7 +66,7 @@ class Rollout:
         return self.step == len(self.steps) - 1
 
     def is_finished_by(self, text: str | None) -> bool:
-        """Whether this stored text follows its last step: everybody has the new value."""
+        """Whether this encoded value completes the last step, giving everybody the new value."""
         has_value = text is not None and is_same_value(parse_typed(text), parse_typed(self.value))
         return self.is_at_last_step and has_value
 
@@ -80,7 +80,7 @@ class Rollout:
 
 
 def widened(present: Conditional, condition: str, value: Any) -> Conditional:
-    """Give the value to the visitors of this condition too. Raises InvalidCommandError.
+    """Extend `value` to the visitors who match `condition`. Raises InvalidCommandError.
 
     Conditions for other values stay, and come first. Nobody who has the new value loses it.
     """
@@ -101,15 +101,16 @@ def widened(present: Conditional, condition: str, value: Any) -> Conditional:
                 step=new,
                 before=earlier,
             )
-    # Shares come last: those whom another condition chooses are in neither group of the guard.
+    # Shares come last, so that visitors who match another condition are in neither of the two
+    # groups that the guard compares.
     ordered = sorted([*reached, new], key=lambda step: step.share is not None)
     return replace(present, when=[*kept, *((str(step), value) for step in ordered)])
 
 
 def finished(present: Conditional, value: Any) -> Conditional:
-    """The value for everybody else, without the conditions that no longer make a difference."""
+    """Make `value` the value for everybody else, and drop trailing conditions that give it too."""
     cases = list(present.cases)
-    while cases and repr(cases[-1][1]) == repr(value):  # as text, because True == 1
+    while cases and repr(cases[-1][1]) == repr(value):  # compare reprs, because True == 1
         cases.pop()
     return replace(present, value=value, when=cases)
 

@@ -1,10 +1,11 @@
-"""All that is true of one setting at one moment, as one frozen object.
+"""The complete state of one setting at one moment, as a frozen object.
 
-A setting can be temporary, scheduled, switched off, in a roll-out, requested and renamed, all at
-once. Storage keeps that in a wrapper and in rows of the schedule. `setting_state_of` reads both,
-so that callers need not parse the encoded value or those rows.
+A setting can be temporary, scheduled, switched off, in a roll-out, awaiting approval and renamed,
+all at once. This is stored in a wrapper around the encoded value and in rows of the schedule.
+`setting_state_of` reads both, so that callers need not parse either.
 
-`history.states` gives the settings of this node, and `before_and_after` those of a history row.
+`history.states` returns the states of this node's settings, and `before_and_after` returns the
+states for a history row.
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ _DECODER: Final = Decoder(ignores_unknown=True)
 
 
 class End(NamedTuple):
-    """When a temporary value ends, and what returns then."""
+    """When a temporary value ends, and the state that is restored then."""
 
     at: float
     returns: SettingState
@@ -53,46 +54,46 @@ class End(NamedTuple):
     """Cancelling this schedule makes the value permanent."""
     note: Note
     interrupts: bool = False
-    """Whether it lets a longer temporary value go on. If there is one, `returns` has an `end`."""
+    """Whether a longer temporary value resumes afterwards. If one does, `returns` has an `end`."""
 
 
 class Planned(NamedTuple):
-    """A scheduled change, as far as it is about one setting."""
+    """The part of a scheduled change that affects one setting."""
 
     at: float
     sets: SettingState
     until: float | None
-    """When the value that it sets will end; None if that lasts."""
+    """When the scheduled value expires; None if it is permanent."""
     schedule_id: int
     note: Note
     interrupts: bool = False
-    """Whether a longer temporary value goes on after it."""
+    """Whether a longer temporary value resumes when this one ends."""
 
 
-@dataclass(frozen=True, repr=False)  # the texts may be secret
+@dataclass(frozen=True, repr=False)  # the encoded values may be secret
 class SettingState:
     """One setting. Its values are decoded on first use."""
 
     name: str
-    """The present name."""
+    """The setting's current name."""
     stored_name: str | None
     """The name that the value is stored under, perhaps a former one; None if nothing is stored."""
     index: int
     """The index that set the value; 0 if nothing is stored, and for a state from the history."""
     text: str | None
-    """Exactly what is stored."""
+    """The encoded value, exactly as it is stored."""
     is_off: bool
     """Switched off for everybody: the value, its conditions and its roll-out are kept for later."""
     value_text: str | None
     """The value with its conditions and roll-out, whether on or off; None for the default."""
     meanwhile_text: str | None
-    """What decides the value while it is off; otherwise the same as `value_text`."""
+    """The encoded value that applies while switched off; otherwise the same as `value_text`."""
     end: End | None = None
     """None unless the value is temporary."""
     planned: tuple[Planned, ...] = ()
     """The scheduled changes, the earliest first."""
     requests: tuple[ChangeRequest, ...] = ()
-    """The open requests to change it, oldest first."""
+    """The open approval requests for this setting, oldest first."""
 
     def __repr__(self) -> str:
         return f"<SettingState {self.name} at {self.index}>"
@@ -104,20 +105,21 @@ class SettingState:
 
     @property
     def is_default(self) -> bool:
-        """Whether no value is stored. It may be switched off all the same."""
+        """Whether no value is stored. The setting may still be switched off."""
         return self.value_text is None
 
     @cached_property
     def rollout(self) -> Rollout | None:
-        """The roll-out that is under way, also if it is paused or switched off."""
+        """The roll-out in progress, even if it is paused or the setting is switched off."""
         if self.value_text and f'"{ROLLOUT}":' in self.value_text:
-            with suppress(SchemaError, KeyError, ValueError):  # it may be a key within the value
+            # The key may belong to a JSON value instead.
+            with suppress(SchemaError, KeyError, ValueError):
                 return _DECODER.decode(Rollout, parse_json(self.value_text)[ROLLOUT])
         return None
 
     @property
     def given(self) -> Any:
-        """The value as it would be set again: a `Conditional` if it has conditions."""
+        """The value as it would be passed to `config.set`: a `Conditional` if it has conditions."""
         return self._decoded[0]
 
     @property
@@ -137,7 +139,7 @@ class SettingState:
 
     @property
     def problem(self) -> SchemaError | None:
-        """Why the stored value cannot be read, so that `value` is the default."""
+        """The error if the stored value cannot be decoded. `value` is then the default."""
         return self._decoded[1]
 
     @cached_property
@@ -152,7 +154,7 @@ class SettingState:
 
     @property
     def has_switch(self) -> bool:
-        """Whether there is something to switch off: it is a flag, or has conditions."""
+        """Whether the setting can be switched off: it is a flag, or has conditions."""
         is_flag = self.setting is not None and self.setting.is_flag
         return is_flag or self.is_off or self.conditional is not None
 
@@ -164,7 +166,7 @@ class SettingState:
 
     @property
     def in_words(self) -> str:
-        """The value with its conditions, whether on or off, for people. A secret is masked."""
+        """The value with its conditions, whether on or off, for display. A secret is masked."""
         if self.is_default and self.setting:
             return display(self.setting, self.setting.default)
         return display_text(self.name, self.value_text)
@@ -176,7 +178,7 @@ class SettingState:
 
     @property
     def lasting(self) -> SettingState:
-        """What remains when all temporary values have ended."""
+        """The state that remains when all temporary values have ended."""
         return self.end.returns.lasting if self.end else self
 
     def has_value_of(self, other: SettingState) -> bool:
@@ -187,7 +189,7 @@ class SettingState:
     def _comparable(self) -> str | None:
         try:
             return self.value_text and repr(parse_cases(self.value_text))
-        except SchemaError:  # a later release has written it
+        except SchemaError:  # written by a later release
             return self.value_text
 
     @cached_property
@@ -204,7 +206,7 @@ class SettingState:
 def setting_state_of(
     name: str, stored: Mapping[str, Value], pending: Iterable[Pending] = ()
 ) -> SettingState:
-    """The state of a setting, from stored values and the schedule, by present or former names."""
+    """Build a setting's state from the stored values and the schedule, under any of its names."""
     setting, pending = setting_of(name), list(pending)
     name = present_names().get(name, name)
     names = (name, *setting.renamed_from) if setting else (name,)
@@ -247,23 +249,26 @@ def setting_state_of(
 
 
 def state_in(name: str, text: str | None) -> SettingState:
-    """What one stored text says by itself; None is the default. It has no end and no schedule."""
+    """Build a state from one encoded value (None for the default), without any schedule."""
     return setting_state_of(name, {} if text is None else {name: Value(text, 0)})
 
 
 def before_and_after(change: Record) -> tuple[SettingState, SettingState]:
-    """The setting of a row of the history, before and after that change."""
+    """Return the state of a history row's setting before and after that change."""
     return state_in(change.name, change.old), state_in(change.name, change.new)
 
 
 def is_take_back(change: Record) -> bool:
-    """Whether this row of the history has set a setting as it was before its roll-out."""
+    """Whether this history row restored the value that the setting had before its roll-out."""
     before, after = before_and_after(change)
     return before.rollout is not None and after.value_text == before.rollout.before
 
 
 def _end_of(name: str, found: Mapping[str, Value], ends: Mapping[int, TemporaryEnd]) -> End | None:
-    """The end of a temporary value, if any. `found` has the values by name; the first is in use."""
+    """Return the end of the setting's temporary value, if any.
+
+    `found` maps stored names to values. Its first item is the value in use.
+    """
 
     def end_under(stored_name: str) -> TemporaryEnd | None:
         end = ends.get(found[stored_name].index)
@@ -273,7 +278,8 @@ def _end_of(name: str, found: Mapping[str, Value], ends: Mapping[int, TemporaryE
         end = end_under(stored_name)
         return end.texts[stored_name] if end else inner_texts(found[stored_name].text)[0]
 
-    # Callers may list a renamed value under its present name too. Its end knows only one of them.
+    # Callers may also list a renamed value under its current name, but the scheduled end refers to
+    # only one of the two names.
     in_use = next(iter(found.values()), None)
     if any(value == in_use and end_under(known) for known, value in found.items()):
         found = {
@@ -282,7 +288,7 @@ def _end_of(name: str, found: Mapping[str, Value], ends: Mapping[int, TemporaryE
     end = end_under(next(iter(found))) if found else None
     if end is None:
         return None
-    # A temporary value may hide that of a former name, which comes back at its end.
+    # A temporary value may hide a value stored under a former name, which applies again afterwards.
     return _chain(name, next(iter(found)), end, _first(map(lasting_text, found)), ends)
 
 
@@ -293,10 +299,10 @@ def _chain(
     text: str | None,
     ends: Mapping[int, TemporaryEnd],
 ) -> End:
-    """An end that brings back `text`, with the ends of the values that it interrupts."""
+    """Build the `End` that restores `text`, linked to the ends of the values it interrupts."""
     returns, later = state_in(name, text), ends.get(end.interrupts.get(stored_name, 0))
     if later and stored_name in later.texts:
-        others = {id_: other for id_, other in ends.items() if other is not end}  # never a circle
+        others = {id_: other for id_, other in ends.items() if other is not end}  # prevents a cycle
         rest = _chain(name, stored_name, later, later.texts[stored_name], others)
         returns = replace(returns, index=later.schedule_id, end=rest)
     return End(end.apply_at, returns, end.schedule_id, end.note, stored_name in end.interrupts)

@@ -1,8 +1,9 @@
-"""Keeps secrets out of error reports: Django's mails and debug page, Sentry and the like.
+"""Keeps secrets out of error reports, such as Django's emails and debug page, and Sentry.
 
-These show the variables of each frame. `sensitive_variables` hides them only in Django's reports,
-and only without DEBUG. So when an error leaves a function of ours, the frames below it are emptied
-as well. The traceback keeps its lines. A project without secret settings keeps the variables too.
+Error reports show the local variables of each frame. `sensitive_variables` hides them only in
+Django's own reports, and only if DEBUG is off. So when an exception propagates out of a decorated
+function, the local variables of the frames below it are cleared as well. The traceback keeps its
+source lines. Nothing is cleared in a project that has no secret settings.
 """
 
 from __future__ import annotations
@@ -24,8 +25,8 @@ Function = TypeVar("Function", bound=Callable[..., Any])
 
 
 def hides_secrets(function: Function) -> Function:
-    """Decorate a function that is given values of settings, or passes them on."""
-    # For errors that are logged within, while their frames still run.
+    """Decorate a function that receives or passes on the values of settings."""
+    # This covers errors that are logged inside the function, while its frames are still running.
     marked = sensitive_variables()(function)
 
     def call(*args: Any, **kwargs: Any) -> Any:
@@ -33,7 +34,7 @@ def hides_secrets(function: Function) -> Function:
         try:
             return marked(*args, **kwargs)
         except Exception as error:
-            del args, kwargs  # this frame still runs, so it cannot be emptied
+            del args, kwargs  # this frame is still running, so it cannot be cleared
             _empty_frames(error, earlier)
             raise
 
@@ -51,8 +52,11 @@ def hides_secrets(function: Function) -> Function:
 
 
 def _empty_frames(error: BaseException, earlier: BaseException | None) -> None:
-    """Also those of its causes, up to the error that the caller was handling."""
-    with suppress(ConfigurationError):  # then any setting may be a secret
+    """Clear the local variables in the tracebacks of `error` and its chained exceptions.
+
+    Stop at `earlier`, the exception that the caller was already handling.
+    """
+    with suppress(ConfigurationError):  # without valid declarations, any setting may be secret
         if not any(setting.is_secret for setting in declared().values()):
             return
     errors: list[BaseException | None] = [error]

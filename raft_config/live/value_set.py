@@ -1,4 +1,4 @@
-"""The values of all settings at one version. They never change: `cache` replaces them whole."""
+"""The values of all settings at one version. They are immutable; `cache` replaces the set."""
 
 from __future__ import annotations
 
@@ -40,17 +40,17 @@ class ValuesForVisitor(dict[str, Any]):
 
 @dataclass(frozen=True, slots=True, eq=False, repr=False)
 class Loaded:
-    """The values in force at one version. Its repr shows none, because some may be secret."""
+    """The values in force at one version. The repr omits them, because some may be secret."""
 
     refresher: Refresher
     words: Any
-    """The shared memory that had the token when this was loaded."""
+    """The shared memory that held `token` when these values were loaded."""
     token: int
     version: int
-    """last_applied of these values."""
+    """The node's `last_applied` index when these values were loaded."""
     declared: Mapping[str, Setting]
     stored: Mapping[str, Value]
-    """All stored values, also under names that are not declared."""
+    """All stored values, including those whose names are not declared."""
     values: Mapping[str, Any]
     """The value of every declared setting, for everybody."""
     is_complete: bool = True
@@ -58,11 +58,11 @@ class Loaded:
     conditional: Mapping[str, Conditional] = field(default_factory=dict)
     """The settings that have other values for some visitors."""
     unreadable: Mapping[str, SchemaError] = field(default_factory=dict)
-    """The settings that have their default because their stored value cannot be read, and why."""
+    """The error for each setting that uses its default because its value cannot be decoded."""
     off: Mapping[str, Any] = field(default_factory=dict)
-    """The settings that are switched off, each with what resuming brings back."""
+    """The settings that are switched off, each with the value that resuming restores."""
     for_visitor: Mapping[str, Any] = field(init=False)
-    """`values`, but with those of the current visitor where there are conditions."""
+    """Like `values`, but conditional settings resolve to the current visitor's value."""
     _is_flat: dict[str, bool] = field(init=False, default_factory=dict)
     """For each list or dict that was read: whether a shallow copy is enough for all its values."""
 
@@ -78,11 +78,11 @@ class Loaded:
 
     @property
     def lacks_key(self) -> bool:
-        """Whether a secret has its default because this process cannot decrypt it."""
+        """Whether a secret uses its default because this process cannot decrypt it."""
         return any(isinstance(error, DecryptionError) for error in self.unreadable.values())
 
     def copy_of(self, name: str, value: Any) -> Any:
-        """One of this setting's values, which the caller may change without affecting others."""
+        """Copy a value of this setting, so that the caller can mutate it safely."""
         if not isinstance(value, _CONTAINERS):
             return value
         if name not in self._is_flat:
@@ -92,7 +92,7 @@ class Loaded:
         return value.copy() if self._is_flat[name] else own(value)
 
     def as_read(self, name: str, conditional: Conditional) -> Conditional:
-        """The conditions as requests read them: wrapped for counting, if a roll-out is watched."""
+        """Return the conditions for requests to use, wrapped to count reads if a guard needs it."""
         stored = self.stored_value(name)
         if stored is None or f'"{ROLLOUT}":' not in stored.text:
             return conditional
@@ -114,24 +114,24 @@ class Loaded:
         return value.salt or (present and present.salt) or declared_salt(name)
 
     def has_switch(self, name: str) -> bool:
-        """Whether there is something to switch off: it is a flag, or has conditions."""
+        """Whether the setting can be switched off: it is a flag, or has conditions."""
         is_flag = name in self.declared and self.declared[name].is_flag
         return is_flag or name in self.conditional or name in self.off
 
     def exactly(self, name: str, value: Any) -> Any:
-        """What to set so that everybody gets `value`: present conditions are removed."""
+        """Return what to write so that everybody gets `value`, removing existing conditions."""
         is_plain = self.conditions_of(name) and not isinstance(value, Conditional)
         return Conditional(value) if is_plain else value
 
     def problem_of(self, name: str) -> str:
-        """A sentence about the stored value if it cannot be read, else an empty text."""
+        """Return a sentence that says why the stored value cannot be read, or an empty string."""
         if name not in self.unreadable:
             return ""
         problem = localized_message(self.unreadable[name])
         return _("The default applies, because the value %s.") % problem
 
     def index_of(self, name: str) -> int:
-        """The index of the entry that set it last; 0 if it is not set."""
+        """Return the index of the entry that last set the setting, or 0 if it is not set."""
         stored = self.stored_value(name)
         return 0 if stored is None else stored.index
 

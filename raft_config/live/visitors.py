@@ -1,10 +1,11 @@
-"""The visitor for whom settings are read: what conditions know of a request or a given user.
+"""The visitor for whom settings are read: the attributes of a request or of a given user.
 
     middleware  -->  visiting(Visitor(request))  -->  config.NAME uses it, if NAME has conditions
 
-Each attribute is found when a condition first needs it. So only a page with a condition on groups
-makes the query for them. Attributes and values are kept until `change_detection` finds that the
-project has assigned something that they may depend on; groups, until the user is another one.
+Each attribute is looked up when a condition first needs it. For example, the user's groups are
+queried only on a page that reads a condition on groups. Attributes and values are cached until
+`change_detection` finds an assignment to something that they may depend on. Groups are cached until
+the user changes.
 """
 
 from __future__ import annotations
@@ -48,11 +49,11 @@ if TYPE_CHECKING:
 logger = logging.getLogger("raft_config")
 
 VISITOR_COOKIE: Final = "raft_config_visitor"
-"""Holds the id of an anonymous visitor; set when a condition on a share first needs it."""
+"""The cookie with an anonymous visitor's id. It is set when a share first needs that id."""
 
 _logged: Final = OngoingProblems()
 _read_without_visitor: Final[dict[str, Conditional]] = {}
-"""The conditions that each setting had at its last such read; they need no second inspection."""
+"""Each setting's conditions at its last read without a visitor, so they are checked only once."""
 
 
 class Visitor:
@@ -64,13 +65,13 @@ class Visitor:
     within: RequestVisitor | None = None
     """The visitor of the surrounding request, if there is one."""
     new_id = ""
-    """The id that was made for an anonymous visitor in this request, for a cookie."""
+    """The id generated for an anonymous visitor in this request, to be stored in a cookie."""
     was_identified = False
-    """Whether a condition on a share of the visitors has used the id."""
+    """Whether a condition on a share has used the visitor's id or django-waffle's cookies."""
     unavailable: frozenset[str] = frozenset()
-    """Attributes that a condition needed, but that only a request or a whole user could give."""
+    """Attributes that a condition needed, but that require a request or a user object."""
     has_failed = False
-    """Whether a decision has ended with an error, which is in the log."""
+    """Whether evaluating the conditions raised an exception, which has been logged."""
     _found_user: Any = None
     _groups: list[str] | None = None
     _of_project: dict[str, Any] | None = None
@@ -82,7 +83,7 @@ class Visitor:
         self, request: HttpRequest | None = None, *, user: Any = None, **known: Any
     ) -> None:
         self._request = request
-        if user is None or isinstance(user, LazyObject):  # which may need a query
+        if user is None or isinstance(user, LazyObject):  # evaluating it may need a query
             pass
         elif isinstance(user, str):
             known["user"], user = user, None
@@ -95,7 +96,7 @@ class Visitor:
         self._values: dict[str, tuple[Conditional, str | None, Any]] = {}
 
     def value_of(self, name: str, conditional: Conditional) -> Any:
-        """The value of a setting for this visitor; kept until an attribute may have changed."""
+        """Return a setting's value for this visitor, cached until an attribute may have changed."""
         self.refresh()
         known = self._values.get(name)
         if known is not None and known[0] is conditional:
@@ -110,7 +111,7 @@ class Visitor:
         return value
 
     def refresh(self) -> None:
-        """Forget what was looked up, if the project has changed something since."""
+        """Clear the cached attributes and values if the user or the request has changed."""
         fingerprint = self._fingerprint
         if self._found_user is not self._user or (fingerprint and fingerprint.has_changed()):
             self._forget()
@@ -122,16 +123,16 @@ class Visitor:
         self._fingerprint, self._uses_project = None, False
 
     def served(self) -> RequestVisitor | None:
-        """The visitor of the request that a roll-out's guard counts this read for."""
+        """Return the visitor of the request to which a roll-out's guard attributes this read."""
         return self.within
 
     def decide(self, name: str, conditional: Conditional, salt: str = "") -> tuple[str, Any]:
-        """The condition that decides for this visitor, "" if none does, and the value."""
+        """Return the first condition that holds for this visitor ("" if none), and the value."""
         self.refresh()
         return self._decide(name, conditional, salt)
 
     def _decide(self, name: str, conditional: Conditional, salt: str = "") -> tuple[str, Any]:
-        # The code that finds an attribute may read settings itself, and must not come back here.
+        # The code that looks up an attribute may itself read settings, and must not recurse.
         token = current_visitor.set(None)
         try:
             return conditional.case_for(self, conditional.salt or salt or declared_salt(name))
@@ -158,13 +159,14 @@ class Visitor:
             try:
                 self._attributes[name] = self._find(name)
             finally:
-                # Afterwards, because a lookup fills caches. Also after an error: CONTEXT may have
-                # missed an attribute of the request that is set later.
+                # Take the fingerprint after the lookup, because a lookup fills caches. Take it
+                # after an error too: CONTEXT may have failed on a request attribute that is set
+                # later.
                 self._take_fingerprint(name)
         return self._attributes[name]
 
     def _take_fingerprint(self, found: str) -> None:
-        from . import change_detection  # noqa: PLC0415 - a site without conditions needs none
+        from . import change_detection  # noqa: PLC0415 - only needed with conditions
 
         user = self._found_user
         if self._uses_project:
@@ -202,7 +204,7 @@ class Visitor:
 
     @property
     def _user(self) -> Any:
-        # Middleware that reads settings may come before the one that finds the user.
+        # A middleware that reads settings may run before the authentication middleware.
         return (
             getattr(self._request, "user", None) if self._given_user is None else self._given_user
         )
@@ -243,7 +245,7 @@ class Visitor:
         return [host, split_domain_port(host)[0]]
 
     def _project_attributes(self) -> Mapping[str, Any]:
-        """What CONTEXT finds in the request, and USER_CONTEXT in the user; the latter wins."""
+        """Return the attributes from CONTEXT and USER_CONTEXT. The latter takes precedence."""
         if self._of_project is None:
             from .api_requests import with_api_attributes  # noqa: PLC0415 - few sites need it
 
@@ -264,10 +266,10 @@ class CountedRequest(Protocol):
 
 
 class RequestVisitor(Visitor):
-    """The visitor whose request is being answered."""
+    """The visitor whose request is being handled."""
 
     visit: CountedRequest | None = None
-    """Set once the request has read a setting whose roll-out is watched."""
+    """Set once the request has read a setting whose roll-out has a guard."""
     reports_failure = False
     is_behind_flag = False
     """Whether the middleware must mark the response as private, because the view could not."""
@@ -279,7 +281,7 @@ class RequestVisitor(Visitor):
         return self._request
 
     def has_sent(self, request: Any) -> bool:
-        """Whether this is the visitor's request, or one of DRF around it."""
+        """Whether `request` is this visitor's request, or a DRF request that wraps it."""
         return self._request is (django_request(request) if is_api_request(request) else request)
 
     def served(self) -> RequestVisitor:
@@ -294,13 +296,13 @@ class _Everybody(Visitor):
 
 
 def attribute_names() -> frozenset[str] | None:
-    """The attributes of this project; None if they are not known without a real request."""
+    """Return the names of all attributes, or None if finding them requires a real request."""
     examples = example_attributes()
     return None if examples is None else frozenset((*ATTRIBUTES, *examples))
 
 
 def example_attributes() -> dict[str, Any] | None:
-    """The project's own attributes for an empty request and any user; None if that fails."""
+    """Return the project's attributes for a dummy request and any user; None if that fails."""
     from django.contrib.auth import get_user_model  # noqa: PLC0415 - few readers need it
 
     config = get_config()
@@ -357,22 +359,25 @@ current_visitor: Final[ContextVar[Visitor | None]] = ContextVar("raft_config_vis
 
 
 def served_visitor() -> RequestVisitor | None:
-    """The visitor of the request that is being answered, also within `config.context()`."""
+    """Return the visitor of the current request, even inside `config.context()`."""
     visitor = current_visitor.get()
     return None if visitor is None else visitor.served()
 
 
 def visitor_of(request: Any) -> Visitor:
-    """The visitor of a request. That of the one being answered has its cookie, and its lookups."""
+    """Return a visitor for `request`.
+
+    For the current request, the existing visitor is reused, with its cookie and cached attributes.
+    """
     if is_api_request(request):
-        authenticate(request)  # until then, Django's request does not know a user with a token
+        authenticate(request)  # until then, the Django request lacks a token-authenticated user
     served = served_visitor()
     return served if served and served.has_sent(request) else Visitor(request)
 
 
 @contextmanager
 def visiting(visitor: Visitor | None) -> Iterator[None]:
-    """Let every read in the block have the values for this visitor."""
+    """Make every read in the block return the values for this visitor."""
     if visitor is not None and visitor.served() is not visitor:
         visitor.within = served_visitor()
     token = current_visitor.set(visitor)
@@ -388,7 +393,7 @@ def for_everybody() -> AbstractContextManager[None]:
 
 
 def check_attributes(values: Mapping[str, Any]) -> None:
-    """Raise ValidationError, by setting, for conditions on unknown attributes."""
+    """Raise a ValidationError, keyed by setting name, for conditions on unknown attributes."""
     errors: dict[str, ValidationError] = {}
     with_conditions = {
         name: value
@@ -420,7 +425,10 @@ def value_for_visitor(name: str, conditional: Conditional) -> Any:
 
 
 def value_without_visitor(name: str, conditional: Conditional) -> Any:
-    """Only conditions on the node can hold. Those that need a request are logged once."""
+    """Return the value when there is no visitor, so that only conditions on the node can hold.
+
+    A warning is logged once for conditions that need a request.
+    """
     if _read_without_visitor.get(name) is not conditional:
         _read_without_visitor[name] = conditional
         _log_unavailable(name, _attributes_of_requests(conditional))
@@ -430,10 +438,10 @@ def value_without_visitor(name: str, conditional: Conditional) -> Any:
 
 
 def _attributes_of_requests(conditional: Conditional) -> frozenset[str]:
-    """The site and the attributes of CONTEXT, as far as the conditions test them."""
+    """Return the tested attributes that need a request: the site, and those from CONTEXT."""
     try:
         tested = conditional.attributes
-    except SchemaError:  # a later release has written it
+    except SchemaError:  # written by a later release
         return frozenset()
     if get_config().context is None:
         return tested & {"site"}
