@@ -1,24 +1,27 @@
 """Distinguishes a member's own database from a copy, such as a dump restored on staging.
 
-A copy has the member's name, incarnation and log, and perhaps its secret. It must not act in its
-name. So before a process does anything as a member, it leaves a mark in the database and queries
-the URL that the cluster has agreed on for the marks there (`storage.database_identity`):
+A copy has the member's name, incarnation and log, and perhaps its secret, but it must not act as
+that member. So before a process does anything as a member, it writes a random *mark* to its
+database, and asks the member's URL, as the cluster has agreed on it, which marks the database there
+has. A database's *home* is the place where it was last known to be the original. Marks and places
+are explained in `storage.database_identity`.
 
     the URL                             at its home   in another place
-    has the mark                        original      original; this is its home from now on
-    has other marks                     copy          copy
-    refuses the question                original      copy: another site answers there
+    returns the new mark                original      original; this is its home from now on
+    returns only other marks            copy          copy
+    rejects the request                 original      copy: another site answers there
     is silent, or of an older release   original      unproven
 
 So a node whose web server is down keeps working where it has worked before. A message from another
-member is a proof as well: it has come by that URL. With etcd no node has to have a URL, and the
-place alone decides.
+member also proves that the database is the original, because it was sent to the member's URL. With
+etcd, nodes need no URL, and the place alone decides.
 
-A process that has a proof does not query again, so a healthy cluster pays nothing. But the node may
-be moved while the process runs. The driver calls the URL every few seconds anyway, and queries
-again if it shows other marks. Once any process has seen the original elsewhere, no proof counts.
+A process that has a proof does not query the URL again, so the check costs a healthy cluster
+nothing. But the node may be moved while the process runs. The driver pings the URL every few
+seconds anyway, and repeats the check if a ping returns other marks. Once any process has seen the
+original elsewhere, all proofs are void.
 
-A node without other members can harm nobody, and is never stopped.
+A node without other members cannot harm a cluster, and is never stopped.
 """
 
 from __future__ import annotations
@@ -46,7 +49,10 @@ QUERY_AGAIN_SECONDS: Final = 2.0
 """How often an unproven database queries its URL."""
 
 ASSUMED_SECONDS: Final = 1.0
-"""How long a process without a proof relies on the stored home: another may find the original."""
+"""How long a process without a proof relies on the stored home before reading it again.
+
+Another process may find the original elsewhere in the meantime.
+"""
 
 
 class Standing(Enum):
@@ -55,7 +61,8 @@ class Standing(Enum):
     ORIGINAL = "original"
     COPY = "copy"
     UNPROVEN = "unproven"
-    """It was copied or moved, or not used since an upgrade, and its URL does not say which."""
+    """The database was copied or moved, or has not been used since an upgrade, and the node's URL
+    does not show whether it is the original."""
 
 
 class CopyCheck:
@@ -98,7 +105,7 @@ class CopyCheck:
             raise CopiedDatabaseError(is_certain=found is Standing.COPY)
 
     def standing(self, state: NodeState | None = None, *, may_query: bool = True) -> Standing:
-        """Decide as in the table above. A `state` that is at hand saves a query."""
+        """Decide by the table in the module's docstring. Passing `state` can save a query."""
         if state is not None and self._is_trusted(state):
             return Standing.ORIGINAL
         state = self._storage.load()
@@ -106,7 +113,7 @@ class CopyCheck:
             return Standing.ORIGINAL
         may_query = (
             may_query and not connections[self._alias].in_atomic_block
-        )  # it may hold the lock
+        )  # the caller's transaction may hold the lock
         follows_etcd = ETCD in state.configuration.voters
         if may_query and not follows_etcd:
             with self._query_lock:  # the other threads wait for the answer
@@ -124,7 +131,7 @@ class CopyCheck:
         return Standing.COPY if is_copy else Standing.UNPROVEN
 
     def is_proven(self, state: NodeState) -> bool:
-        """Whether this process has a recent proof; being at home is not enough.
+        """Whether this process has a recent proof. A database at its home is not enough.
 
         A proof lasts for one rest interval, plus the timeout of a write that begins at its end.
         """
@@ -136,7 +143,7 @@ class CopyCheck:
         self._proven_at = self._monotonic()
 
     def note_message(self, envelope: Envelope) -> None:
-        """Take a member's message as a proof, unless the original was seen at this node's URL."""
+        """Count a member's message as a proof, unless another database answers at our URL."""
         if envelope.sender == ETCD:
             return
         if self._has_proof(envelope.recipient_incarnation):
@@ -151,16 +158,17 @@ class CopyCheck:
             self._settle(state)
 
     def query_again(self, shown_marks: object = None) -> None:
-        """Make the next decision query the URL, which may answer by now, unless there is a proof.
+        """Make the next check query the URL, which may answer by now, unless there is a proof.
 
-        A proof ends if the URL has just shown other marks than those here.
+        The proof is discarded if `shown_marks`, which the URL has just returned, differ from the
+        marks in this database.
         """
         self._assumed = self._next_query = "", 0.0
         if shown_marks is not None and shown_marks != self.marks():
             self._proven = self._storage.created = ""
 
     def confirm_move(self) -> bool:
-        """Believe an operator that this is the original; False if the URL proves the opposite."""
+        """Accept an operator's claim that this is the original; False if the URL disproves it."""
         state = self._storage.load()
         if state is not None and self._find_mark(state) is False:
             return False
@@ -168,11 +176,11 @@ class CopyCheck:
         return True
 
     def marks(self) -> str:
-        """The answer to a process that queries this node's URL."""
+        """This database's marks, which are returned to a process that pings this node's URL."""
         return marks_in(self._alias)
 
     def _url_of(self, state: NodeState) -> str:
-        """Where the members expect the node. A copy may have another URL in its settings."""
+        """The URL that the members use for this node. A copy's settings may name another."""
         own = state.configuration.by_id.get(state.node_id)
         return (own and own.address) or self._config.url
 
@@ -206,7 +214,7 @@ class CopyCheck:
         self._next_query = state.incarnation, due_at
 
     def _find_mark(self, state: NodeState) -> bool | None:
-        """Whether the node's URL shows a new mark of this database; None if it shows no marks."""
+        """Write a new mark; return whether the node's URL shows it, or None if it shows none."""
         url, seconds = self._url_of(state), self._config.rpc_timeout_seconds
         try:
             # In a thread: while the caller iterates over a query, its connection cannot commit.

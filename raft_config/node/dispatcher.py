@@ -34,10 +34,10 @@ logger = logging.getLogger("raft_config")
 
 THREADS_PER_PEER = 4
 MAX_UNDER_WAY = 2 * THREADS_PER_PEER
-"""Messages to one peer that are being sent or wait for a thread. Further ones are dropped, as a
-network may drop them."""
+"""The most messages to one peer that are being sent or waiting for a thread. Further ones are
+dropped, which Raft tolerates like any loss on the network."""
 MAX_STEPPED_TOGETHER = 64
-"""Replies in one transaction."""
+"""The most replies that are stepped in one transaction."""
 HELD_SECONDS = 0.005
 
 
@@ -55,14 +55,14 @@ class Transport(Protocol):
         payload: dict[str, object],
         timeout_seconds: float,
     ) -> dict[str, object]:
-        """Make one of `transport.calls`; return the reply. Raises the error that it names."""
+        """Make one of `transport.calls`; return the reply. Raises any error in the reply."""
 
     def identify(self, base_url: str) -> str:
-        """Return the id of the node at a URL. Raises PeerUnavailable-, PeerRejectedError."""
+        """Return the id of the node at a URL. Raises PeerUnavailableError, PeerRejectedError."""
 
 
 class PeerDispatcher:
-    """One per process. Its threads start with the first message, so after a fork."""
+    """One per process. Its threads start with the first message, and therefore after any fork."""
 
     def __init__(
         self,
@@ -72,10 +72,11 @@ class PeerDispatcher:
         on_failure: Callable[[str, str], None] = lambda _peer, _url: None,
         intercept: Callable[[Envelope], bool] = lambda _: False,
     ) -> None:
-        """`on_replies` steps replies; `patience` says for how many seconds one may wait.
+        """`on_replies` steps replies. `patience` returns the seconds that a reply may be delayed.
 
-        `on_failure` gets a peer, and the URL at which it gave no usable reply. `intercept` gets
-        each reply first, in the thread that received it, and returns True if it needs no step.
+        `on_failure` is called with a peer's id and the URL at which it gave no usable reply.
+        `intercept` is called first with each reply, in the thread that received it, and returns
+        True if the reply does not have to be stepped.
         """
         self._transport = transport
         self._on_replies = on_replies
@@ -98,7 +99,7 @@ class PeerDispatcher:
         self._is_closed = self._is_over = self._lacks_threads = False
 
     def post(self, envelope: Envelope, base_url: str, *, may_wait: bool = False) -> None:
-        """Send a message; its reply will be stepped. With `may_wait`, an empty one is held."""
+        """Send a message and step its reply later. `may_wait` allows delaying an empty message."""
         peer = envelope.recipient
         with self._changed:
             earlier = self._held.pop(peer, None)
@@ -130,7 +131,7 @@ class PeerDispatcher:
                 yield self._refusals.get_nowait()
 
     def close(self) -> None:
-        """Send what is held or waiting, and end the threads."""
+        """Send the held and queued messages, and stop the threads."""
         with self._changed:
             self._send_held()
             self._is_closed = True
@@ -192,7 +193,7 @@ class PeerDispatcher:
                 self._under_way[peer] = max(0, self._under_way[peer] - 1)
 
     def _note_failure(self, envelope: Envelope, error: PeerError) -> None:
-        """Log a refusal once, because an operator has to act. The status shows who is down."""
+        """Log a refusal once, because an operator has to act. The status reports silent peers."""
         peer, has_data = envelope.recipient, _has_data(envelope)
         instruments.RPC_ERRORS.labels(peer, type(error).__name__).inc()
         is_known = (peer, False) in self._refused or (peer, has_data) in self._refused
@@ -241,9 +242,9 @@ class PeerDispatcher:
             connections.close_all()  # those of this thread
 
     def _next_replies(self) -> list[Envelope] | None:
-        """Wait for something to do; return the replies to step, None at the end."""
+        """Wait until there is work; return the replies to step, or None after `close`."""
         with self._changed:
-            # The last step may have made a reply unimportant, so each is judged again.
+            # The last step may have changed how urgent a reply is, so each is evaluated again.
             while not self._is_over and all(waits := [*map(self._patience, self._replies)]):
                 if waits:
                     self._wake_within(min(waits))
@@ -281,7 +282,7 @@ class PeerDispatcher:
             logger.log(level, text, replies[0].sender, error, exc_info=error if is_ours else None)
 
     def step_separately(self, replies: Sequence[Envelope]) -> None:
-        """Step each reply alone: nothing was stored, and one must not spoil the others."""
+        """Step replies one by one after their batch failed, so that a bad one loses no others."""
         for reply in replies:
             self._step_together([reply])
 

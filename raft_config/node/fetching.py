@@ -1,13 +1,15 @@
 """A follower fetches the leader's messages while a change or a read waits for them.
 
-The leader posts its messages to the node's web server. If each worker there is busy with a change,
-none is free to receive what those changes wait for. So after a short silence, a thread of the
-waiting process polls the leader for its next message, and sends its reply with the next poll.
+The leader posts its messages to the node's web server. If every worker there is waiting for a
+change to commit, none is free to receive the messages that would commit it. So after a short
+silence, a thread of the waiting process polls the leader for its next message, and sends the reply
+with the next poll.
 
-These are copies of the posted messages, and Raft allows any message to arrive twice. But a posted
-message proves that this database is the one at the member's URL, and a fetched one does not. Only a
-process with a recent proof (see `copies`) fetches, so that a copy never acknowledges in the node's
-name. If all workers are waiting, one of them received the last heartbeat, and so has that proof.
+Fetched messages duplicate the posted ones, and Raft allows any message to arrive twice. But a
+posted message proves that this database is the one at the member's URL, and a fetched one does not.
+Only a process with a recent proof (see `copies`) fetches, so that a copied database never
+acknowledges entries as the node. If all workers are waiting, one of them received the last
+heartbeat, and so has that proof.
 """
 
 from __future__ import annotations
@@ -60,7 +62,7 @@ class Fetcher:
 
     @contextmanager
     def waiting(self) -> Iterator[None]:
-        """Fetch while this block runs, once it has taken PATIENCE_SECONDS."""
+        """Fetch the leader's messages while this block runs, starting after PATIENCE_SECONDS."""
         since = time.monotonic()
         with self._lock:
             if self._thread is None:
@@ -105,7 +107,8 @@ class Fetcher:
         state = self._node.latest.seen
         if state is None or state.is_leader or not self._is_late():
             return
-        # Under load every change is late. Copies of messages that do arrive would only add to it.
+        # Under load every change is late. If the leader's messages do arrive, fetching duplicates
+        # would only add to the load.
         heard_at = state.role.heard_at if isinstance(state.role, Follower) else None
         if heard_at is not None and abs(self._node.clock() - heard_at) < PATIENCE_SECONDS:
             return
@@ -118,7 +121,7 @@ class Fetcher:
                 logger.debug("Nothing was fetched from node %s: %s", peer, error)
 
     def _fetch_from(self, peer: str, state: NodeState) -> None:
-        """Poll until the peer has nothing new, or nobody here waits for it any more."""
+        """Poll until the peer has no new message, or no caller in this process is kept waiting."""
         node, reply, is_news = self._node, b"", True
         url = node.addresses.find(peer, state.configuration.by_id[peer].address)
         seconds = node.config.rpc_timeout_seconds

@@ -1,7 +1,8 @@
-"""How far the rest of the cluster has got, for a node that doubts whether it still follows.
+"""Polls the progress of the rest of the cluster, for a node that may have fallen behind.
 
-Health checks depend on it, so it is cheap and never hangs: each source is asked in a thread of its
-own, at most once a second, and a caller waits only briefly for the answers.
+A *source* is another node, or etcd. Health checks depend on this module, so it is cheap and never
+hangs: each source is polled in its own thread, at most once a second, and a caller waits only
+briefly for the answers.
 """
 
 from __future__ import annotations
@@ -22,36 +23,36 @@ from ..exceptions import RaftConfigError
 from ..process.threads import run_in_thread
 
 POLL_SECONDS: Final = 1.0
-"""The least time between two questions to one source."""
+"""The minimum interval between two polls of one source."""
 
 WAIT_SECONDS: Final = 0.5
-"""How long a caller waits for the answers. It does not wait for a source that was slower before."""
+"""How long a caller waits for the answers. It never waits for a source that was slow last time."""
 
 GONE_SECONDS: Final = 5.0
-"""A source whose answers fail counts as gone once its last answer is this old."""
+"""A source whose last poll failed counts as gone once its last answer is this old."""
 
 
 @dataclass(frozen=True, order=True)
 class Elsewhere:
-    """What another node, or etcd, has of this node's cluster."""
+    """The progress of this node's cluster, as another node or etcd reports it."""
 
     last_applied: int = 0
     has_removed_us: bool = False
 
 
 Source = Callable[[], Elsewhere]
-"""Asks one node, or etcd. Raises RaftConfigError, or an error of the database."""
+"""Polls one node, or etcd. Raises RaftConfigError, or a database error."""
 
 
 @dataclass(frozen=True)
 class Contact:
-    """What has become of the questions to one source."""
+    """The results of polling one source."""
 
     answer: Elsewhere = Elsewhere()
-    """The last one that it has given."""
+    """The source's most recent answer."""
     answered_at: float = -math.inf
     has_failed: bool = False
-    """Whether the last question got no answer."""
+    """Whether the last poll got no answer."""
     is_slow: bool = False
 
     def is_gone(self, now: float) -> bool:
@@ -70,14 +71,14 @@ class Following:
         self._sources_of = sources_of
         self._monotonic = monotonic
         self._changed = threading.Condition()
-        """Guards everything below; notified when a question has ended."""
+        """Guards everything below; notified when a poll has ended."""
         self._polled_at = -math.inf
         self._running: set[str] = set()
         self._contacts: dict[tuple[str, str], dict[str, Contact]] = {}
-        """By the lineage that was asked about, and by the name of the source."""
+        """Keyed by the `NodeState.lineage` at the time of the poll, then by the source's name."""
 
     def furthest(self, state: NodeState) -> Elsewhere:
-        """The answer that is furthest ahead. It stays true if its source falls silent."""
+        """Poll if due; return the most advanced answer, even if its source is silent by now."""
         with self._changed:
             contacts = self._contacts.setdefault(state.lineage, {})
             due: dict[str, Source] = {}
@@ -97,9 +98,9 @@ class Following:
             return max((contact.answer for contact in contacts.values()), default=Elsewhere())
 
     def has_better_source(self, state: NodeState, version: int) -> bool:
-        """Whether a source still answers that is ahead of `version`, or has removed this node.
+        """Whether a source that still answers is ahead of `version`, or has removed this node.
 
-        It judges by the questions that `furthest` has sent. True until each source has had one.
+        This uses the polls that `furthest` has made, and is True until each source has been polled.
         """
         with self._changed:
             contacts = dict(self._contacts.get(state.lineage, {}))

@@ -1,4 +1,4 @@
-"""Group commit: commands that arrive while others are being stored are stored together next.
+"""Group commit: commands that arrive while one group is being stored form the next group.
 
 A flush to the disk costs the same for one command as for a hundred, and so does a message to a
 peer. A command that arrives alone is stored at once.
@@ -26,7 +26,7 @@ FOR_ALL = (Refusal.NOT_LEADER, Refusal.TRANSFERRING, Refusal.WAKING)
 
 @dataclass(slots=True, eq=False)
 class _Waiting:
-    """The commands of a caller, and what became of them."""
+    """One caller's commands, and the result of proposing them."""
 
     commands: tuple[bytes, ...]
     answer: Answered | BaseException | None = None
@@ -72,7 +72,7 @@ class GroupCommit:
         return mine.answer
 
     def _store_next_group(self) -> None:
-        """Called with the lock, which is released meanwhile so that others can queue."""
+        """Called with the lock held. Releases it while storing, so that other threads can queue."""
         count = _as_many_as_fit(self._waiting)
         group, self._waiting = self._waiting[:count], self._waiting[count:]
         self._is_storing = True

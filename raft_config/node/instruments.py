@@ -11,11 +11,11 @@ from importlib.util import find_spec
 from typing import Any, Final
 
 BUCKETS: Final = (0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0)
-"""Seconds: from a commit on a fast disk to a write that nobody waits for any longer."""
+"""In seconds, from a commit on a fast disk to a write that has timed out."""
 
 
 class _Nothing:
-    """Takes the place of each metric while the library is missing."""
+    """A stand-in for each metric when `prometheus_client` is not installed."""
 
     def labels(self, *_values: Any) -> _Nothing:
         return self
@@ -31,7 +31,7 @@ IS_AVAILABLE: Final = find_spec("prometheus_client") is not None
 _LIBRARY: Final[Any] = import_module("prometheus_client") if IS_AVAILABLE else None
 
 REGISTRY: Final[Any] = _LIBRARY.CollectorRegistry() if _LIBRARY else None
-"""Our own, because the project decides where its other metrics are shown."""
+"""A separate registry, because the project decides where its other metrics are exposed."""
 
 
 def _histogram(name: str, description: str, *labels: str) -> Any:

@@ -1,4 +1,4 @@
-"""A node's journal, for people: its events, and measurements of the last hour.
+"""A node's journal for operators: its events, and measurements of the last hour.
 
 Every process of the node adds to it. Measurements are collected in memory and stored every ten
 seconds at most, or each minute while the node is idle, so they cost no commit per write or
@@ -29,10 +29,10 @@ from .notifications import names_in
 logger = logging.getLogger("raft_config")
 
 REPEATED_SECONDS = 60.0
-"""A refused peer is refused with every message: one event in this time is enough."""
+"""The minimum interval between identical events. A peer is refused anew with every message."""
 
 IDLE_SECONDS = 60.0
-"""How long the samples of an idle node wait, so that one commit stores them."""
+"""How long an idle node collects samples before it stores them in one commit."""
 
 LATE_SECONDS = 0.1
 """A tick counts as late if it comes this much later than planned."""
@@ -51,7 +51,7 @@ class Journal:
         self._measured = Measured()
         self._is_empty = True
         self._samples: list[tuple[float, Measured]] = []
-        """Those that are not stored yet."""
+        """The samples that are not stored yet."""
         self._sampled_at = 0.0
         self._stored_at = 0.0
         self._planned: float | None = None
@@ -97,7 +97,10 @@ class Journal:
             self.note("restored", term=term, detail=str(effect.meta.last_included_index))
 
     def _last_full_contact(self, state: NodeState) -> float | None:
-        """Heartbeats do not count if the node has lacked entries ever since it found a leader."""
+        """When the node last had contact with a leader.
+
+        Heartbeats do not count if the node has been behind ever since it found that leader.
+        """
         if state.lag is not None and state.lag.since == NO_CONTACT:
             return self.lost_contact_at()
         return contact_of(state, self.clock())
@@ -113,11 +116,11 @@ class Journal:
         self._note_once("refused", peer, reason)
 
     def note_stranger(self, peer: str) -> None:
-        """Store that a node has called which is neither a member nor in PEERS."""
+        """Record a request from a node that is neither a member nor in PEERS."""
         self._note_once("stranger", peer, "")
 
     def strangers(self) -> list[str]:
-        """The nodes that `note_stranger` is still called for."""
+        """The nodes that have recently been passed to `note_stranger`."""
         return self.rings.subjects_since("stranger", self.clock() - 2 * REPEATED_SECONDS)
 
     def in_other_clusters(self) -> list[str]:
@@ -135,7 +138,7 @@ class Journal:
         self.note(kind, subject=subject, detail=detail)
 
     def lost_contact_at(self) -> float | None:
-        """When the node last heard the leader that it has lost; None if that is not known."""
+        """When the node last heard from the leader that it has lost; None if that is unknown."""
         event = self.rings.latest_of("no leader")
         return float(event.detail) if event and event.detail else None
 
@@ -164,7 +167,8 @@ class Journal:
     def note_tick(self, now: float, wait_seconds: float, *, planned: float = 0.0) -> None:
         """Measure how late this tick of the driver is; the next one is due in `wait_seconds`.
 
-        The processes of a worker take turns: `planned` is when the one before planned this tick.
+        The processes of a Celery worker take turns as the driver. `planned` is the time for which
+        the previous process planned this tick.
         """
         if self._planned is not None:
             late = max(0.0, now - max(self._planned, planned))

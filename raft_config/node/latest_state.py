@@ -1,8 +1,8 @@
-"""The node's state as this process saw it last, and the one way to wait until it changes.
+"""The node's state as this process last saw it, and the only way to wait until it changes.
 
-Each step of this process notes the committed state here, and wakes the threads that wait. A step of
-another process shows in the version file if it has applied something, and otherwise only in the
-database. Then one of the waiting threads loads the state for all of them.
+Each step in this process records the committed state here, and wakes the waiting threads. A step in
+another process is visible in the version file if it applied an entry, and otherwise only in the
+database. In both cases, one of the waiting threads loads the state for all of them.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ FILE_POLL_SECONDS = 0.005
 """How often one of the waiting threads polls the version file."""
 
 POLL_SECONDS = 0.05
-"""How often one of them polls the database, which knows more than the version file."""
+"""How often one of the waiting threads polls the database, for steps that apply no entry."""
 
 Loaded = TypeVar("Loaded", bound=NodeState | None)
 
@@ -31,7 +31,7 @@ class LatestState:
         published: Callable[[], int],
         monotonic: Callable[[], float],
     ) -> None:
-        """`load` gives the stored state; `published` the last_applied in the version file."""
+        """`load` returns the stored state, and `published` the version file's last_applied."""
         self.seen: NodeState | None = None
         """The state that this process has committed or loaded last."""
         self.monotonic = monotonic
@@ -55,7 +55,7 @@ class LatestState:
         """Load the stored state, and remember it for all threads."""
         before, asked_at = self.seen, self.monotonic()
         state = load()
-        if self.seen is before:  # otherwise a later one may be known
+        if self.seen is before:  # otherwise another thread may have seen a later state
             self.seen, self._seen_at = state, asked_at
         return state
 
@@ -95,7 +95,7 @@ class LatestState:
         return state
 
     def _sleep(self, state: NodeState) -> None:
-        """The more threads wait, the longer each sleeps: what one of them finds wakes all."""
+        """Sleep longer the more threads are waiting: one that finds a change wakes all others."""
         with self._changed:
             self._waiting += 1
             try:

@@ -1,8 +1,8 @@
 """The operations of a node, in any of its processes and with either engine.
 
-An engine agrees on the log: `raft.RaftNode` with the other nodes, `etcd.node.EtcdNode` through an
-etcd. It provides the abstract methods of `Node`. Both hand the entries to `receive`, or to
-`BaseNode.process`, so storing and applying them is the same code.
+An engine reaches consensus on the log: `raft.RaftNode` with the other nodes, `etcd.node.EtcdNode`
+through etcd. It implements the abstract methods of `Node`. Both engines pass the entries to
+`receive` or `BaseNode.process`, so they share the code that stores and applies them.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ from .upkeep import corrections
 
 
 class Node(BaseNode):
-    """Answers the driver and the site's own code."""
+    """The operations that the driver and the site's own code call."""
 
     def __init__(self, config: RaftConfig, transport: Transport, **options: Any) -> None:
         super().__init__(config, transport, **options)
@@ -56,7 +56,7 @@ class Node(BaseNode):
         self.time_limits = TimeLimits(config.database)
 
     def _scheduled_in(self, state: NodeState) -> ScheduledChanges:
-        """What this process knows of the scheduled changes. After a restore it knows nothing."""
+        """This process's cache of the scheduled changes. A restore discards it."""
         known = self._scheduled
         if known is None or known[0] != state.lineage:
             self.storage.recent.follow(state.lineage)
@@ -74,7 +74,7 @@ class Node(BaseNode):
     def _propose_due(
         self, state: NodeState, version: int, append: Callable[[tuple[bytes, ...]], Accepted | None]
     ) -> None:
-        """Append the scheduled changes that are due. All nodes speak the protocol `version`."""
+        """Append the scheduled changes that are due. All nodes support the protocol `version`."""
         scheduled = self._scheduled_in(state)
         commands = scheduled.due(
             self.clock(), last_applied=state.last_applied, term=state.current_term, version=version
@@ -92,7 +92,7 @@ class Node(BaseNode):
 
     @abstractmethod
     def leader_or_self(self) -> str:
-        """The node to send a change to. Raises CopiedDatabaseError if this one may send none."""
+        """The node to send a change to. Raises CopiedDatabaseError if this may be a copy."""
 
     @abstractmethod
     def store(self, command: AnyCommand, seconds: float, /) -> int:
@@ -106,16 +106,16 @@ class Node(BaseNode):
     def require_leadership(self, seconds: float, /) -> None:
         """Return if this node is confirmed as the leader; wait while a dead one is replaced.
 
-        Raises NotLeaderError if another node leads and is alive, UnavailableError if none may.
+        Raises NotLeaderError if another node leads and is alive, UnavailableError if none can lead.
         """
 
     @abstractmethod
     def older_members(self, version: int) -> dict[str, int]:
-        """The nodes that may not be sent a command of this version, with the version of each."""
+        """The nodes that are too old for a command of this version, with the version of each."""
 
     @abstractmethod
     def keys_of_others(self) -> dict[str, tuple[str, ...]]:
-        """The fingerprints of the ENCRYPTION_KEYS of each other node that names them now."""
+        """The fingerprints of the ENCRYPTION_KEYS of each other node that reports them now."""
 
     @abstractmethod
     def describe_member(self, node_id: str, url: str, seconds: float, /) -> dict[str, object]:
@@ -127,13 +127,13 @@ class Node(BaseNode):
 
     @abstractmethod
     def _sources_of(self, state: NodeState, /) -> Mapping[str, Source]:
-        """Who can say how far the cluster has got, by name: see `following`."""
+        """The sources to poll for the cluster's progress, by name: see `following`."""
 
     def is_removed(self, state: NodeState) -> bool:
         """Whether this node knows of its removal: from its log, or from a member.
 
-        The entry that removes a follower is usually not sent to it. A member's word counts until
-        the node hears a leader again.
+        The entry that removes a follower is usually not sent to it. A member's report of the
+        removal counts until this node hears from a leader again.
         """
         if state.node_id in state.configuration.removed:
             return state.configuration.index <= state.commit_index
@@ -141,23 +141,23 @@ class Node(BaseNode):
         return event is not None and event.kind == "removed"
 
     def does_work_of_leader(self) -> bool:
-        """For a driver: whether this is the node for work that one of them should do."""
+        """For a driver: whether this node does the work that only one node should do."""
         return self._known_state().is_leader
 
     def wake(self) -> None:
         """End the cluster's rest, so that a dead leader is replaced now. Only Raft needs this."""
 
     def wake_and_wait(self) -> None:
-        """Wake the cluster, and wait until a leader has shown itself or is elected."""
+        """Wake the cluster, and wait until the leader is heard from or a new one is elected."""
 
     def waiting(self) -> AbstractContextManager[None]:
-        """For a block that waits for the leader, and may hold a worker of the web server."""
+        """A context manager for code that waits for the leader, and may block a web worker."""
         return nullcontext()
 
     # -- entries
 
     def receive(self, envelope: Envelope) -> Envelope:
-        """Handle a peer's request. The reply may be sent: what it promises is committed."""
+        """Handle a peer's request. The reply is safe to send: what it acknowledges is stored."""
         self.copies.note_message(envelope)
         event = Receive(envelope)
         try:
@@ -166,7 +166,7 @@ class Node(BaseNode):
             else:
                 _, effects = self.process(event)
         except StateMachineError as error:
-            # A newer release's snapshot. Nothing of it was kept, and it will come again.
+            # A snapshot from a newer release. None of it was stored, and it will be sent again.
             self.storage.halt(str(error))
             raise
         reply = next((effect for effect in effects if isinstance(effect, Reply)), None)
@@ -177,7 +177,7 @@ class Node(BaseNode):
     def _step_unlocked(self, event: Event) -> list[Effect]:
         """Step an event that changes nothing, without the lock and without a transaction.
 
-        If it makes a leader send other messages, they are sent with its next step.
+        If the event makes a leader send other messages, they are sent with its next step.
         """
         state = self.storage.load_sound()
         if state is None:
@@ -218,7 +218,7 @@ class Node(BaseNode):
         return self.addresses.find(node_id, member.address if member else "")
 
     def _known_state(self) -> NodeState:
-        """The state now or a moment ago, for decisions that a step checks again."""
+        """The current or a very recent state, for decisions that a step checks again."""
         return self.latest.seen_within(POLL_SECONDS) or self.latest.reload(lambda: self.state)
 
     # -- the driver
@@ -232,7 +232,7 @@ class Node(BaseNode):
         return state
 
     def summary(self) -> NodeSummary:
-        """What a status report needs. Like `state`, it creates the node's row if there is none."""
+        """The data for a status report. Like `state`, creates the node's row if there is none."""
         if found := self.storage.summary(self.clock()):
             return found
         state = self.state
@@ -250,7 +250,7 @@ class Node(BaseNode):
 
     @property
     def longest_sleep_seconds(self) -> float:
-        """Below an election timeout: another process may wake this node, or make it leader."""
+        """Less than an election timeout: another process may wake this node, or make it leader."""
         return 2.5 * self.config.timing.heartbeat_interval_seconds
 
     def run_for(self, seconds: float, *, as_standby: bool = False) -> None:
@@ -290,7 +290,7 @@ _nodes: dict[tuple[int, int], Node] = {}
 
 
 def get_node() -> Node:
-    """The `Node` of this process. A fork or a change of the settings makes another one."""
+    """The `Node` of this process. A new one is created after a fork or a change of settings."""
     notice_tests()
     config = get_config()
     refuse_real_database(config.database)

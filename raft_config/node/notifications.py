@@ -1,6 +1,6 @@
 """Log lines and signals about a node: its role, the leader, the members, refused messages.
 
-There is one line when something begins and one when it ends, and none per heartbeat or write.
+A condition is logged once when it begins and once when it ends, never per heartbeat or write.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ REJECTED: Mapping[Rejection, str] = {
 def announce(sender: type, node_id: str, effect: Effect, *, is_single: bool = False) -> None:
     """Log an effect and send its signal; `sender` is the class of the node.
 
-    The election of a single site is no news to anybody, so it is logged only for debugging.
+    A single site always elects itself, so its election is logged only at the DEBUG level.
     """
     usual = logging.DEBUG if is_single else logging.INFO
     if isinstance(effect, RoleChanged):
@@ -75,7 +75,7 @@ class MemberLog:
     ) -> None:
         """Log what these events have changed, unless it is logged already."""
         members = after.configuration.by_id
-        # Not if only the URL of a member has changed, or its database became known.
+        # Log nothing if only a member's URL has changed, or its incarnation has become known.
         is_other = after.configuration is not before.configuration
         if is_other and (names := names_in(after.configuration)) != names_in(before.configuration):
             facts = {"node": after.node_id}

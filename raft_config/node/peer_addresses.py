@@ -1,8 +1,8 @@
 """The URL of each peer: the one that the cluster has agreed on, or the one in PEERS.
 
 A new address is an entry of the log, which needs a leader. If all nodes move at once, they have no
-leader until they find each other, and only PEERS says where. Trying the other URL is safe, because
-only the node that a message is meant for can sign the answer.
+leader until they find each other, and only PEERS has their new URLs. Trying the other URL is safe,
+because only the intended recipient of a message can sign the answer.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ class PeerAddresses:
         """`configured` is PEERS: base URLs by node id."""
         self._configured = configured
         self._failed: dict[str, str] = {}
-        """The agreed URL at which a peer did not answer last."""
+        """For each peer, the agreed URL at which it last failed to answer."""
 
     def find(self, node_id: str, agreed: str) -> str:
         """Return the URL to use for a peer; "" if none is known."""

@@ -69,11 +69,11 @@ from .runtime import CANNOT_TAKE_PART
 logger = logging.getLogger("raft_config")
 
 FRESH_SECONDS = 1.0
-"""How long a process relies on having seen this node lead. A step finds out if that has ended."""
+"""How long a process assumes that this node still leads. A step detects if it no longer does."""
 
 
 class RaftNode(Node):
-    """Answers peers too, and leads if it is elected."""
+    """A node that also answers its peers, and leads if it is elected."""
 
     def __init__(self, config: RaftConfig, transport: Transport, **options: Any) -> None:
         super().__init__(config, transport, **options)
@@ -106,8 +106,8 @@ class RaftNode(Node):
     def leader_or_self(self) -> str:
         """Wake the cluster; return its leader, or this node if no leader is known.
 
-        If this node led a moment ago, the database is not queried again. The step finds out under
-        the row's lock if that has changed.
+        If this node led a moment ago, the database is not queried again. The step checks the role
+        again while it holds the row's lock.
         """
         seen = self.latest.seen_within(FRESH_SECONDS)
         if seen is not None and seen.is_leader and not seen.is_resting:
@@ -115,12 +115,16 @@ class RaftNode(Node):
         self.wake()
         state = self._known_state()
         self.copies.require_original(state)
-        if state.is_only_voter:  # it may still name the last peer, which led until its removal
+        # The state may still name the last peer, which was the leader until its removal.
+        if state.is_only_voter:
             return self.node_id
         return state.leader_id or self.node_id
 
     def store(self, command: AnyCommand, timeout_seconds: float) -> int:
-        """Forward it to the leader, or append it here. Raises as `propose` and `Transport.call`."""
+        """Forward the command to the leader, or append it here if this node leads.
+
+        Raises the errors of `propose` and `Transport.call`.
+        """
         leader_id = self.leader_or_self()
         data = encode_command(command, self.config.timing.max_command_bytes)
         if leader_id == self.node_id:
@@ -176,7 +180,7 @@ class RaftNode(Node):
         return read_reply(Position, leader_id, found).index
 
     def require_leadership(self, timeout_seconds: float) -> None:
-        """A follower waits for the next heartbeat: if its leader has died, it may be elected."""
+        """A follower waits for the next heartbeat, because it may be elected if none comes."""
         deadline = self.monotonic() + max(timeout_seconds, self._election_seconds)
         self._drive_if_alone()
         while state := self._wait_for_leader(deadline - self.monotonic()):
@@ -214,14 +218,15 @@ class RaftNode(Node):
             url, seconds = self.addresses.find(peer, agreed_url), self.config.rpc_timeout_seconds
             found = read_reply(Reached, peer, self.describe_member(peer, url, seconds))
             if found.generation != state.configuration.generation:
-                return Elsewhere()  # nothing says which of two clusters has the right values
+                # There is no way to tell which of two clusters has the right values.
+                return Elsewhere()
             return Elsewhere(found.last_applied, state.node_id not in found.members)
 
         peers = (peer for peer in state.configuration.members if peer.node_id != state.node_id)
         return {peer.node_id: partial(ask, peer.node_id, peer.address) for peer in peers}
 
     def apply_commit(self, event: ApplyCommit) -> None:
-        """Apply what a leader has committed for us, without waiting for its next message."""
+        """Apply a forwarded command that the leader has committed, without awaiting its message."""
         try:
             self.process(event)
         except (DatabaseFailure, InvariantViolatedError) as error:
@@ -238,17 +243,17 @@ class RaftNode(Node):
                 logger.debug("This node cannot wake up: %s", error)
 
     def wake_and_wait(self) -> None:
-        """If the cluster rests: wake it, and wait until a leader has shown itself or is elected."""
+        """If the cluster rests, wake it and wait until a leader is heard from or elected."""
         if self._known_state().is_resting:
             self._wait_for_leader(self._election_seconds)
 
     @property
     def _election_seconds(self) -> float:
-        """Enough to miss a leader and elect another."""
+        """Enough time to notice that the leader is gone, and to elect another."""
         return 3 * self.config.timing.election_timeout_seconds
 
     def _wait_for_leader(self, seconds: float) -> NodeState | None:
-        """Wake the cluster; return a state in which this node leads, or has just heard a leader."""
+        """Wake the cluster; return a state in which this node leads or has just heard a leader."""
         woken_at = self.clock()
         self.wake()
 
@@ -272,9 +277,10 @@ class RaftNode(Node):
         return accepted
 
     def propose_briefly(self, commands: Sequence[bytes]) -> Appended:
-        """Append a follower's commands, but hold this worker only briefly. Raises as `propose`.
+        """Append a follower's commands, but block this worker only briefly. Raises as `propose`.
 
-        The majority may need that follower, and its fetch needs a free worker here.
+        The commit may need that follower's acknowledgement, and the follower can fetch the entry
+        only if a worker here is free.
         """
         self.wake()
         if not self._wait_until_awake(PATIENCE_SECONDS):
@@ -322,7 +328,7 @@ class RaftNode(Node):
         return accepted
 
     def read_index(self, *, timeout_seconds: float) -> int:
-        """The index that answers a linearizable read now; see `LinearizableReads`."""
+        """The index that a linearizable read has to wait for; see `LinearizableReads`."""
         self._drive_if_alone()
         return self._reads.index(timeout_seconds)
 
@@ -348,7 +354,7 @@ class RaftNode(Node):
         return self._accepted(state, effect)
 
     def _step_proposal(self, event: Propose | MembershipChange) -> Answered:
-        """After a rest, a leader first has to hear a majority again: one round trip."""
+        """Step a proposal. After a rest, the leader first waits one round trip for a majority."""
         state, answer = self._try_proposal(event)
         if isinstance(answer, Refused) and answer.refusal is Refusal.WAKING:
             self._wait_until_awake(self.config.timing.election_timeout_seconds)
@@ -379,7 +385,7 @@ class RaftNode(Node):
     def _drive_if_alone(self) -> None:
         """Do what is due, if this node is the only voter and may have no driver.
 
-        Without one, a scheduled change is made with the next write or linearizable read.
+        Without a driver, a due scheduled change is made with the next write or linearizable read.
         """
         seen = self.latest.seen_within(FRESH_SECONDS)
         if seen is not None and seen.is_leader and len(seen.configuration.voters) > 1:
@@ -396,10 +402,11 @@ class RaftNode(Node):
     # -- the driver
 
     def tick(self) -> float:
-        self._step_down_if_disk_fails()  # the write that showed it may be another process's
+        self._step_down_if_disk_fails()  # the failed write may have been in another process
         state = self.latest.reload(lambda: self.state)
         if not state.may_lead and not self.reachability.is_checked(state):
-            # It was left alone, or PEERS or JOIN was removed, while the URL did not answer.
+            # While its URL did not answer, the node became the only member, or PEERS or JOIN was
+            # removed from its settings.
             state, _ = self.process(AllowLeadership(allowed=True))
         if state.drained and state.is_only_voter:
             # The last peer was removed while this node was drained, and nobody else can lead.
@@ -418,7 +425,7 @@ class RaftNode(Node):
         return next_deadline(state)
 
     def _is_change_due_soon(self, state: NodeState) -> bool:
-        """Early enough to elect another leader, so that a scheduled change is made in time."""
+        """Whether a scheduled change is due within the time needed to replace a dead leader."""
         soon = self.clock() + 3 * self.config.timing.election_timeout_seconds
         return bool(self._scheduled_in(state).due_ids(soon, state.last_applied))
 
@@ -462,7 +469,7 @@ class RaftNode(Node):
             return self.process(event)
 
     def _patience(self, reply: Envelope) -> float:
-        """For how long this reply may wait, as far as this process knows."""
+        """The seconds for which stepping this reply may be delayed, by the state last seen."""
         seen = self.latest.seen
         if seen is None or not may_be_stepped_later(reply.message, seen):
             return 0.0
@@ -479,7 +486,7 @@ class RaftNode(Node):
 def raft_node(config: RaftConfig) -> RaftNode:
     if config.may_have_peers:
         return RaftNode(config, _transport_for(config))
-    # It sends nothing, unless its database is that of a member.
+    # A single site sends nothing, so the transport is created only if its database is a member's.
     return RaftNode(config, cast("Transport", SimpleLazyObject(lambda: _transport_for(config))))
 
 
@@ -490,7 +497,7 @@ def _transport_for(config: RaftConfig) -> Transport:
 
 
 def require_raft(node: Node) -> RaftNode:
-    """For what only a node of this engine does. Raises UnavailableError."""
+    """Return the node, for an operation of the Raft engine. Raises UnavailableError with etcd."""
     if node.config.engine != "raft":
         raise UnavailableError(
             noop("Node %(node)s accepts no messages from nodes: it uses etcd."), node=node.node_id

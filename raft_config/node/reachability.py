@@ -2,8 +2,8 @@
 
 If the web server of a node is down, its driver still sends heartbeats. So it could lead, although
 the other nodes cannot send it a change. The driver finds that out by calling the node's own URL. A
-web server that is only busy is not a reason to step down: its clients would then wait for another
-leader, and hold the threads that its messages need.
+web server that is only busy is not a reason to step down: its requests would then wait for a new
+leader, and occupy the threads that the node needs to receive messages.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ UNREACHABLE_SECONDS = 0.5
 """How often it is called while it does not answer."""
 
 SERVED_SECONDS = 3.0
-"""A web server that does not answer the ping, but has answered a request since, is busy."""
+"""A web server that misses a ping, but has served a request within this time, is only busy."""
 
 FAILED_PINGS = 2
 """After this many failed calls in a row, the node counts as unreachable."""
@@ -36,7 +36,7 @@ SKIP_SECONDS = 30.0
 
 
 class ReachabilityCheck:
-    """Calls the URL of a node regularly; its driver uses this."""
+    """Used by the driver to ping the node's own URL regularly."""
 
     def __init__(self, node: BaseNode) -> None:
         self._node = node
@@ -45,21 +45,22 @@ class ReachabilityCheck:
         self._failed = 0
         self._next_at = 0.0
         self.marks: object = None
-        """Those that the last ping was shown, if any: see `copies`."""
+        """The database marks that the last ping returned, if any: see `copies`."""
 
     def is_checked(self, state: NodeState) -> bool:
         config = self._node.config
         return bool(config.has_peers and config.url) and not state.is_alone
 
     def check(self, seen: NodeState) -> None:
-        """Allow or forbid the node to lead, if there is news; `seen` is its recent state."""
+        """Allow or forbid the node to lead if a ping has finished. `seen` is a recent state."""
         node = self._node
         if not self.is_checked(seen):
             return
         if seen.is_resting and seen.may_lead and not seen.is_leader:
             return  # the leader's heartbeats arrive at this URL
         is_reachable = self._poll(seen.rest_seconds)
-        if is_reachable:  # the one that answers may be the original of this database
+        # This database may be a copy, and the site that answered may be the original.
+        if is_reachable:
             node.copies.query_again(self.marks)
         if is_reachable and node.storage.halted_by() and not self._leads_for_skip():
             if node.state.may_lead:
@@ -80,14 +81,14 @@ class ReachabilityCheck:
         node.process(AllowLeadership(allowed))
 
     def _leads_for_skip(self) -> bool:
-        """Whether `raft_skip` was run here just now: it needs a leader, but all have halted."""
+        """Whether `raft_skip` was just run here. It needs a leader, but all nodes have halted."""
         node = self._node
         return node.journal.rings.happened_since("skipping", node.clock() - SKIP_SECONDS)
 
     def _poll(self, rest_seconds: float) -> bool | None:
-        """Return what the last ping found, or None if there is nothing new; begin the next in time.
+        """Return the result of the last ping, or None if there is no new one; ping again if due.
 
-        A thread of its own makes the call: a web server that hangs must not stop the ticks.
+        The ping runs in its own thread, because a web server that hangs must not stop the ticks.
         """
         found = None
         if self._ping is not None and self._ping.done():
@@ -119,7 +120,7 @@ class ReachabilityCheck:
         return True
 
     def _note(self, answers: bool) -> bool | None:  # noqa: FBT001 - the answer itself
-        """Count failures. None after the first one, which proves nothing yet."""
+        """Count failed pings; return whether the URL answers, or None after a single failure."""
         self._failed = 0 if answers else self._failed + 1
         interval = REACHABLE_SECONDS if answers else UNREACHABLE_SECONDS
         self._next_at = self._node.monotonic() + interval

@@ -1,6 +1,6 @@
 """Linearizable reads of one process: reads that begin together share a round of messages.
 
-`core.read_index` says why a round is enough. Only this process knows it, and nothing is stored.
+`core.read_index` explains why one round is enough. A round exists only in this process's memory.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from ..core.state import NodeState
 from ..exceptions import NotLeaderError, UnavailableError, noop
 
 WIDEN_ROUND_SECONDS = 0.02
-"""A round first queries only as many peers as it needs, and after this time the others too."""
+"""A round first queries only as many peers as it needs, and the others after this time."""
 
 
 class _Shared:
@@ -39,7 +39,7 @@ class LinearizableReads:
         monotonic: Callable[[], float],
         retry_seconds: float,
     ) -> None:
-        """`load` gives the state that is stored now; `send` posts a message of that state."""
+        """`load` returns the currently stored state; `send` posts a message for that state."""
         self._load = load
         self._send = send
         self._monotonic = monotonic
@@ -52,7 +52,7 @@ class LinearizableReads:
         """The rounds that a read may still wait for, by `read_id`."""
 
     def index(self, timeout_seconds: float) -> int:
-        """The index that answers a read now: a majority has confirmed that this node leads.
+        """The index that a read has to wait for, once a majority confirms that this node leads.
 
         Raises NotLeaderError, UnavailableError; a retry begins a fresh round.
         """
@@ -61,7 +61,8 @@ class LinearizableReads:
         while not shared.is_over.wait(WIDEN_ROUND_SECONDS):
             if self._monotonic() > deadline:
                 raise _too_late()
-            if self._monotonic() >= shared.resend_at:  # another read may have just sent them
+            # Another read may have just sent the requests.
+            if self._monotonic() >= shared.resend_at:
                 self._send_requests(shared, self._retry_seconds)
         if not shared.round.is_confirmed:
             raise NotLeaderError(None, shared.round.state.current_term)

@@ -51,7 +51,7 @@ from .snapshot_builder import SnapshotBuilder
 logger = logging.getLogger("raft_config")
 
 CANNOT_TAKE_PART = (DatabaseFailure, RolledBackError, CopiedDatabaseError)
-"""What any event raises while the database fails, or is a copy of some kind."""
+"""The errors that any event can raise while the database fails, is rolled back or is a copy."""
 
 NOTEWORTHY = Notification | Compact | Restore
 """The effects for listeners and the journal. A write or a heartbeat has none."""
@@ -61,7 +61,7 @@ class BaseNode(ABC):
     """One node, as seen from one process. All state is in its database.
 
     Times that processes share are read from `clock`. How long a process waits is measured by the
-    monotonic clock, so that setting the machine's clock makes nobody wait for an hour.
+    monotonic clock, so that setting the machine's clock cannot prolong a wait.
     """
 
     def __init__(
@@ -95,7 +95,7 @@ class BaseNode(ABC):
 
     @abstractmethod
     def close(self) -> None:
-        """End the threads of this process."""
+        """Stop this node's threads in this process."""
 
     def first_state(self) -> NodeState:
         """The state of a new database: the first members, and a new incarnation."""
@@ -121,7 +121,10 @@ class BaseNode(ABC):
 
     @property
     def node_id(self) -> str:
-        """NODE_ID. A node without peers keeps its first one: NODE_ID may be the host's name."""
+        """The NODE_ID. A node without peers keeps its first id, even if NODE_ID changes.
+
+        NODE_ID may be the host's name, which can change.
+        """
         if self._node_id:
             return self._node_id
         state = self.storage.load()
@@ -201,7 +204,7 @@ class BaseNode(ABC):
     def _run_transaction(self, events: Sequence[Event]) -> Performed:
         """Step and commit `events` in one transaction; one at a time per process.
 
-        SQLite looks for a free lock only every tenth of a second. Waiting for a lock of our own is
+        SQLite polls for a busy lock only every tenth of a second, so waiting for our own lock is
         faster. The clock is read while we hold it, so no event gets a time that is too early.
         """
         with self._transaction_lock:
@@ -223,7 +226,7 @@ class BaseNode(ABC):
                 performed = query_in_thread(self.config.database, perform, seconds=None)
             instruments.COMMITS[likely_durable].observe(time.perf_counter() - begun)
             before, after, _ = performed
-            # Before it is published: the threads that this wakes then need no query.
+            # Record the state before publishing it, so that the threads that wake up need no query.
             self.latest.note(after)
             if after.last_applied != before.last_applied:
                 tokens = refresher_of(self.config).publish(after.last_applied, after.incarnation)
@@ -232,4 +235,4 @@ class BaseNode(ABC):
 
     @abstractmethod
     def _send(self, envelope: Envelope, state: NodeState, *, may_wait: bool = False) -> None:
-        """Send a message that a step has made. It must not wait for the reply."""
+        """Send a message that a step has produced. Must not wait for the reply."""

@@ -24,9 +24,9 @@ from ..storage.spool import Spool
 logger = logging.getLogger("raft_config")
 
 KEPT_SECONDS: Final = 120.0
-"""How long a silent peer still needs the snapshot, and how long that is kept afterwards.
+"""How long a silent peer counts as needing the snapshot, and how long it is kept after that.
 
-A peer is silent while it installs one, and a leader that was replaced may be elected again.
+A peer is silent while it installs a snapshot, and a leader that was replaced may be elected again.
 """
 
 RETRY_SECONDS: Final = 1.0
@@ -83,7 +83,7 @@ class SnapshotBuilder:
             lease.publish(*self._renewing(lease, self._storage.snapshot_to_send))
 
     def _renewing(self, lease: Lease, work: Callable[[], Found]) -> Found:
-        """Do the work in another thread, because its transaction only reads."""
+        """Run `work` in another thread, whose transaction only reads, and renew the lease here."""
         call = Call(own_connections(self._alias)(work))
         start_thread("raft-query", call)
         while not call.done.wait(LEASE_SECONDS / 5):

@@ -1,12 +1,13 @@
-"""What the leader corrects by itself, so that everything that is stored keeps its meaning.
+"""Corrections that the leader proposes by itself, so that stored data keeps its meaning.
 
-- A change is scheduled under a former name, and the setting is also in use under another one. The
-  change would be hidden, so the setting is moved to its present name first.
-- The share of a renamed setting was stored without its salt. It would go to other visitors once the
-  former name leaves the code, so the salt is added.
+- A change is scheduled under a setting's former name, and the setting is also in use under another
+  name. The change would be hidden, so the setting is moved to its present name first.
+- The share of a renamed setting was stored without its salt. It would select other visitors once
+  the former name is removed from the code, so the salt is added.
 - A setting was switched off while it had a temporary value, so everybody gets that value. The
-  scheduled end cannot change it while it is off, so an ordinary change ends it on time.
-- `stale --prune` of an earlier release has removed the list of the state machines in use.
+  scheduled end cannot change a setting that is off, so an ordinary change ends the value on time.
+- An earlier release's `stale --prune` removed the list of the state machines in use, so the list
+  is restored.
 
 Each correction is an entry of the log, so that every node makes it at the same index.
 """
@@ -49,7 +50,7 @@ from ..storage.state_machine import DatabaseMachine
 def corrections(
     config: RaftConfig, all_speak: Callable[[int], bool], due_ids: Sequence[int], now: float
 ) -> list[AnyCommand]:
-    """The commands that are needed before those that are due, and that every member can apply."""
+    """The corrections to propose before the due changes, if every member can apply them."""
     machine = DatabaseMachine(config.database)
     own = State(machine.values([SEAL, MACHINES]))
     if SEAL in own.values:
@@ -84,14 +85,15 @@ def corrections(
 
 
 def ends_while_off(state: State, due: Iterable[Scheduled], now: float) -> Iterator[Command]:
-    """Commands that end temporary values which a switch-off would keep past these due changes.
+    """Commands that end the due temporary values that a switch-off would keep in force.
 
     The state machine cannot do this itself: nodes of an earlier release must reach the same state.
     """
     names: set[str] = set()
     for planned in due:
         if planned.expires_at is not None and planned.expires_at <= now:
-            continue  # it is not made: a request, or a temporary change that was missed
+            # It will not be applied: an approval request, or a temporary value that was missed.
+            continue
         for name in sorted(state.still_wanted(planned).keys() - names):
             if not state.is_temporary_while_off(name):
                 continue
@@ -121,7 +123,7 @@ def _is_temporary(state: State, name: str) -> bool:
 
 
 def scheduled_under_former_names(scheduled: Iterable[Scheduled]) -> dict[str, tuple[str, ...]]:
-    """The settings that have such a change, each with all its former names."""
+    """Map each setting with a change scheduled under a former name to all its former names."""
     present = present_names()
     return {
         present[name]: declared()[present[name]].renamed_from

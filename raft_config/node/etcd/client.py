@@ -1,4 +1,4 @@
-"""HTTP and JSON to etcd: its gateway, `/v3`, at the first endpoint that answers.
+"""A client for etcd's HTTP/JSON gateway, `/v3`, which uses the first endpoint that answers.
 
 There is no well-maintained gRPC client for etcd in Python, and `requests` is installed anyway. etcd
 is called like a peer (`transport.sessions`): no redirect is followed, and no request is repeated.
@@ -50,7 +50,7 @@ HEAD_START_SECONDS: Final = 0.2
 
 UNAUTHENTICATED: Final = 16
 PERMISSION_DENIED: Final = 7
-"""Codes of gRPC. Others mean several things, so etcd's messages tell them apart."""
+"""gRPC status codes. The other codes are ambiguous, so those errors are recognised by message."""
 OLD_TOKENS: Final = ("etcdserver: invalid auth token", "etcdserver: revision of auth store is old")
 LEARNER: Final = "etcdserver: rpc not supported for learner"
 OUT_OF_SPACE: Final = "etcdserver: mvcc: database space exceeded"
@@ -68,7 +68,7 @@ Answer = dict[str, Any]
 
 
 class OutOfSpaceError(UnavailableError):
-    """etcd has reached its quota. It has stored the request that did so, and none after it."""
+    """etcd has reached its quota. It stored the request that exceeded it, but no later one."""
 
 
 class _TokenExpiredError(Exception):
@@ -112,7 +112,7 @@ class EtcdClient:
             except RaftConfigError as error:
                 if _all_unreached(problems):
                     raise
-                # An endpoint that did not answer may have stored it, although this one refuses.
+                # An endpoint that did not answer may have stored the request that this one refuses.
                 reasons = "; ".join(map(localized_message, [*problems, error]))
                 raise PeerUnavailableError(SILENCE, problems=reasons) from error
             else:
@@ -136,7 +136,8 @@ class EtcdClient:
             except PeerUnavailableError as error:
                 outcome = error
             except RaftConfigError:
-                pass  # A refusal is an answer. The request gets it too, and reports it.
+                # A refusal is an answer too. The real request will get it and report it.
+                pass
             finally:
                 outcomes.put(outcome)
 
@@ -170,7 +171,7 @@ class EtcdClient:
     def watch(self, key: str) -> Iterator[None]:
         """Yield at once, and then each time that the key may have changed.
 
-        Ends when etcd ends it, or sends nothing for SILENCE_SECONDS; raises as `request`.
+        Stops when etcd cancels the watch or sends nothing for SILENCE_SECONDS. Raises as `request`.
         """
         endpoint = self.endpoint
         content = {"create_request": {"key": encoded(key.encode())}}
@@ -238,7 +239,7 @@ class EtcdClient:
 
 
 def _all_unreached(problems: Iterable[PeerUnavailableError]) -> bool:
-    """Whether none of them can have received anything."""
+    """Whether it is certain that none of these endpoints received the request."""
     return all(isinstance(problem, PeerUnreachableError) for problem in problems)
 
 

@@ -57,7 +57,7 @@ class LogIdentity:
 
 @dataclass(frozen=True, slots=True)
 class EtcdSnapshot:
-    """All that was applied through an index."""
+    """Describes a snapshot in etcd, which holds the applied state up to and including `index`."""
 
     index: int
     size_bytes: int
@@ -85,7 +85,7 @@ class LogPage:
     entries: tuple[tuple[int, bytes], ...]
     """Consecutive entries with their indexes; the earlier ones are trimmed."""
     has_ended: bool
-    """Whether it was moved to another engine."""
+    """Whether the log was moved to another engine."""
 
 
 class EtcdLog:
@@ -159,13 +159,13 @@ class EtcdLog:
         self._txn([is_later], [self._put("hash", content)])
 
     def append(self, commands: Sequence[bytes], generation: str, *, after: int = 0) -> int | None:
-        """Append commands; return the index of the first, or None if others were faster: try again.
+        """Append commands; return the first one's index, or None if another writer won: try again.
 
-        If an endpoint stored them and did not answer in time, the next one finds them at their
-        index. Raises as `EtcdClient.request`, and PeerRejectedError for another log.
+        If an endpoint stored the commands but did not answer in time, the next endpoint finds them
+        at their index. Raises as `EtcdClient.request`, and PeerRejectedError for another log.
 
-        `after` is the caller's last index. An etcd that was restored from a backup would otherwise
-        use an index again, and the caller would assume that the commands were applied.
+        `after` is the caller's last index. Without it, an etcd that was restored from a backup
+        would reuse an index, and the caller would assume that the commands were applied.
         """
         first = max(self._tail, after) + 1
         last = first + len(commands) - 1
@@ -222,7 +222,7 @@ class EtcdLog:
         writes = [
             self._put("snapshot", _dumped(asdict(snapshot))),
             self._delete("log/", "log/" + _number(keep_from)),
-            # Also those of uploads that stopped. One that is still running fails at its end.
+            # Also delete the chunks of abandoned uploads. An upload in progress fails at its end.
             self._delete("chunk/", f"{own_chunks}/"),
             self._delete(f"{own_chunks}0", "chunk0"),
         ]

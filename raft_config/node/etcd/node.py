@@ -4,9 +4,9 @@
     pull    read what follows our last entry, and handle it as AppendEntries from a leader, or as
             InstallSnapshot if etcd has trimmed it
 
-A thread that waits for a change pulls it itself. Otherwise the driver does, when its watch reports
-a change. A pull begins after the last entry that is stored here, so it never misses one. If there
-is nothing new, it counts as a heartbeat.
+A thread that waits for a change pulls the change itself. Otherwise the driver pulls when its watch
+reports a change. A pull begins after the last entry that is stored here, so it never misses one. A
+pull that finds nothing new counts as a heartbeat.
 """
 
 from __future__ import annotations
@@ -96,9 +96,9 @@ class EtcdNode(Node):
         self._compared = 0
         self._problems = OngoingProblems()
         self._next_pull_at = 0.0
-        """By the monotonic clock: setting the machine's clock must not let the lease run out."""
+        """On the monotonic clock: setting the machine's clock must not let the lease expire."""
         self._untrimmed: LogPage | None = None
-        """The log as it was last read, if it waits for a whole snapshot."""
+        """The page that was last read, while trimming etcd's log waits for a whole snapshot."""
         self._published_index = 0
         self._publish_hash_at = 0.0
         self._tallies: tuple[Tally, ...] = ()
@@ -115,7 +115,7 @@ class EtcdNode(Node):
         return ETCD
 
     def store(self, command: AnyCommand, _seconds: float) -> int:
-        """What etcd has stored is committed. It is pulled when somebody waits for it."""
+        """Append the command to etcd, which commits it. A caller that waits for it pulls it."""
         return self._store([encode_command(command, self.config.timing.max_command_bytes)]).index
 
     def latest_index(self, _seconds: float) -> int:
@@ -131,8 +131,8 @@ class EtcdNode(Node):
     def last_index(self) -> int:
         """The index that a linearizable read has to wait for.
 
-        It counts only if etcd still has the log that this node follows: a log that was restored or
-        created again may be shorter than what is applied here.
+        The index is valid only if etcd still has the log that this node follows: a log that was
+        restored or recreated may be shorter than what is applied here.
         """
         state = self._following()
         page = self.etcd.read(max(1, state.last_log_index), limit=2)
@@ -149,7 +149,7 @@ class EtcdNode(Node):
             raise error_for(Refused(Refusal.TOO_LARGE), self.state.current_term)
         self.require_version(version)
         _state, accepted = self._proposals.propose(commands)
-        return cast("Accepted", accepted)  # etcd refuses by an error
+        return cast("Accepted", accepted)  # etcd raises an error instead of refusing
 
     def _append(self, commands: tuple[bytes, ...]) -> Answered:
         deadline = self.monotonic() + self.config.write_timeout_seconds
@@ -188,7 +188,7 @@ class EtcdNode(Node):
                 return Elsewhere()
             try:
                 require_same(state, self.storage.log, page, self.etcd)
-            except PeerRejectedError:  # etcd goes on with another log
+            except PeerRejectedError:  # etcd continues with another log
                 return Elsewhere(state.last_applied + 1)
         return Elsewhere(page.tail)
 
@@ -200,7 +200,7 @@ class EtcdNode(Node):
 
     def older_members(self, version: int) -> dict[str, int]:
         """Only the nodes whose drivers are running are known."""
-        self._following()  # or the log of a new cluster would not be there yet
+        self._following()  # otherwise the log of a new cluster would not exist yet
         return self.roster.older_than(version)
 
     def keys_of_others(self) -> dict[str, tuple[str, ...]]:
@@ -212,7 +212,7 @@ class EtcdNode(Node):
         return {node_id: keys for node_id, keys in announced.items() if keys is not None}
 
     def describe_member(self, node_id: str, url: str, _seconds: float) -> dict[str, object]:
-        """The facts of etcd. Raises if it answers, but this node cannot follow its log."""
+        """The `Facts` of etcd. Raises an error if etcd answers with a log that we cannot follow."""
         if node_id != ETCD:  # the database still holds the members of a Raft cluster
             raise PeerRejectedError(
                 noop(
@@ -223,7 +223,7 @@ class EtcdNode(Node):
                 url=url or "-",
                 name="describe",
             )
-        # The thread of a survey would leave its connection to the database open.
+        # Query in a separate thread: a survey's thread would leave its database connection open.
         query_in_thread(self.config.database, self.last_index, None)
         is_needed = names_of_machines() or refresher_of(self.config).poll_result().has_rollout
         nodes = self.roster.read().nodes if is_needed else {}
@@ -234,7 +234,7 @@ class EtcdNode(Node):
         digests = stored_digests(self.config.database, self.node_id)
         has_rollout = refresher_of(self.config).poll_result(waits=False).has_rollout
         tallies = Tallies(self.config.database).current(self.clock()) if has_rollout else ()
-        # etcd keeps every revision, so counts are written ever more rarely as they grow.
+        # etcd keeps every revision, so the larger the counts are, the less often they are written.
         self._tallies = tuple(
             next((known for known in self._tallies if tally.is_close_to(known)), tally)
             for tally in tallies
@@ -278,7 +278,8 @@ class EtcdNode(Node):
             if index >= start
         )
         if start <= page.snapshot.index and (not entries or entries[0].index > start):
-            if page.tail > page.snapshot.index:  # or the snapshot would count as the latest values
+            # Announce the commit index first, or the snapshot would count as the latest values.
+            if page.tail > page.snapshot.index:
                 self._receive(page.identity, AppendEntries(page.identity.term, 0, 0, (), page.tail))
             self._install(page)
             return False
@@ -354,16 +355,18 @@ class EtcdNode(Node):
         return answer
 
     def _trim_if_due(self, state: NodeState, page: LogPage) -> None:
-        """If this node leads, and has a newer snapshot, upload that to etcd."""
+        """If this node leads and has a newer snapshot than etcd, upload it and trim the log."""
         self._untrimmed = None
         if not self.roster.leads or state.snapshot_index <= page.snapshot.index:
             return
         meta = self.storage.log.snapshot
         if meta and meta.is_abridged:
-            self._untrimmed = page  # for the driver: a writer may be calling, and exit soon
+            # Leave the upload to the driver: the caller may be a writer that exits soon.
+            self._untrimmed = page
             return
         content = self.storage.log.snapshot_chunk(0, meta.size_bytes) if meta else b""
-        if meta and digest_of(content) == meta.digest:  # or another process is taking the next one
+        # The digests differ if another process is storing the next snapshot.
+        if meta and digest_of(content) == meta.digest:
             self._trim(page, meta, Spool([content]))
 
     def _trim(self, page: LogPage, meta: SnapshotMeta, data: Spool) -> None:
@@ -374,14 +377,15 @@ class EtcdNode(Node):
     # -- the driver
 
     def tick(self) -> float:
-        """Pull, announce this node, apply schedules that are due; return when to do so again."""
+        """Pull, announce this node, propose due scheduled changes; return when to tick again."""
         if self.watch.take_change() or self.monotonic() >= self._next_pull_at:
             self._next_pull_at = self.monotonic() + self.config.timing.election_timeout_seconds / 2
             self._try(self._drive)
         next_pull_at = self.clock() + self._next_pull_at - self.monotonic()
         state = self.latest.reload(lambda: self.state)
         if state.configuration.voters - {ETCD}:
-            return next_pull_at  # moved to Raft: it continues when it is started with that engine
+            # The node was moved to Raft, and continues once it is started with that engine.
+            return next_pull_at
         if self.due_in(state) <= 0:  # etcd has been silent, and no longer counts as the leader
             state, _ = self.process(Tick())
         # A process may have died after its commit, before it notified the others.
@@ -401,7 +405,7 @@ class EtcdNode(Node):
         if self.monotonic() < self._publish_hash_at:
             return
         self._publish_hash_at = self.monotonic() + PUBLISH_HASH_SECONDS
-        # For the other nodes to compare, because they do not call each other.
+        # Publish the hash for the other nodes to compare, because nodes do not call each other.
         index, values_hash = self.storage.applied_hash()
         if index > self._published_index:
             self.etcd.publish_hash(index, values_hash)

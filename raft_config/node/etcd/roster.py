@@ -1,19 +1,19 @@
 """Which nodes follow the log, which release each runs, and which one does the work of a leader.
 
-    PREFIX/nodes/<id>     what the driver of a node announces; etcd deletes it when that has died
-    PREFIX/leader         the id of a node that announces nothing; deleted in the same way
-    PREFIX/all_announce   there is no such node, and none was about to take that key
+    PREFIX/nodes/<id>     a node's announcement; etcd deletes it when the node's driver has died
+    PREFIX/leader         the id of a node that makes no announcements; deleted in the same way
+    PREFIX/all_announce   exists if there is no such node, and none was about to take `leader`
 
-A command enters the log only if every node here can apply it. A node that is gone is not
-considered. If it comes back too old, it stops before the first such entry, and says so, until it is
-upgraded.
+A command enters the log only if every node on the roster can apply it. A node that is gone is not
+considered. If it comes back with too old a release, it halts before the first entry that it cannot
+apply, and reports that, until it is upgraded.
 
-Releases before protocol 3 announce nothing. But their drivers take the key `leader` whenever it is
-free, and later releases never do. So that key exists while one of them runs, except for a moment
-after its holder has ended.
+Releases before protocol 3 make no announcements. But their drivers take the key `leader` whenever
+it is free, and later releases never do. So that key exists while a node of such a release runs,
+except for a moment after its holder has stopped.
 
-Safety does not depend on who leads: two nodes that do the same work do no harm. It saves work, and
-decides where tasks with `tasks.leader_only` run.
+Safety does not depend on which node leads: two nodes that do the same work do no harm. Having a
+leader saves work, and decides where tasks with `tasks.leader_only` run.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ RENEWED_SECONDS: Final = 2.0
 TAKEOVER_SECONDS: Final = 3.0
 """An earlier release tries to take `leader` every 2 s, at the next tick of its driver."""
 FRESH_SECONDS: Final = 1.0
-"""How long a process relies on the nodes that it has seen, to save a query for each command."""
+"""How long a process reuses the roster that it has read, to save a query for each command."""
 ROSTER_POLL_SECONDS: Final = 0.25
 
 _DECODER: Final = Decoder(ignores_unknown=True)
@@ -62,7 +62,7 @@ class Attendance:
     """The nodes whose drivers run, as of one revision of etcd."""
 
     announced: Mapping[str, Announcement]
-    """In the order in which they lead."""
+    """Ordered by rank: the first node leads, and the others succeed it in turn."""
     leases: Mapping[str, str]
     unannounced: str
     """One of the nodes that announce nothing; "" if none is seen."""
@@ -77,17 +77,17 @@ class Attendance:
 
     @property
     def first(self) -> str:
-        """The first of those that announce themselves; "" for none."""
+        """The id of the highest-ranked node with an announcement; "" if there is none."""
         return next(iter(self.announced), "")
 
     @property
     def leader(self) -> str:
-        """A node of an earlier release comes first: it knows no other rule."""
+        """A node of an earlier release takes precedence, because it ignores the ranking."""
         return self.unannounced or self.first
 
 
 class Roster:
-    """The keys above, as one process of a node reads and writes them."""
+    """Reads and writes the keys in the module's docstring, for one process of a node."""
 
     def __init__(
         self, client: EtcdClient, prefix: str, node_id: str, own: Callable[[], Announcement]
@@ -137,7 +137,7 @@ class Roster:
         found = {node_id: _announcement(pair) for node_id, pair in stored.items()}
 
         def rank(node_id: str) -> tuple[bool, int, int]:
-            """The oldest protocol first, because every node can read the snapshots of that."""
+            """Halted nodes last; the oldest protocol first, as all can read its snapshots."""
             own = found[node_id]
             return own.is_halted, own.version, int(stored[node_id]["create_revision"])
 
@@ -153,7 +153,7 @@ class Roster:
     def living_leader(self) -> str:
         """The leader, once it is this node or has renewed its lease. Raises UnavailableError.
 
-        A node that has died stays the leader until its lease runs out, and then the next one is.
+        A node that has died stays the leader until its lease expires. Then the next node leads.
         """
         deadline = time.monotonic() + 3 * LEASE_SECONDS
         seconds_left: dict[str, int] = {}
@@ -171,8 +171,8 @@ class Roster:
     def older_than(self, version: int) -> dict[str, int]:
         """The nodes that cannot apply a command of this version, with the version that each speaks.
 
-        The first time after the last node that announces nothing has ended, this takes
-        TAKEOVER_SECONDS: another one may be about to take its key.
+        Once the last node without announcements has stopped, the next call sleeps for
+        TAKEOVER_SECONDS, because another such node may be about to take the key `leader`.
         """
         seen = self._seen if time.monotonic() < self._seen_at + FRESH_SECONDS else self.read()
         if not seen.unannounced and not seen.do_all_announce:
@@ -186,7 +186,7 @@ class Roster:
         }
 
     def _note_all_announce(self) -> None:
-        """Note that no node of an earlier release is running, unless one has its key."""
+        """Record that no node of an earlier release is running, unless one holds `leader`."""
         is_free = {"key": self._key("leader"), "target": "VERSION", "version": "0"}
         put = {"request_put": {"key": self._key("all_announce")}}
         self._client.request("kv/txn", {"compare": [is_free], "success": [put]})
@@ -211,7 +211,7 @@ class Roster:
         self._announced_at = now  # not after an error, or the next call would seem to succeed
 
     def _renewed(self, lease: str) -> str:
-        """That lease, or a new one if it has run out."""
+        """Renew the lease and return it, or return a new one if it has expired."""
         if lease:
             answer = self._client.request("lease/keepalive", {"ID": lease})
             if int(answer.get("result", {}).get("TTL", 0)) > 0:
@@ -223,7 +223,7 @@ class Roster:
 
 
 def _announcement(stored: Answer) -> Announcement:
-    """What cannot be read counts as the oldest release, so a refusal names that node."""
+    """Decode an announcement. An unreadable one counts as the oldest release, so errors name it."""
     try:
         return _DECODER.decode(Announcement, json.loads(decoded(stored.get("value", ""))))
     except ValueError:

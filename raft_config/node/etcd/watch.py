@@ -1,8 +1,8 @@
 """Wakes the driver as soon as the log in etcd changes.
 
-The watch only says that there is a change, and the driver reads the log itself. So nothing is lost
-if the watch breaks or is late. Each watch begins by waking the driver, and the driver also reads
-the log twice in an election timeout.
+The watch only signals that something has changed, and the driver reads the log itself. So nothing
+is lost if the watch breaks or is late. Each new watch first wakes the driver, and the driver also
+reads the log twice per election timeout.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ RETRY_SECONDS: Final = 1.0
 
 
 class Watch:
-    """Its thread starts when the driver first waits."""
+    """Watches one key, in a thread that starts when the driver first waits."""
 
     def __init__(self, client: EtcdClient, key: str) -> None:
         self._client = client
