@@ -1,7 +1,8 @@
-"""The app's own connections. Each belongs to the thread that opens it, and is never lent.
+"""The app's own connections. Each belongs to the thread that opens it, and is never shared.
 
-They never come from the site's pool. A request may hold the pool's last connection while it waits
-for a thread of ours; and a pool that is created in such a thread may not work for the site.
+They never come from the site's pool, for two reasons. A request may hold the pool's last connection
+while it waits for one of our threads, and a pool created in such a thread may not work for the
+site.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from ..storage.vendors import vendor_class
 from .forks import fork_gate
 
 POOLS: Final = ("dj_db_conn_pool", "django_db_geventpool", "django_postgrespool2")
-"""The packages whose backends take each connection from a pool. Django has no API to ask."""
+"""The packages whose backends take connections from a pool. Django has no API to detect that."""
 
 _own: Final[WeakSet[BaseDatabaseWrapper]] = WeakSet()
 
@@ -31,8 +32,8 @@ _own: Final[WeakSet[BaseDatabaseWrapper]] = WeakSet()
 def own_connections(alias: str) -> Iterator[None]:
     """Give this thread its own connections to `alias` and to each database with a pool.
 
-    Only for a thread of our own: all its connections are closed afterwards. None is opened before
-    it is used.
+    Use this only in a thread that the app has started, because all of the thread's connections are
+    closed afterwards. No connection is opened before it is used.
     """
     with ExitStack() as stack:
         stack.callback(connections.close_all)
@@ -44,7 +45,7 @@ def own_connections(alias: str) -> Iterator[None]:
 
 @contextmanager
 def own_connection(alias: str) -> Iterator[None]:
-    """Use a new connection as `connections[alias]` within the block, if the block needs one."""
+    """Use a new connection as `connections[alias]` within the block. It is opened on first use."""
     connection = new_connection(alias)
     try:
         with in_place(connection):
@@ -82,8 +83,8 @@ def close(connection: BaseDatabaseWrapper) -> None:
 def new_connection(alias: str) -> BaseDatabaseWrapper:
     """A connection like the site's, but outside any pool. It is not open yet.
 
-    A backend that wraps Django's may supply the password or the schema, so it is used. If it is one
-    of the `POOLS`, Django's own class below it is used instead.
+    The site's backend is used even if it wraps Django's, because it may supply the password or the
+    schema. If it is one of the `POOLS`, the Django class that it inherits from is used instead.
     """
     entry = connections.settings[alias]
     backend = load_backend(entry["ENGINE"]).DatabaseWrapper

@@ -47,7 +47,7 @@ class ForkGate:
         self._lock = threading.RLock()
         self._inside: set[object] = set()
         self._exiting: set[int] = set()
-        """The native ids of threads that have run their last line of ours."""
+        """The native ids of threads that have finished our code, but may not have exited yet."""
 
     @contextmanager
     def passing(self) -> Iterator[None]:
@@ -63,8 +63,9 @@ class ForkGate:
     def note_exit(self) -> None:
         """Delay forks until the operating system has removed the calling thread.
 
-        OpenSSL cleans up after a thread under a global lock, when Python already counts it as
-        ended. The poller's thread exits at the worst moment, because the fork has just stopped it.
+        OpenSSL cleans up after a thread under a global lock, when Python already regards the thread
+        as ended. The poller's thread exits at the worst moment, because it is stopped just before
+        each fork.
         """
         with self._lock:
             self._exiting = {*filter(_thread_exists, self._exiting), threading.get_native_id()}
@@ -73,9 +74,9 @@ class ForkGate:
         return bool(self._inside) or any(map(_thread_exists, self._exiting))
 
     def close(self) -> None:
-        """Wait until nobody is inside, and then block entry until `open`.
+        """Wait until no thread is in `passing` or exiting, then block `passing` until `open`.
 
-        The gate stays open during the wait, so that a slow receiver holds up no read.
+        The gate stays open during the wait, so that a slow notification does not delay any read.
         """
         deadline = time.monotonic() + FORK_SECONDS
         self._lock.acquire()
@@ -92,7 +93,7 @@ fork_gate: Final = ForkGate()
 
 
 def _thread_exists(native_id: int) -> bool:
-    """Only Linux tells; elsewhere it is False."""
+    """Whether the thread still exists. Always False on systems other than Linux."""
     return os.access(f"/proc/self/task/{native_id}", os.F_OK)
 
 
@@ -124,9 +125,9 @@ def warn_without_threads() -> None:
 
 
 def _follow_uwsgi(uwsgi: Any) -> None:
-    """Share the single post-fork hook. Importing uwsgidecorators would discard the project's.
+    """Chain onto uWSGI's only post-fork hook. Importing uwsgidecorators would drop the project's.
 
-    If the project replaces ours later, a worker notices the fork at its first request or read.
+    If the project replaces our hook later, a worker notices the fork at its first request or read.
     """
     earlier = getattr(uwsgi, "post_fork_hook", int)
 

@@ -1,6 +1,6 @@
 """Receives PostgreSQL's notifications of changes, with psycopg 2 or 3.
 
-It is only a wake-up. One that is lost does no harm, because the next poll finds the change.
+A notification only triggers a poll. A lost one does no harm: the next poll finds the change.
 """
 
 from __future__ import annotations
@@ -29,7 +29,8 @@ class Listener:
         self._has_heard = False
         self._is_psycopg3 = hasattr(self._driver, "add_notify_handler")
         if self._is_psycopg3:
-            self._driver.add_notify_handler(self._note)  # for one that arrives during a query
+            # This catches a notification that arrives during a query.
+            self._driver.add_notify_handler(self._note)
         self._interruptions, self._interrupter = socket.socketpair()
         self._interruptions.settimeout(0)
         self._interrupter.settimeout(0)
@@ -50,7 +51,7 @@ class Listener:
         return self._take_notifications()
 
     def interrupt(self) -> None:
-        """End the current wait, or else the next one."""
+        """End the current `wait`, or the next one if none is in progress."""
         with suppress(BlockingIOError):  # enough interruptions are waiting
             self._interrupter.send(b"!")
 

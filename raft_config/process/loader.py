@@ -1,8 +1,9 @@
 """The two queries of a process that reads settings, and their latest results.
 
-A *poll* reads the node's row. It shows changes by processes that do not share the version file,
-and tables that were replaced by a dump. A *load* reads the values, once the token has changed.
-A process of a cluster keeps the values that it has until the database has newer ones.
+A *poll* reads the node's row. It detects changes made by processes that do not share the version
+file, and tables that were replaced by a dump. A *load* reads the values after the token in the
+version file has changed. In a cluster, a process keeps its values until the database has newer
+ones.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ Keep = Callable[[], None]
 
 
 class Stored(NamedTuple):
-    """The node's values, and the token of the shared memory from before they were loaded."""
+    """The node's values, and the token that shared memory held just before they were loaded."""
 
     words: Words
     token: int
@@ -107,10 +108,10 @@ class Loader:
         return keep
 
     def _is_step_back(self, held: Stored, found: Identity, run: RunQuery) -> bool:
-        """Whether a member's database has values of the past, which its cluster will replace.
+        """Whether a member's database has outdated values, which its cluster is about to replace.
 
-        A node that joins again begins empty, and then replays the log. Meanwhile a flag that was
-        switched off would be on.
+        A node that joins again starts empty, and then replays the log. If its processes loaded the
+        values meanwhile, a flag that was switched off would be on again.
         """
         is_same_log = found.incarnation == held.incarnation
         if not held.version or (is_same_log and found.version >= held.version):
@@ -122,8 +123,9 @@ class Loader:
             config = get_config()
             return config.has_peers or config.engine == ETCD
         state = decode_state(row)
-        if state.is_only_voter:  # nothing else will come: its operator has restored a backup
+        if state.is_only_voter:  # an operator restored a backup; no peer will replace it
             return False
-        # It may have caught up only after the values were read. Then the token has changed again.
+        # The node may have caught up only after the values were read. In that case the token has
+        # changed again, so they will be reloaded.
         then = state.with_changes(last_applied=found.version, incarnation=found.incarnation)
         return is_same_log or not then.has_caught_up

@@ -7,8 +7,9 @@
     a pooler, such as PgBouncer           no                   no
     SQLite, and tests                     no                   no
 
-In a pooler's session mode, a kept connection would take one of the site's places. A client cannot
-tell the modes apart, so it is kept only if logging in is too slow to repeat each second.
+In a pooler's session mode, a kept connection would occupy one of the site's slots. A client cannot
+tell the modes apart, so behind a pooler the connection is kept only if logging in is too slow to
+repeat every second.
 """
 
 from __future__ import annotations
@@ -27,18 +28,18 @@ from .listening import Listener, listen
 from .threads import has_green_threads, run_blocking
 
 UNUSED_SECONDS = 10.0
-"""A connection that has had no query for this long is closed. A firewall may have cut it, too."""
+"""A connection is closed after this long without a query. A firewall may have cut it by then."""
 
 RENEW_SECONDS = 60.0
-"""The greatest age of a connection: the database's name may lead to another server by now."""
+"""The maximum age of a connection: the database's host name may point to another server by now."""
 
 SLOW_LOGIN_SECONDS = 0.3
 
 Found = TypeVar("Found")
 
 inherited: Final[list[object]] = []
-"""What holds the connections of the parent process. If it were garbage-collected, a driver might
-close them for the parent too."""
+"""Keeps the parent process's connections referenced after a fork. If they were garbage-collected,
+the database driver might close them for the parent too."""
 
 
 class PollConnection:
@@ -73,7 +74,7 @@ class PollConnection:
             self.listener = listen(self._django)
 
     def _log_in(self) -> float:
-        """Connect; return the seconds of the login alone. A pooler's queue comes after it."""
+        """Connect; return the seconds that the login took, without the wait in a pooler's queue."""
         log_in, seconds = self._django.get_new_connection, 0.0
 
         def timed(parameters: Any) -> Any:
@@ -90,7 +91,7 @@ class PollConnection:
 
     @property
     def seconds_left(self) -> float:
-        """How long it may still be kept without a query; 0 or less if it has to be closed."""
+        """How long the connection may still stay idle; 0 or less if it has to be closed."""
         django = self._django
         is_sound = django.connection is not None and not has_failed(django)
         if not (self._is_worth_keeping and is_sound and self._pid == os.getpid()):
@@ -99,7 +100,7 @@ class PollConnection:
 
     @property
     def is_stale(self) -> bool:
-        """Whether it was meant to be kept, but must not be used any more."""
+        """Whether the connection was meant to be kept, but must not be used any more."""
         return self._is_worth_keeping and self.seconds_left <= 0
 
     @fork_gate.passing()

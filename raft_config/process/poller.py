@@ -1,7 +1,8 @@
 """The thread `raft-poll`, which runs the short queries of a process on the one connection it keeps.
 
-No other thread uses, waits on or closes that connection: they hand their queries to this one. The
-thread ends with its connection. If it hangs it is abandoned, and the next query starts another.
+No other thread uses, waits on or closes that connection: they submit their queries to this thread.
+The thread ends when its connection is closed. A thread that hangs is abandoned, and the next query
+starts another.
 """
 
 from __future__ import annotations
@@ -30,10 +31,10 @@ MAX_HUNG: Final = 3
 """How many threads may hang at once. Each may hold a server connection that waits for a lock."""
 
 HUNG_SECONDS = 60.0
-"""Beyond MAX_HUNG, the delay before one more thread. It doubles with each further one."""
+"""The delay before another thread starts once MAX_HUNG hang. It doubles with each further one."""
 
 BURST_SECONDS: Final = 0.02
-"""The least time between two reports of a change."""
+"""The minimum interval between two reports of a change."""
 
 Found = TypeVar("Found")
 Task = Callable[[RunQuery], None]
@@ -53,7 +54,7 @@ class Patience:
 
 
 class Poller:
-    """Hands tasks to the current thread, and replaces it. Any thread may call any method."""
+    """Passes tasks to the current `PollThread`, and replaces it if needed. Thread-safe."""
 
     def __init__(self, alias: str, on_change: Callable[[], None]) -> None:
         """`on_change` is called in the poller's thread when the database announces a change."""
@@ -64,9 +65,9 @@ class Poller:
         self._hung: list[PollThread] = []
 
     def submit(self, task: Task) -> bool:
-        """Have the task run; False if too many threads hang.
+        """Queue the task for the poller's thread; return False if too many threads hang.
 
-        A process that cannot start a thread runs it here, and keeps no connection.
+        If no thread can be started, the task runs in the calling thread, and no connection is kept.
         """
         with self._lock:
             if self._thread is not None and self._thread.accept(task):
@@ -101,7 +102,7 @@ class Poller:
         return call
 
     def wait(self, done: threading.Event, patience: Patience) -> bool:
-        """Wait for the event, and take the time from `patience`; return whether it is set."""
+        """Wait for the event, and deduct the time from `patience`; return whether it is set."""
         while patience.seconds > 0 and not done.is_set():
             spent = SLICE_SECONDS - wait(done, SLICE_SECONDS)
             thread = self._thread
@@ -125,7 +126,7 @@ class PollThread:
     def __init__(self, alias: str, on_change: Callable[[], None], first: Task) -> None:
         self.started_at = time.monotonic()
         self.has_answered = False
-        """Whether it has finished a task."""
+        """Whether the thread has finished a task."""
         self.ended = threading.Event()
         self._alias = alias
         self._on_change = on_change
@@ -140,14 +141,15 @@ class PollThread:
 
     @property
     def is_connecting(self) -> bool:
-        """True while it logs in, and for as long again while it prepares the connection.
+        """True while the thread logs in, and for as long again while it prepares the connection.
 
-        Not longer: a pooler makes the first query wait for a place, which the caller may hold.
+        It must not last longer: a pooler makes the first query wait for a free slot, which the
+        caller may be holding.
         """
         return time.monotonic() < self._connecting_until
 
     def accept(self, task: Task) -> bool:
-        """Queue the task; False if this thread is ending, or may not run while the caller waits."""
+        """Queue the task; False if this thread is ending, or cannot run while the caller waits."""
         with self._lock:
             if self._is_stopped or self._scheduler != scheduler_id():
                 return False
@@ -212,9 +214,9 @@ class PollThread:
         query: Callable[[], Found],
         is_current: Callable[[Found], bool],
     ) -> Found:
-        """Run a query, and repeat it on a new connection if the `kept` one lets it down.
+        """Run a query, and repeat it on a new connection if the `kept` one fails or is outdated.
 
-        That is from before the task: it may have been cut, or lead to a server that is behind.
+        `kept` was opened before this task, so it may have been cut, or lead to a lagging server.
         """
         if self._connection is not None and self._connection is not kept:
             return self._connection.run(query)
@@ -229,7 +231,7 @@ class PollThread:
         """Reconnect just after a task, when the next poll is a second away."""
         old = self._connection
         if old is not None and time.monotonic() > old.renew_at and not self._is_stopped:
-            # If that fails, the old one is closed a little later, and a read says what is wrong.
+            # If this fails, the old connection is closed soon, and a read then reports the error.
             with suppress(Exception):
                 self._connect()
 

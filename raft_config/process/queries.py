@@ -4,9 +4,9 @@
     query_committed   a short read on the way to a write, or in the background
     query_in_thread   anything that writes, may take long, or runs the project's code
 
-The first two use the poller's connection. A thread of our own needs none of them: it runs plain
-queries within `own_connections`. `time_limits` has such threads for the requests of peers and of
-monitoring.
+The first two use the caller's connection if that is safe, and otherwise the poller's. A thread that
+the app has started needs none of the three: it runs plain queries within `own_connections`.
+`time_limits` has such threads for requests from peers and from monitoring.
 """
 
 from __future__ import annotations
@@ -47,8 +47,9 @@ def query_in_thread(
 ) -> Found:
     """Run a query in a new thread, with a new connection that is closed afterwards.
 
-    Raises what it raises, or TimeoutError; without `seconds` only the database's limits apply.
-    If no thread can be started, the query runs here, on another connection, with no time limit.
+    Raises the query's errors, or TimeoutError. With `seconds=None`, only the database's own limits
+    apply. If no thread can be started, the query runs in the calling thread, on another connection
+    and with no time limit.
     """
     call = Call(own_connections(alias)(query))
     try:

@@ -53,10 +53,10 @@ WAIT_SECONDS = 0.5
 """How long a process that has values waits for an answer on an open connection."""
 
 LONG_WAIT_SECONDS = 10.0
-"""How long a process without values waits. The defaults could turn on what was switched off."""
+"""How long a process without values waits. Using the defaults could turn on a disabled flag."""
 
 GIVE_UP_SECONDS = 5.0
-"""After this time an attempt is given up for another one, with a new connection."""
+"""After this time an attempt is abandoned, and another starts on a new connection."""
 
 FROZEN_SECONDS: Final = 0.5
 """The worker retries a silent database on every turn, so a gap this long means a frozen process."""
@@ -92,7 +92,7 @@ class Refresher:
         self._outages = OutageLog()
 
     def start_again(self) -> None:
-        """Reset after a fork. The worker waits a second, as a daemon first closes its files."""
+        """Reset after a fork. The worker starts a second later: a daemon first closes its files."""
         inherited.append(self.poller)
         self._begin_process()
         if isinstance(self.state, Silent):
@@ -102,7 +102,7 @@ class Refresher:
     # -- any thread: what is known
 
     def stored(self) -> Stored | None:
-        """The current values, or else the last ones; None without any.
+        """The current values, or else the last known ones; None if there are none.
 
         Raises AppRegistryNotReady or NoTestDatabaseError.
         """
@@ -110,13 +110,13 @@ class Refresher:
         return self._loader.stored
 
     def poll_result(self, *, waits: bool = True) -> PollResult:
-        """What the current poll has found, or else the last one."""
+        """The result of a current poll, or else of the last successful one."""
         with suppress(AppRegistryNotReady, NoTestDatabaseError):
             self._refresh(with_values=False, waits=waits)
         return self._loader.poll_result
 
     def token(self) -> int:
-        """Differs from an earlier one if any process of the node has applied something since."""
+        """A number that changes whenever any process of the node applies an entry."""
         if not self._is_current(with_values=False):
             self.poll_result()
         return self.file.token()
@@ -153,7 +153,7 @@ class Refresher:
             self._loader.poll_in_any_case()
 
     def try_again(self) -> None:
-        """Expire, and let reads wait again: there is a reason to expect an answer."""
+        """Like `expire`, and make reads wait again, because the database is likely to answer."""
         with self._lock:
             if isinstance(self.state, Silent):
                 self.state = Failing(self.state.error)
@@ -242,7 +242,7 @@ class Refresher:
 
     def _attempt_to_wait_for(self, *, with_values: bool) -> Attempt | None:
         """The running attempt, or a new one; None if too many hang."""
-        # Another thread's attempt would wait for the caller's lock, and the caller for it.
+        # Another thread's attempt would deadlock: it needs the caller's lock, and the caller waits.
         holds_lock = locks_out_poller(self._alias)
         with self._lock:
             state, latest = self.state, self._attempt

@@ -12,23 +12,23 @@ Found = TypeVar("Found")
 
 
 class Answering:
-    """The last attempt has succeeded, or none was made yet."""
+    """The last attempt succeeded, or none has been made yet."""
 
     error: Final = None
 
 
 @dataclass(frozen=True, slots=True)
 class Failing:
-    """The last attempt has raised an error at once. Reads wait for the next one."""
+    """The last attempt failed quickly with an error. Reads wait for the next attempt."""
 
     error: Exception
     token: int | None = None
-    """Loading has failed at this token. It is tried again for another, or after a second."""
+    """The token at which loading failed. Retried when the token changes, or after a second."""
 
 
 @dataclass(frozen=True, slots=True)
 class Silent:
-    """An attempt has timed out, or has failed slowly. No read waits until one ends in time."""
+    """An attempt timed out or failed slowly. Reads do not wait until an attempt ends in time."""
 
     error: Exception
     retried_at: float = field(default_factory=time.monotonic)
@@ -46,7 +46,7 @@ class Attempt:
     done: threading.Event = field(default_factory=lambda: threading.Event())  # noqa: PLW0108 - gevent may replace it
     has_polled: bool = False
     is_overtaken: bool = False
-    """A change was announced after it began, which its poll may have missed."""
+    """Whether a change was announced after the attempt began, so its poll may have missed it."""
     has_counted: bool = False
 
     def __post_init__(self) -> None:

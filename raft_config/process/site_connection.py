@@ -36,8 +36,9 @@ def run_here(
 ) -> Found:
     """Run the query on the caller's connection, or raise NeedsPollerError.
 
-    It never opens a connection for the site, except in a test: that is where Django blocks tests
-    without database access. A connection to a server can hang, so a read must not use it.
+    It never opens a connection for the site, except in a test, where the caller's connection is how
+    Django blocks tests without database access. A connection to a server can hang, so it is used
+    only with `may_use_server`, which a read of a setting must not pass.
 
     Within `atomic`, a failing query would break the site's transaction, and the transaction may not
     see new changes. SQLite also hides new changes while an earlier result is only partly read. In

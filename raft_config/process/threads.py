@@ -20,15 +20,15 @@ Found = TypeVar("Found")
 def start_thread(name: str, target: Callable[..., object], *arguments: object) -> threading.Thread:
     """Start a daemon thread outside the caller's request. Raises RuntimeError on failure.
 
-    Sentry, OpenTelemetry and Python 3.14 hand the context of `Thread.start` to the new thread. Its
-    work would belong to that request's trace for as long as it lives.
+    Sentry, OpenTelemetry and Python 3.14 pass the context of `Thread.start` on to the new thread.
+    All its work would then belong to that request's trace, so it is started in an empty context.
     """
 
     def run() -> None:
         try:
             target(*arguments)
         finally:
-            if not has_green_threads():  # the real thread of a green one goes on
+            if not has_green_threads():  # the OS thread outlives a green thread
                 fork_gate.note_exit()
 
     thread = threading.Thread(None, run, name, daemon=True)
@@ -37,7 +37,7 @@ def start_thread(name: str, target: Callable[..., object], *arguments: object) -
 
 
 def spawn(name: str, target: Callable[..., object], *arguments: object) -> None:
-    """Like `start_thread`, for one that may be running when the process forks.
+    """Like `start_thread`, for a thread that may be running when the process forks.
 
     With gevent, threads survive a fork, and a `Thread` would raise in the child when it ends. So a
     plain greenlet is used.
@@ -60,7 +60,10 @@ def has_green_threads() -> bool:
 
 
 def scheduler_id() -> int:
-    """Threads with the same id can wait for each other. A green one runs only in its real one."""
+    """Threads with the same id can wait for each other.
+
+    A green thread runs only within its OS thread, so each OS thread then has its own id.
+    """
     return threading.get_native_id() if has_green_threads() else 0
 
 
@@ -80,7 +83,7 @@ def run_in_thread(call: Callable[[], object]) -> None:
 
 
 class Call(Generic[Found]):
-    """A call that another thread makes."""
+    """A function call for another thread to make, which keeps the result or the error."""
 
     def __init__(self, call: Callable[..., Found]) -> None:
         self.done = threading.Event()

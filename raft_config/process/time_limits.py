@@ -5,12 +5,12 @@ They would take all workers, and pages that need no database would fail too. So 
 a thread `raft-answer`, on a connection of its own, and the worker only waits for it:
 
     earlier calls of the same kind        the worker
-    have ended, or are still in time      waits for the given time
+    have ended, or are not yet overdue    waits for the given time
     the latest overdue one still runs     waits for BRIEF_SECONDS
     MAX_OVERDUE overdue ones still run    does not start the call
 
 An overdue call is not cancelled, so it may still take effect: a large snapshot is installed anyway.
-It ends with its process, unless it is within `delaying_exit`.
+The call is cut off when its process exits, unless it is within `delaying_exit`.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ BRIEF_SECONDS: Final = 0.05
 MAX_OVERDUE: Final = 3
 
 LASTING_SECONDS: Final = 3.0
-"""A call that is overdue by this much hangs. Before that, the machine may only be busy."""
+"""A call that is overdue by this much counts as hung. Until then, the machine may only be busy."""
 
 IDLE_SECONDS = 60.0
 """A thread that has had no call for this long closes its connections, and ends."""
@@ -64,7 +64,7 @@ class OverdueError(OperationalError):
 
 @dataclass
 class OverdueCalls:
-    """The calls of one kind that their callers have given up."""
+    """The calls of one kind that their callers have stopped waiting for."""
 
     given_up_at: dict[Call[Any], float] = field(default_factory=dict)
     latest: Call[Any] | None = None
@@ -96,7 +96,7 @@ class TimeLimits:
         """Guards everything below."""
         self._overdue: dict[str, OverdueCalls] = {}
         self._idle: list[Inbox] = []
-        """The threads that wait for a call. The last one gets it, so that spare ones end."""
+        """The inboxes of idle threads. The last one gets the next call, so spare threads end."""
 
     def run(self, kind: str, work: Callable[[], Found], seconds: float) -> Found:
         """Return the result of `work`. Raises what it raises, or OverdueError.
@@ -142,7 +142,7 @@ class TimeLimits:
             if has_pool(connections.settings[self._alias]):
                 keep_connection(self._alias)  # as the pool would, whose CONN_MAX_AGE must be 0
             close_old_connections()
-            # Before the caller wakes up. Its next call would otherwise start a second thread.
+            # Do this before the caller wakes up, or its next call would start a second thread.
             with self._lock:
                 self._idle.append(inbox)
 

@@ -23,10 +23,13 @@ Job = Callable[[], None]
 
 
 class Worker:
-    """Calls each job ten times a second, and when the database reports a change. Never in tests."""
+    """Calls each job ten times a second, and when the database reports a change. Off in tests."""
 
     def __init__(self, between_turns: Callable[[], float], is_needed: Callable[[], bool]) -> None:
-        """`between_turns` returns the seconds to sleep. Without jobs, it runs if `is_needed()`."""
+        """`between_turns` returns the seconds to sleep between two turns.
+
+        Without jobs, the thread keeps running only while `is_needed()` returns True.
+        """
         self.jobs: dict[Job, float] = {}
         """Maps each job to the monotonic time of its first call."""
         self._between_turns = between_turns
@@ -50,7 +53,7 @@ class Worker:
         self.jobs.pop(job, None)
 
     def start(self, delay_seconds: float = 0.0) -> None:
-        """Start the thread, unless it runs."""
+        """Start the thread, unless it is already running."""
         with self._lock:
             if self.is_running or is_under_test() or is_about_to_fork():
                 return
@@ -79,7 +82,7 @@ class Worker:
         self._woken.set()
 
     def stop(self) -> None:
-        """Make the thread end after this round, and forget the jobs."""
+        """Make the thread end after this turn, and remove all jobs."""
         self._turns, self.jobs = None, {}
 
     def _run(self, turns: object, delay_seconds: float) -> None:
@@ -96,7 +99,7 @@ class Worker:
 
     def _goes_on(self, turns: object) -> bool:
         with self._lock:
-            # It may have been started before the tests, by a module that imports wsgi.py.
+            # The thread may have been started before the tests, by a module that imports wsgi.py.
             if self._turns is turns and (is_under_test() or not (self.jobs or self._is_needed())):
                 self._turns = None
             return self._turns is turns
