@@ -1,10 +1,11 @@
 """Drives a node: does the timed work that no request triggers, such as heartbeats.
 
 The driver is Celery, `raft_node` or `raft_tick`. While it is busy with a project's own tasks, has
-stopped, or was set up wrongly, web processes drive the node: a leader without heartbeats loses its
-leadership, and a follower without a driver begins no election. Two drivers do no harm, so they need
-no agreement. Each notes in shared memory when it will tick next. When that time has passed, a web
-process takes over for a second at a time. With `DRIVER = "web"` it is the driver, and goes on.
+stopped, or is misconfigured, web processes drive the node: a leader without heartbeats loses its
+leadership, and a follower without a driver starts no election. Two drivers do no harm, so they need
+no coordination. Each records in shared memory when it will tick next. When that time has passed, a
+web process takes over for a second at a time. With `DRIVER = "web"`, the web process is the driver
+itself, and keeps driving.
 
 A single node has no heartbeats, so it needs no driver: `timed_work` calls `drive_briefly` in its
 web processes whenever there is work.
@@ -108,7 +109,7 @@ class StandbyDriver:
         self._thread: threading.Thread | None = None
         self._leaderless_since: float | None = None
         self._is_driver = False
-        """With `DRIVER = "web"`: this process has driven the last second, and goes on at once."""
+        """With `DRIVER = "web"`: whether this process drove last, and so continues at once."""
 
     def start(self) -> None:
         """Start the thread, also after a fork; called with each request.
@@ -147,7 +148,7 @@ class StandbyDriver:
     def _time_left_to_driver(self, node: Node) -> float:
         """How long to leave the node to a local driver; 0 if none is on time. Makes no query."""
         grace = _grace_seconds(node)
-        # After a restart of the machine, the instant may lie far in the future.
+        # After a reboot, the planned time on the monotonic clock may lie far in the future.
         next_tick_in = version_file_of(node.config).planned() - node.monotonic()
         # If this process drove last, its own planned tick is due by now. So a tick that is planned
         # for the future means that another process has taken over.

@@ -22,7 +22,7 @@ logger = logging.getLogger("raft_config")
 
 
 def send_notifications(delay_seconds: float = 0.0) -> None:
-    """Have threads of this process send the notifications that wait, if there are any."""
+    """Start threads in this process to send the pending notifications, if there are any."""
     from ..notify.sender import sender  # noqa: PLC0415 - only with NOTIFY
 
     sender.poll(delay_seconds)
@@ -33,7 +33,7 @@ _supervising: Final[dict[int, object]] = {}
 
 
 def supervise_rollouts() -> None:
-    """Have a thread of this process supervise the roll-outs, until none is left. Not in tests."""
+    """Start a thread that supervises the roll-outs until none is left. Does nothing in tests."""
     pid, mine = os.getpid(), object()
 
     def run() -> None:
@@ -72,10 +72,10 @@ def _store_counts_at_exit() -> None:
 
 
 class UnusedFiles:
-    """Has a thread drop the files that nothing refers to, once a day."""
+    """Starts a thread once a day to delete the files that nothing refers to."""
 
     FIRST_SECONDS: Final = 300.0
-    """Not at once, when all processes of a site may be starting."""
+    """The delay before the first run, because all processes of a site may be starting at once."""
     INTERVAL_SECONDS: Final = 24 * 3600.0
 
     def __init__(self) -> None:

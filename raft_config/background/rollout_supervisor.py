@@ -1,4 +1,4 @@
-"""Supervises the running roll-outs: gathers counts, takes steps, and takes back.
+"""Supervises the running roll-outs: gathers their counts, and advances them or takes them back.
 
 During a roll-out, each web process and driver runs this in a thread (see `jobs`). Each process
 stores its own counts. One process of a node at a time also fetches the tallies of the other nodes,
@@ -46,7 +46,7 @@ logger = logging.getLogger("raft_config")
 SUPERVISE_SECONDS: Final = 3.0
 
 PATIENCE_SECONDS: Final = 60.0
-"""How long a step may be overdue before people are told: a node may only be restarting."""
+"""How long a step may be overdue before a notice is sent: a node may only be restarting."""
 
 KEPT_SECONDS: Final = 30 * 24 * 3600
 """How long the counts of a roll-out are kept after its end."""
@@ -57,7 +57,7 @@ _problems: Final = OngoingProblems()
 
 
 def supervise() -> None:
-    """Return once no roll-out is under way."""
+    """Supervise the roll-outs in a loop; return once none is under way."""
     known: dict[str, Rollout] = {}
     while not is_under_test():
         try:
@@ -76,8 +76,9 @@ def supervise() -> None:
 def supervise_once(node: Node, now: float, known: dict[str, Rollout]) -> bool:
     """Do this process's part once; return whether a roll-out may still be under way.
 
-    `known` keeps the roll-outs of the last call. One that has ended since is checked once more, so
-    that this node's chart shows the failures for which another node has taken it back.
+    `known` holds the roll-outs of the previous call, and is updated. A roll-out that has ended
+    since is checked once more, so that this node's chart shows the failures that made another node
+    take it back.
     """
     tallies, found = Tallies(node.config.database), stored_rollouts()
     supervised = known | found
@@ -91,8 +92,8 @@ def supervise_once(node: Node, now: float, known: dict[str, Rollout]) -> bool:
     ]
     batch.store(supervised.values(), now, due)
     for name, rollout in supervised.items():
-        # This process may not use the stored value, for example in another release of the site.
-        # Then it only reports that it has no counts, and leaves the judging to other processes.
+        # This process may not be using the stored value, for example if it runs another release of
+        # the site. Then it only reports that it has no counts, and other processes judge the step.
         setting = setting_of(name)
         if setting is None or setting.secret or setting.is_from_environment:
             continue
@@ -133,7 +134,7 @@ def _judge(node: Node, seen: RolloutStatus, now: float) -> None:
 
 
 def _give_notice(seen: RolloutStatus, problem: str, now: float) -> str:
-    """Say in the history, once, that a step is held or overdue; return the id of a new notice.
+    """Record in the history, once, that a step is held or overdue; return a new notice's id.
 
     Notifications are sent from the history. The notice changes the internal record ROLLOUTS, not
     the setting. All nodes use the same request id, so it is recorded only once.
@@ -160,7 +161,7 @@ def _give_notice(seen: RolloutStatus, problem: str, now: float) -> str:
 
 
 def _propose(seen: RolloutStatus, action: str, origin: str) -> str:
-    """Return what has kept the change from being made, if anything."""
+    """Propose the action; return why it failed, or "" if it succeeded or was overtaken."""
     try:
         command = command_for(seen, action, Author(origin=origin))
         delivery.send(command)
@@ -176,7 +177,7 @@ def _propose(seen: RolloutStatus, action: str, origin: str) -> str:
 
 
 def _gathered(node: Node, seen: RolloutStatus, now: float) -> Progress:
-    """The progress with the counts of all nodes. Those of a silent one stay as they were."""
+    """The progress with the counts of all nodes. A silent node keeps its previous counts."""
     before, step = seen.progress, (seen.rollout.id, seen.rollout.step)
     own = Tallies(node.config.database).own(seen.rollout.id)
     own = own if own.is_for(*step) else Tally(node.node_id, *step)
@@ -224,7 +225,7 @@ def _clear_marker(node: Node, now: float) -> bool:
     if is_needed or not tallies.claim(ROLLOUTS, now, SUPERVISE_SECONDS):
         return False
     tallies.forget(now - KEPT_SECONDS)
-    # A roll-out that begins meanwhile sets the record again, and this is refused.
+    # A roll-out that starts meanwhile sets the record again, so this command is refused.
     expected, note = {ROLLOUTS: state.index_of(ROLLOUTS)}, note_of("", "", Origin.MAINTENANCE)
     try:
         delivery.send(Command(uuid.uuid4().hex, reset=(ROLLOUTS,), expected=expected, note=note))

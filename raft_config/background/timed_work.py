@@ -1,8 +1,8 @@
 """Lets the web processes of a single node do its driver's work, at no cost while there is none.
 
-Each process polls the node's row once a second anyway, and the same query says when work is due
-next (`queries.PollResult`). Only then is the driver imported, and run for a moment. Any number of
-processes may do so at once: the row's lock puts them in order, and each change is made once.
+Each process polls the node's row once a second anyway, and the same query returns when work is due
+next (`queries.PollResult`). Only then is the driver imported, and run briefly. Any number of
+processes may do so at once: the row's lock serialises them, and each change is made once.
 
 So any new kind of timed work must add its due time to that query, and work that a deployment causes
 must be added to `_has_upkeep`. The query also says whether a roll-out is under way.
@@ -46,10 +46,10 @@ class TimedWork:
         self._retry_at = 0.0
 
     def start(self, *, has_request: bool = False) -> None:
-        """Drive a single node from now on: this is a web process. Never in a test.
+        """Called in a web process: drive a single node from now on. Does nothing in tests.
 
-        Before its first request it may be a server's main process, which only forks the workers.
-        So the work waits a second, and moves to the children if the process forks.
+        Before its first request, the process may be a server's main process, which only forks the
+        workers. So the work starts after a second, and moves to the children if the process forks.
         """
         if self._has_served or is_under_test():
             return
@@ -70,12 +70,12 @@ class TimedWork:
         self._worker, self._has_served = None, False
 
     def leave_to_child(self) -> None:
-        """After a fork: a process that forks before its first request will never get one."""
+        """After a fork, in the parent: stop, unless it has served a request. It never will."""
         if self._worker is not None and not self._has_served:
             self._worker.remove(self.do_what_is_due)
 
     def go_on_in_child(self) -> None:
-        """After a fork: a server's worker does the work, but not a child of that worker."""
+        """After a fork, in the child: a server's worker does the work, but not a worker's child."""
         if self._has_served:
             self.stop()
         self._begin_process()
@@ -116,7 +116,7 @@ class TimedWork:
         with own_connections(config.database):
             drive_briefly()
         self._has_driven = True
-        if file.version() != version:  # it works, and more may be due
+        if file.version() != version:  # an entry was applied, and more may be due
             self._retry_at = 0.0
 
 
