@@ -7,15 +7,16 @@ the index of its entry, and raises as `config.set`.
 
 A roll-out is stored with its setting's value, beside the conditions (`live.rollout`). So it follows
 the setting through a rename, a snapshot, a backup and a move to etcd, and any other change of the
-setting ends it. Each step, pause and take-back is an ordinary change that expects the index of the
-one before (`changes`): of several nodes and people who try at once, one succeeds.
+setting ends it. Each step, pause and take-back is an ordinary change that succeeds only if the
+setting still has the index of the previous one (`changes`). So if several nodes or people try at
+once, only one succeeds.
 
-    request   notes in memory which value it has read, and how it has ended    (counting)
-    process   adds that to its node's tally, every few seconds                 (batch)
+    request   records in memory which value it read, and its result            (counting)
+    process   adds those counts to its node's tally, every few seconds         (batch)
     node      fetches the tallies of the others, runs the `guard`, and acts    (background)
 
-Counts never enter the log. Each node judges for itself, so the guard does not depend on which node
-leads.
+Counts never enter the log. Each node runs the guard itself, so the guard does not depend on which
+node leads.
 """
 
 from typing import TYPE_CHECKING

@@ -29,7 +29,7 @@ UNANSWERED_SECONDS: Final = 1.0
 """A request that has run for this long is stored as unanswered."""
 
 REPORT_SECONDS: Final = 5.0
-"""The extra time after ANSWER_SECONDS in which a process can record that it answered in time."""
+"""The extra time after ANSWER_SECONDS for a process to store that a request ended in time."""
 
 Requests = list[tuple[Draw, Counts]]
 
@@ -43,7 +43,7 @@ def stored_rollouts() -> dict[str, Rollout]:
 
 
 def tallies_of(counted: Iterable[tuple[Draw, Counts]]) -> dict[StepId, Tally]:
-    """The sums of these requests."""
+    """Sum these requests into one tally for each step."""
     steps: defaultdict[StepId, tuple[Requests, Requests]] = defaultdict(lambda: ([], []))
     for draw, counts in counted:
         steps[draw.step][not draw.is_new].append((draw, counts))
@@ -59,7 +59,7 @@ def _group_of(requests: Requests) -> Group:
 
 
 class Batch:
-    """What this process has counted and not stored. It is kept while the database fails."""
+    """The counts that this process has not stored yet. They are kept while the database fails."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -85,7 +85,7 @@ class Batch:
             self._answered.clear()
 
     def store_at_exit(self) -> None:
-        """The last counts of a process that ends."""
+        """Store the remaining counts when the process exits."""
         try:
             with own_connections(get_config().database):
                 self.store(stored_rollouts().values(), time.time())

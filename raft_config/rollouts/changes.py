@@ -1,4 +1,4 @@
-"""Starts a roll-out, and moves it on or back. Each is one change of its setting."""
+"""Starts, advances, pauses and takes back a roll-out. Each action is one change of its setting."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ class RolloutAction(StrEnum):
 PAUSE, CONTINUE, NEXT, TAKE_BACK = ACTIONS = tuple(RolloutAction)
 
 _ENTRY_OVERHEAD_BYTES: Final = 4 * MAX_COMMENT_CHARACTERS + 2000
-"""Room for what an entry has besides the value: its comment, and its names."""
+"""The space reserved in an entry for everything but the value: the comment and the names."""
 
 MAX_STEPS: Final = 20
 MAX_SECONDS: Final = 365 * 24 * 3600
@@ -57,7 +57,7 @@ MAX_SECONDS: Final = 365 * 24 * 3600
 
 @dataclass(frozen=True, kw_only=True)
 class RolloutChange(ChangePlan):
-    """The plan of an action on a running roll-out."""
+    """The prepared write for an action on a roll-out that is under way."""
 
     action: str
     expected_index: int | None = None
@@ -71,7 +71,7 @@ class RolloutChange(ChangePlan):
         return self.action != TAKE_BACK
 
     def contradicts(self, stored: StoredChange) -> bool:
-        """The values say nothing: a retry of a step would plan the step after it."""
+        """Compare the action, not the values: a retry of a step would plan the following step."""
         (name,) = self.names
         if name not in stored.names:
             return self.action in (NEXT, TAKE_BACK) or bool(stored.names)
@@ -83,7 +83,7 @@ class RolloutChange(ChangePlan):
         return rollout is None or rollout.is_paused != (self.action == PAUSE)
 
     def make(self, author: Author) -> Answer:
-        """Stopping needs no approval."""
+        """Make the change. A pause or a take-back needs no approval."""
         if not self.stops:
             return super().make(author)
         try:
@@ -93,7 +93,7 @@ class RolloutChange(ChangePlan):
             return again.make(author.after_conflict())
 
     def unapproved_command(self, author: Author) -> Command:
-        # A take-back is not validated: everybody else has had that value all along.
+        # A take-back is not validated: visitors outside the roll-out have had that value all along.
         made = Encoded(dict(self.texts), {}) if self.action == TAKE_BACK else self.encoded()
         return gate.with_summary(self.command(author, made), self.summary)
 
@@ -149,15 +149,16 @@ def plan_rollout(
     if before and has_conditions(before):
         before = with_salt(before, present.salt)
     elif before and not state.problem:
-        before = setting.encode(present.value)  # it may be encrypted with a key that goes away
+        # Encode it again: it may be encrypted with a key that is about to be retired.
+        before = setting.encode(present.value)
     rollout = Rollout("", text, before, planned, has_guard=guard, defers_evidence=not min_requests)
     rollout = replace(rollout, min_requests=min_requests or MIN_REQUESTS)
     values = []
-    for step in planned:  # all of them, so that a mistake in the last one is found today
+    for step in planned:  # check every step now, not when it is reached
         values.append(present := widened(present, step.condition, new))
         check_attributes({name: present})
         _require_room(name, rollout.added_to(encoded({name: present})[name]))
-    # The value only shows the first step, and the history should have all of them.
+    # The stored value shows only the first step, so the summary lists all steps for the history.
     listed = ", ".join(f"{step.condition} ({step.duration})" for step in planned)
     summary = _("Roll-out: %s, then everybody.") % shorten(listed, 400)
     return ChangePlan(
@@ -196,7 +197,7 @@ def _require_room(name: str, text: str) -> None:
 def act(
     name: str, action: str, *, expected_index: int | None = None, **options: Unpack[Options]
 ) -> int:
-    """Do one of ACTIONS for a person; return the index. Raises as `config.set`.
+    """Perform one of ACTIONS for a user; return the index. Raises as `config.set`.
 
     With `expected_index`, two people who both ask for the next step take only one.
     """
@@ -234,7 +235,7 @@ def _plan_for(found: RolloutStatus, action: str) -> RolloutChange:
     plan = RolloutChange({}, expected={name: found.index}, action=action)
     if action == TAKE_BACK:
         plan = replace(plan, summary=found.progress.verdict or _("Taken back."))
-        # A temporary value goes on, unless it would go on giving some visitors the new value.
+        # Keep a temporary value running, unless it would keep giving some visitors the new value.
         plan = replace(
             plan, nests=found.state == INTERRUPTED and not found.is_within_temporary_value
         )

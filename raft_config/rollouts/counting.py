@@ -1,4 +1,4 @@
-"""Counts the requests that read a setting while its roll-out is watched; in memory, with no query.
+"""Counts, in memory and with no query, the requests that read a setting in a watched roll-out.
 
 A request is tracked as a `Visit` from its first read of the setting. A slow one is stored as
 unanswered while it runs, so that it counts as failed if its process is killed.
@@ -36,14 +36,14 @@ StepId = tuple[str, int]
 """The id of a roll-out, and the number of its step."""
 
 ANSWER_SECONDS: Final = 30.0
-"""A request that has no answer after this time has failed."""
+"""A request without a response after this time counts as failed."""
 
 MAX_VISITORS: Final = 5
-"""A request that reads the setting for many visitors counts for the first ones."""
+"""A request that reads the setting for more visitors than this counts only for the first ones."""
 
 
 class Draw(NamedTuple):
-    """Which value chance has given a visitor."""
+    """Which of the two values a share has given a visitor by chance."""
 
     step: StepId
     visitor_id: str
@@ -52,12 +52,13 @@ class Draw(NamedTuple):
     """The chance that this visitor had of getting the new value."""
     is_anonymous: bool = False
     client: str = ""
-    """Who sent the request, if the id was made up for it; see `clients`."""
+    """Identifies the client if it sent no cookie, so that the id was generated; see `clients`."""
     is_spare: bool = False
-    """The request counts for another draw. This one may have harmed it, and can only show that."""
+    """Whether the request is counted for another draw. This draw's value may have harmed the
+    request too, so it can show harm, but not the absence of harm."""
 
     def client_bucket(self, counts: Counts) -> Bucket:
-        """Its bucket in `Group.by_client`."""
+        """This draw's bucket in `Group.by_client`."""
         if not self.client:
             return self.bucket(counts)
         bucket = self._replace(visitor_id=self.client).bucket(counts)
@@ -72,7 +73,7 @@ class Draw(NamedTuple):
 
 
 class Counts(NamedTuple):
-    """What became of some requests; see `Bucket`."""
+    """The results of a number of requests; see `Bucket`."""
 
     requests: int = 1
     failed: int = 0
@@ -95,7 +96,7 @@ _REDIRECTS: Final = frozenset({301, 302, 303, 307, 308})
 
 @dataclass(frozen=True)
 class Counted(Conditional):
-    """Conditions that note for the request which of the two values they have given."""
+    """A `Conditional` that records, for the current request, which value it has returned."""
 
     step: StepId = ("", 0)
     watched: int = 0
@@ -111,13 +112,13 @@ class Counted(Conditional):
         return found
 
     def draw_of(self, visitor: VisitorFacts, decided_by: str) -> Draw | None:
-        """None unless the share alone has decided, and could have given either value."""
+        """The visitor's draw; None unless the share alone decided, and could go either way."""
         conditions = [condition for _text, condition, _value in self.rules]
         share, text = conditions[self.watched], self.rules[self.watched][0]
         if decided_by not in ("", text) or not share.is_meant_for(visitor):
             return None
         if any(condition.is_meant_for(visitor) for condition in conditions[self.watched + 1 :]):
-            return None  # it would have had the new value anyway
+            return None  # the visitor would have had the new value anyway
         visitor_id = share.id_of(visitor)
         chance = chance_of(visitor, share, conditions[: self.watched])
         is_by_chance = visitor_id and chance < 1
@@ -125,7 +126,7 @@ class Counted(Conditional):
 
 
 def _with_sender(draw: Draw, visitor: Visitor, served: RequestVisitor) -> Draw:
-    """Add to the draw whether its id is an anonymous one, and who has sent it without a cookie."""
+    """Mark the draw if its id is anonymous, and add the client if the request had no cookie."""
     if (request := served.request) is None:
         return draw
     if draw.visitor_id in (visitor.new_id, served.new_id):
@@ -154,13 +155,13 @@ def report_failure() -> None:
 
 
 class Visit:
-    """A request that has read a watched setting. Its time counts from that read."""
+    """A request that has read a watched setting. Its duration is measured from that read."""
 
     def __init__(self) -> None:
         self.begun_at = time.monotonic()
         self.draws: tuple[Draw, ...] = ()
         self.stored: dict[Draw, str] = {}
-        """The ids under which it is stored as unanswered. Only `batch` uses them."""
+        """By draw, the id under which the request is stored as unanswered. Used only by `batch`."""
         self._counts: Counts | None = None
         running.add(self)
         _store_counts()
@@ -173,8 +174,8 @@ class Visit:
     def counted_draws(self) -> Iterator[Draw]:
         """The draws, with the spare ones marked.
 
-        Middleware sees a token client as anonymous, and the view as a user. That is one request,
-        of the user.
+        A client with an API token is anonymous to middleware, but a user in the view. Such a
+        request counts once, for the user.
         """
         taken = {draw.step for draw in self.draws if not draw.is_anonymous}
         for draw in self.draws:
@@ -182,7 +183,7 @@ class Visit:
             taken.add(draw.step)
 
     def cancel(self, request: HttpRequest) -> None:
-        """The client has left. That is not a failure, but the time that it has waited counts."""
+        """Count a request whose client has left: not as failed, but with the time it waited."""
         self._end(request, HTTPStatus.OK)
 
     def _end(self, request: HttpRequest, status: int) -> None:
@@ -193,14 +194,14 @@ class Visit:
     def answer(self, request: HttpRequest, response: HttpResponseBase) -> None:
         """Count the response. Outer middleware or a streamed body may still make it a failure."""
         self._end(request, response.status_code)
-        # A file is left alone, so that the server can send it without reading it.
+        # A file response is not wrapped, so that the server can send the file without reading it.
         is_file = getattr(response, "file_to_stream", None) is not None
         if isinstance(response, StreamingHttpResponse) and not is_file:
             watch: Any = self._watch_async if response.is_async else self._watch
             response.streaming_content = watch(response.streaming_content)
 
     def fail(self) -> None:
-        """Count it as failed, also if it was counted as answered before."""
+        """Count the request as failed, even if it was already counted as answered."""
         if self._counts != FAILURE:
             self._count(FAILURE)
 
@@ -237,6 +238,6 @@ def _fail_after_all(request: HttpRequest | None = None, **_: object) -> None:
         visit.fail()
 
 
-# A child must not count them a second time.
+# A forked child must not count its parent's requests a second time.
 on_fork(in_child=running.clear)
 on_fork(in_child=ended.clear)

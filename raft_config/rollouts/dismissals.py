@@ -29,9 +29,9 @@ def is_dismissed(take_back: Record, stored: Mapping[str, Value]) -> bool:
 
 
 def dismiss(take_back: Record) -> None:
-    """Dismiss it for every editor, on every node. Raises like `delivery.send`.
+    """Dismiss the take-back for every editor, on every node. Raises like `delivery.send`.
 
-    A ConflictError means that somebody has dismissed another one just now.
+    A ConflictError means that somebody has just dismissed another take-back.
     """
     stored, oldest = get_node().storage.values([DISMISSED]), time.time() - TAKE_BACK_SECONDS
     times = {name: at for name, at in _times(stored).items() if at > oldest}

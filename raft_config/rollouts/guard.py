@@ -1,13 +1,13 @@
 """Judges a step by its counts. It passes only if they show that the new value does no harm.
 
-Each of the `MEASURES` is asked the same two questions (`rates`):
+Each of the `MEASURES` is tested in two ways (`rates`):
 
-    Is the new value worse?     Then it is taken back. If that may be intended, the step is held.
+    Is the new value worse?      If so, it is taken back. If that may be intended, the step is held.
     Is it shown to be no worse?  Until it is, the step waits.
 
-A lack of data answers neither. The step then waits, or defers to the next one if that is watched
-too. Each step is judged by its own counts, because harm may begin with a larger share, and the
-good counts of an earlier step would hide it. tests/guard measures how often the answers are wrong.
+With too little data, neither test decides. The step then waits, or defers to the next step if that
+is watched too. Each step is judged by its own counts, because harm may begin with a larger share,
+and the good counts of an earlier step would hide it. tests/guard measures the error rates.
 """
 
 from __future__ import annotations
@@ -31,29 +31,29 @@ if TYPE_CHECKING:
     from django.utils.functional import _StrOrPromise
 
 PROOF: Final = 200.0
-"""The evidence that takes a roll-out back. It is multiplied by the number of steps."""
+"""The evidence needed to take a roll-out back. It is multiplied by the number of steps."""
 
 PROOF_TO_HOLD: Final = 2000.0
-"""The evidence that holds a step. Higher, because four tests can hold it, and a hold needs a person
-to decide."""
+"""The evidence needed to hold a step. It is higher than PROOF, because any of four tests can hold a
+step, and a hold needs a person's decision."""
 
 DOUBT: Final = 3.0
-"""From this evidence on, a step does not pass by itself."""
+"""With at least this much evidence of harm, a step does not pass automatically."""
 
 MIN_VISITORS: Final = 5
-"""The visitors that each value needs. Fewer say nothing about the rest, however busy they are."""
+"""The minimum visitors for each value. Fewer are not representative, however busy they are."""
 
 HALF: Final = 0.5
 """A new value that fails this fraction of its requests never passes, however bad the old one is."""
 
 
 class GuardOutcome(str, Enum):
-    """What the guard makes of a step."""
+    """The guard's judgement of a step."""
 
     UNWATCHED = "unwatched"  # nothing is counted, and the step passes when its time is over
     PASSES = "passes"  # the counts show that the new value does no harm
-    WAITS = "waits"  # they show nothing yet
-    DEFERS = "defers"  # they show nothing yet, and the next step will collect the evidence
+    WAITS = "waits"  # the counts are inconclusive so far
+    DEFERS = "defers"  # inconclusive, and the next step will collect the evidence
     DOUBTS = "doubts"  # the new value seems worse, but it is too early to say
     HELD = "held"  # it makes a difference that a person has to judge
     FAILS = "fails"  # it fails more often, and is taken back
@@ -64,7 +64,7 @@ class GuardOutcome(str, Enum):
 
 @dataclass(frozen=True, slots=True)
 class Measure:
-    """A kind of harm."""
+    """A kind of harm that the guard measures, with its thresholds."""
 
     key: str
     label: _StrOrPromise
@@ -74,7 +74,7 @@ class Measure:
     """A step passes once the new rate is shown to be below `factor` times the old one, plus this
     margin divided by `min_requests`."""
     least: float = 0.0
-    """For harm that may be intended: a smaller difference is not worth a person's time."""
+    """The smallest excess that is worth a person's time, for harm that may be intended."""
     is_time: bool = False
 
     def is_notable(self, found: Comparison) -> bool:
@@ -143,7 +143,7 @@ class Verdict(NamedTuple):
 
 
 class Figure(NamedTuple):
-    """One thing that was measured, with both values, in words."""
+    """One measurement for the new and the old value, formatted for display."""
 
     key: str
     label: str
@@ -155,12 +155,14 @@ class Figure(NamedTuple):
 def judge(tally: Tally, rollout: Rollout, *, gap: str = "", can_defer: bool = False) -> Verdict:
     """The verdict on a watched step.
 
-    `gap` says which counts are missing. With a gap, the rest can show harm but cannot end the step.
+    `gap` is a sentence that names the nodes whose counts are missing. With a gap, the remaining
+    counts can show harm, but cannot make the step pass.
     """
     found = compared(tally)
     if harm := _harm(tally, found, rollout):
         return harm
-    if is_open := bool(tally.new.unanswered or tally.old.unanswered):  # they may never end
+    # these requests may never end
+    if is_open := bool(tally.new.unanswered or tally.old.unanswered):
         tally = tally.settled(math.inf)
         found = compared(tally)
     clients = tally.by_client
@@ -225,7 +227,7 @@ def _doubt(tally: Tally, found: Mapping[Measure, Comparison], rollout: Rollout) 
 
 
 def _lack(tally: Tally, found: Mapping[Measure, Comparison], min_requests: int) -> Verdict | None:
-    """What is still needed to show that there is no harm."""
+    """What is still missing to show that there is no harm; None if nothing is."""
     if not (tally.new.requests or tally.old.requests):
         reason = _(
             "No request has been counted in this step. The guard counts web requests that read the "
@@ -258,14 +260,14 @@ def _filled(sentence: str, new: int, old: int, needed: int) -> str:
 
 
 def compared(tally: Tally) -> dict[Measure, Comparison]:
-    """Both rates of each measure."""
+    """The new and the old value's rate for each measure."""
     return {
         measure: compare(tally, measure.counter, is_amount=measure.is_time) for measure in MEASURES
     }
 
 
 def figures(tally: Tally, verdict: Verdict) -> tuple[Figure, ...]:
-    """All that was measured; nothing if there are no counts."""
+    """All measurements, for display; empty if there are no counts."""
     if not (tally.new.rows or tally.old.rows):
         return ()
     clients = tally.by_client

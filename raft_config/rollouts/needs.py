@@ -18,16 +18,16 @@ from .rates import DEVIATIONS, Comparison, Rate, visitors
 from .shares import steps_that_need_evidence
 
 MIN_RATE_SECONDS: Final = 3600
-"""A step must have been counted for so long, or for half of its time, before it has a rate."""
+"""A step has a request rate once it has been counted for this long, or for half its duration."""
 
 MIN_QUIET_SECONDS: Final = 24 * 3600
 """A shorter time without requests or new visitors may be only a night, or a quiet minute."""
 
 MAX_GROWTH: Final = 1_000_000
-"""Evidence that takes more than so many times the present requests will never be there."""
+"""Evidence that needs more than this many times the present requests counts as unreachable."""
 
 MAX_REQUESTS_PER_TRIAL: Final = 5
-"""If so many requests say no more than one independent one, the limit is the number of visitors."""
+"""If more requests than this are worth only one independent request, the step needs visitors."""
 
 
 class Estimate(NamedTuple):
@@ -35,7 +35,7 @@ class Estimate(NamedTuple):
 
     sentence: str = ""
     is_futile: bool = False
-    """Whether waiting will decide nothing, so that a person has to."""
+    """Whether waiting will not settle the step, so that a person has to decide."""
 
 
 def requirement(rollout: Rollout, text: str) -> str:
@@ -59,7 +59,7 @@ def requirement(rollout: Rollout, text: str) -> str:
 
 
 def point_of(tally: Tally, now: float) -> Point:
-    """What the chart and `estimate` keep of these counts."""
+    """Summarise these counts as a point for the chart and for `estimate`."""
     groups = tally.new.by_client, tally.old.by_client
     new, old = (group.failed / group.requests if group.requests else None for group in groups)
     requests = sum(group.requests for group in groups)
@@ -67,9 +67,10 @@ def point_of(tally: Tally, now: float) -> Point:
 
 
 def estimate(tally: Tally, rollout: Rollout, share: float, points: Sequence[Point]) -> Estimate:
-    """For a step that lacks evidence. The present rate is that of the later half of its `points`.
+    """Estimate when a step that lacks evidence will have it.
 
-    `share` is the chance of the new value.
+    The present rate is taken from the later half of the step's `points`. `share` is the chance
+    that a visitor gets the new value.
     """
     points = [point for point in points if point.step == rollout.step and point.visitors >= 0]
     min_seconds = min(rollout.steps[rollout.step].seconds / 2, MIN_RATE_SECONDS)
@@ -89,7 +90,7 @@ def estimate(tally: Tally, rollout: Rollout, share: float, points: Sequence[Poin
     if newcomers <= 0 and (missing_visitors > 0 or needs_visitors):
         sentence = _("It needs more visitors, and no new one has come in the last %s.")
         return _after_quiet(sentence, seconds)
-    if missing_visitors > 0:  # the rates of so few say nothing yet
+    if missing_visitors > 0:  # the rates of so few visitors mean nothing yet
         sentence = _("At the present rate, there will be enough visitors in about %s.")
         return Estimate(sentence % _duration(seconds * missing_visitors / newcomers))
     if growth > MAX_GROWTH:  # more requests will show whether that is chance or harm
@@ -122,7 +123,7 @@ def _needed_growth(tally: Tally, min_requests: int) -> tuple[float, bool]:
 
 
 def _growth_for(measure: Measure, rates: Comparison, min_requests: int) -> float:
-    """The factor by which the sizes must grow if the rates stay; above MAX_GROWTH if none does."""
+    """The factor by which the sizes must grow at these rates; above MAX_GROWTH if none suffices."""
     growth = 1.0
     while growth <= MAX_GROWTH and not measure.is_shown_harmless(
         Comparison(*(Rate(value, size * growth) for value, size in rates)), min_requests
@@ -132,14 +133,14 @@ def _growth_for(measure: Measure, rates: Comparison, min_requests: int) -> float
 
 
 def _rounded_up(number: float) -> str:
-    """With two significant digits."""
+    """The number, rounded up to two significant digits."""
     whole = max(math.ceil(number), 1)
     unit = 10 ** max(len(str(whole)) - 2, 0)
     return number_format(math.ceil(whole / unit) * unit, force_grouping=True)
 
 
 def _duration(seconds: float) -> str:
-    """Rounded to the largest unit of which it has two."""
+    """The duration in words, in the largest unit that fits into it at least twice."""
     if (days := seconds / 86400) >= 2:  # noqa: PLR2004
         return ngettext("%d day", "%d days", round(days)) % round(days)
     if (hours := seconds / 3600) >= 2:  # noqa: PLR2004

@@ -93,7 +93,7 @@ class RolloutStatus:
     rollout: Rollout
     state: RolloutState
     text: str
-    """The stored text that has the roll-out, or had it last."""
+    """The stored string that contains the roll-out, or last contained it."""
     index: int
     """The index of the entry that last set the setting."""
     share: float | None
@@ -101,10 +101,10 @@ class RolloutStatus:
     since: float
     """When the step's timer started: at the step itself, or after a pause or a switch-off."""
     changes: tuple[Record, ...]
-    """Its rows of the history, the oldest first."""
+    """The roll-out's records in the history, oldest first."""
     progress: Progress
     verdict: Verdict = field(init=False)
-    """What the guard makes of the counts of this step."""
+    """The guard's judgement of this step's counts."""
     _estimate: Estimate = field(init=False, repr=False)
 
     def __post_init__(self) -> None:
@@ -146,7 +146,7 @@ class RolloutStatus:
 
     @property
     def is_within_temporary_value(self) -> bool:
-        """Whether it is interrupted by a value that has kept the rule of its step."""
+        """Whether a temporary value interrupts the roll-out, but has kept its step's condition."""
         if self.state != INTERRUPTED:
             return False
         running = current_state(self.name).running
@@ -184,7 +184,7 @@ class RolloutStatus:
 
     @property
     def figures(self) -> tuple[guard.Figure, ...]:
-        """All that the guard has measured in this step, with both values."""
+        """All of the guard's measurements in this step, for both values."""
         return guard.figures(self.tally, self.verdict)
 
     @property
@@ -286,7 +286,7 @@ def _changed_at(index: int, alias: str) -> float:
 
 
 def _ending(name: str, change: Record, rollout: Rollout, later: list[Record]) -> RolloutState:
-    """What became of the roll-out that `change` replaced. `later` are the changes after it."""
+    """How the roll-out that `change` replaced has ended. `later` are the changes after it."""
     if is_take_back(change):
         return TAKEN_BACK
     if _has_rollout(current_state(name).lasting, rollout):
@@ -294,7 +294,7 @@ def _ending(name: str, change: Record, rollout: Rollout, later: list[Record]) ->
     # A take-back during a temporary value either ends that value...
     if later and later[-1].new == rollout.before and find_end_id(change):
         return TAKEN_BACK
-    # ...or changes only what returns after it.
+    # ...or changes only the value that is restored when the temporary value ends.
     for plan in records.plans(names=[name], after_index=change.index):
         if _replaces_returning_rollout(plan, name, rollout):
             return TAKEN_BACK
@@ -303,7 +303,7 @@ def _ending(name: str, change: Record, rollout: Rollout, later: list[Record]) ->
 
 
 def _replaces_returning_rollout(plan: Plan, name: str, rollout: Rollout) -> bool:
-    """Whether the value from before the roll-out now returns in place of the roll-out."""
+    """Whether `plan` makes a temporary value end in the pre-roll-out value, not the roll-out."""
     if plan.expires_at or plan.values[name] != rollout.before:
         return False
     for row in plan.replaced:

@@ -19,7 +19,7 @@ FACTORS: Final = (1.5, 3.0, 10.0, 100.0)
 """The factors by which a harmful value might multiply a rate. `evidence` averages over them."""
 
 FULL_WEIGHT: Final = 10
-"""A bucket weighs as much as its requests, up to this many: a busy client is only one visitor."""
+"""A bucket's weight is its number of requests, up to this limit: a busy client is one visitor."""
 
 OUTLIERS: Final = 40
 """The worst 1 in 40 buckets are capped at the next worst, so that a stuck client cannot decide."""
@@ -80,7 +80,7 @@ def evidence(new: float, old: float, share: float) -> float:
 
 
 class _Unit(NamedTuple):
-    """A bucket, for one rate."""
+    """One bucket's contribution to a rate."""
 
     weight: float
     rate: float
@@ -90,12 +90,12 @@ class _Unit(NamedTuple):
 
 
 def compare(tally: Tally, counter: Counter, *, is_amount: bool = False) -> Comparison:
-    """Both rates. An amount, such as time, is taken to vary at least as much as its mean."""
+    """The new and the old rate. An amount, such as time, is assumed to vary by its mean or more."""
     groups = _units(tally.new, counter), _units(tally.old, counter)
     both = [*groups[0], *groups[1]]
     if not both:
         return Comparison(Rate(), Rate())
-    # The noise is that of both groups together: a few buckets cannot show their own.
+    # Estimate the noise from both groups together: one group may have too few buckets for that.
     mean = sum(side.weight * side.rate for side in both) / sum(side.weight for side in both)
     squares = sum((side.weight * (side.rate - mean)) ** 2 for side in both)
     noise = squares / sum(side.weight**2 for side in both) / mean if mean else 0.0
@@ -114,7 +114,7 @@ def _units(group: Group, counter: Counter) -> list[_Unit]:
     parts = sorted((weight * total / n for _chance, total, n, weight in found), reverse=True)
     largest = parts[len(parts) // OUTLIERS]
     balances = {chance: 1 / _kept(chance) for chance in {row[0] for row in found}}
-    # An outlier keeps a few events, so that rare failures do not vanish, and the usual rate.
+    # A capped outlier keeps the median rate, and a few events so that rare failures do not vanish.
     usual = median(total / n for _chance, total, n, _weight in found)
     return [
         _Unit(weight, min(total / n, max(largest / weight, 3 / n, usual)), n, balances[chance])
@@ -142,7 +142,7 @@ class Sizes(NamedTuple):
     new: float
     old: float
     expected: float
-    """How many should have had the new one."""
+    """How many visitors the share predicts for the new value."""
     evidence: float
     """The evidence that the sizes of the groups do not match the share."""
 

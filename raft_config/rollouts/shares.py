@@ -1,7 +1,7 @@
 """Which visitors the guard can compare: those whom a share has given one of the values by chance.
 
-The guard watches the last share below 100 % among the conditions of the new value. A visitor whom
-another condition chooses is in neither group, because staff, say, do other things than customers.
+The guard watches the last share below 100 % among the conditions of the new value. A visitor who
+matches another condition is in neither group: staff, for example, behave unlike customers.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ Cases = Sequence[tuple[str, Any]]
 """Conditions with their values as they are stored. The last one gives the new value."""
 
 MAX_CHANCE_WITHOUT_EVIDENCE: Final = 0.5
-"""With a larger share, too few visitors would be left to compare with."""
+"""The largest share that a step may defer to. A larger one leaves too few visitors to compare."""
 
 
 def watched_case(cases: Cases) -> int | None:
@@ -75,7 +75,7 @@ def _hands_over(cases: Cases, following: Cases | None) -> bool:
     if before is None or after is None or len(following) > after + 1:
         return False
     is_wider = covers(parse_condition(following[after][0]), parse_condition(cases[before][0]))
-    # A step such as "staff" leaves the share as it is, and adds visitors whom nothing watches.
+    # A step such as "staff" leaves the share as it is, and adds visitors who are not watched.
     adds_no_others = all(case in cases for case in following[:after])
     return is_wider and adds_no_others and _plain_chance(following) <= MAX_CHANCE_WITHOUT_EVIDENCE
 
