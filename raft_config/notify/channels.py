@@ -63,24 +63,24 @@ class DeliveryResult:
     problem: str = ""
     """Why the message has to be sent again; "" if it does not."""
     retry_after_seconds: float = 0.0
-    """The pause that the receiver has asked for."""
+    """The delay that the receiver has requested."""
     is_gone: bool = False
     """The receiver wants no more messages."""
     reached: Sequence[str] = ()
-    """The recipients that have the message in spite of the problem."""
+    """The recipients that received the message despite the problem."""
     refused: str = ""
-    """The recipients that will never get it, while others have it."""
+    """The recipients that permanently refused the message, while others received it."""
 
 
 DELIVERED: Final = DeliveryResult()
 
 _running: Final[dict[str, set[object]]] = {}
-"""The attempts of this process, by target. One that was given up may still run."""
+"""This process's running attempts, by target. One that has timed out may still be running."""
 on_fork(in_child=_running.clear)
 
 
 def deliver(target: Target, message: Message, reached: Sequence[str] = ()) -> DeliveryResult:
-    """Make one attempt, without the recipients that an earlier one has `reached`.
+    """Make one attempt, skipping the recipients that an earlier attempt has `reached`.
 
     Only the type of an error is reported, because its message may contain the URL.
     """
@@ -98,7 +98,7 @@ def deliver(target: Target, message: Message, reached: Sequence[str] = ()) -> De
 
     close_if_own(alias)
     try:
-        # In a thread, because nothing else limits a callable, or a server that answers slowly.
+        # Use a thread: nothing else limits the time of a callable, or of a slow server.
         return query_in_thread(alias, attempt, ANSWER_SECONDS)
     except Exception as error:
         if target.kind == "CALL" and not isinstance(error, TimeoutError):
@@ -151,7 +151,7 @@ def _for_chat(text: str) -> str:
 
 
 def _fits_in_chat(text: str) -> bool:
-    """Counted as JavaScript does, where an emoji is two characters."""
+    """Whether the text fits, counting as JavaScript does, where an emoji is two characters."""
     return len(_for_chat(text).encode("utf-16-le")) <= 2 * MAX_CHAT_CHARACTERS
 
 
@@ -174,7 +174,7 @@ def _post(target: Target, body: str, own_headers: Mapping[str, str]) -> tuple[in
 
 
 def _seconds_in(retry_after: str) -> float:
-    """The header has seconds or a date (RFC 9110 §10.2.3); 0 for anything else."""
+    """Parse Retry-After, which is seconds or a date (RFC 9110 §10.2.3); 0 for anything else."""
     seconds = 0.0
     if re.fullmatch(r"[0-9]+(\.[0-9]+)?", retry_after.strip()):
         seconds = float(retry_after)
@@ -207,12 +207,12 @@ def _mail(target: Target, message: Message, reached: Sequence[str]) -> DeliveryR
     headers["Auto-Submitted"] = "auto-generated"
     mail = EmailMessage(message.subject, message.text, to=[*waiting.values()], headers=headers)
     try:
-        # The thread ends just after the attempt is given up.
+        # The timeout makes the thread end just after `deliver` has stopped waiting for it.
         is_sent, refusals = send_noting_refusals(mail, ANSWER_SECONDS * 1.1)
         if not is_sent:
             return DeliveryResult("the mail backend has sent nothing", reached=reached)
         reached = [*reached, *sorted(waiting.keys() - map(_envelope, refusals))]
-    except SMTPRecipientsRefused as error:  # nobody has got it
+    except SMTPRecipientsRefused as error:  # every recipient was refused
         refusals = error.recipients
     except SMTPResponseException as error:
         return DeliveryResult(f"SMTP {error.smtp_code}", reached=reached)
@@ -244,4 +244,4 @@ CHANNELS: Final[Mapping[str, Callable[[Target, Message, Sequence[str]], Delivery
     "MAIL": _mail,
     "CALL": _call,
 }
-"""By the kind of the target, as in `conf.targets.KINDS`."""
+"""The delivery function for each kind of target in `conf.targets.KINDS`."""

@@ -1,4 +1,4 @@
-"""What the history says about one entry, for people and for programs. Secrets are masked."""
+"""Builds the message about one history entry, for people and for programs. Secrets are masked."""
 
 from __future__ import annotations
 
@@ -75,10 +75,11 @@ TITLES: Final = {
 """The title for each type of message."""
 
 _for_anybody: Final = revealing_unknown(is_allowed=False)
-"""A command or a page may send a message, but its reader is somebody else."""
+"""Masks unknown settings, even if the command or page that sends the message may reveal them: the
+message is read by somebody else."""
 
 Texts = Sequence[str | None]
-"""A setting's stored texts: the old and the new one, only one that is to come, or none."""
+"""A setting's encoded values: the old and the new one, only a future one, or none."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,15 +92,15 @@ class Message:
     expires_at: float | None = None
     request: ChangeRequest | None = None
     present: Mapping[str, str | None] = field(default_factory=dict)
-    """The texts that were stored at that time, for the changes that are still to come."""
+    """The encoded values at the time of the entry, for the settings whose change is pending."""
     consequences: Sequence[Consequence] = ()
     """What an approval would do, for a request that is still open when the message is sent."""
     is_edit: bool = False
-    """Whether it schedules a change in the place of another one."""
+    """Whether this scheduled change replaces another one."""
 
     @property
     def id(self) -> str:
-        """The same on every node. After a restore an index is used again, but at another time."""
+        """The same on every node. It includes the time, because a restore reuses indexes."""
         what = f"{self.type} {self.index} {self.note.changed_at!r}"
         return f"msg_{sha256(what.encode()).hexdigest()[:32]}"
 
@@ -113,7 +114,7 @@ class Message:
         return self._text(MAX_LINES, MAX_WIDTH)
 
     def text_within(self, fits: Callable[[str], bool]) -> str:
-        """The text with fewer and shorter lines, until it fits. Who and when always stay."""
+        """Shorten the text until `fits` accepts it. The user and the time are always kept."""
         count, width = MAX_LINES, MAX_WIDTH
         while not fits(text := self._text(count, width)) and width > MIN_WIDTH:
             count, width = max(1, count * 2 // 3), width * 2 // 3
@@ -177,7 +178,7 @@ class Message:
                 change.pop("old", None)
                 change.pop("new", None)
                 excess += len(json.dumps(change))
-        while excess > 0 and data["changes"]:  # the names alone are too many
+        while excess > 0 and data["changes"]:  # even the names alone are too large
             excess -= len(json.dumps(data["changes"].pop()))
         return json.dumps(body)
 
@@ -216,7 +217,7 @@ class Message:
 
 def next_entries(after: int, limit: int = PAGE) -> list[int]:
     """The indexes of the next entries in the history, up to one that this node has applied."""
-    # One query, or an entry that is applied in between could hide an earlier one.
+    # Use one query. An entry that is applied between two queries could hide an earlier one.
     plans = PlanRecord.objects.using(get_config().database).filter(index__gt=after)
     changes, planned = (
         rows.order_by().values_list("index", flat=True) for rows in (_rows(after), plans)
@@ -234,7 +235,8 @@ def messages(target: Target, after: int, last: int) -> Iterator[Message]:
     if after < (oldest := history.oldest_index()) and _is_history_full():
         first = Change.objects.using(get_config().database).earliest("index")
         yield Message("messages.lost", oldest, Note(first.changed_at))
-        after = oldest  # plans are kept longer, but the position must not go back
+        # Scheduled changes stay in the history longer, but the position must not go back.
+        after = oldest
     for index in sorted(index for index in {*entries, *plans} if index > after):
         message = _message(entries.get(index, []), plans.get(index))
         wanted = {
@@ -291,7 +293,8 @@ def _message(records: Sequence[Record], plan: Plan | None) -> Message:
         changes[name] = (old or record.old, new or record.new)
     if request:
         command, texts = request.command, history.under_present_names(request.texts)
-        if plan and plan.is_cancelled:  # a request of 0.2.0 lacks the values that it keeps
+        # A request made by release 0.2.0 lacks the values that it keeps.
+        if plan and plan.is_cancelled:
             texts = dict(plan.values)
         asked = dict.fromkeys(request.switch, ()) | {name: [texts[name]] for name in sorted(texts)}
         begins, ends = (
@@ -342,7 +345,7 @@ def _texts_at(index: int, names: Sequence[str]) -> dict[str, str | None]:
 
 
 def _url_of_request(number: int) -> str | None:
-    """Its page in the admin; None without an admin, or if the site's address is not known."""
+    """The request's page in the admin; None without an admin, or if the site's URL is unknown."""
     base = get_config().site_url or guessed_url()
     path = base and admin_path("storedvalue_request", number=number)
     return f"{base}/{path.removeprefix(get_script_prefix())}" if path else None

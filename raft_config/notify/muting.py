@@ -1,18 +1,18 @@
-"""Whether this site may send: production must, and a copy on staging must not.
+"""Whether this site may send notifications: production must, and a copy on staging must not.
 
 The database alone cannot tell a move from a copy: both are in another place
-(`storage.database_identity`). The site's own settings usually can. So a replicated record lists the
-sites that have sent, each with its place and a digest of its settings.
+(`storage.database_identity`). The site's Django settings usually can. So a replicated record lists
+the *known* sites, those that have sent before, each with its place and a digest of its settings.
 
-    the database is             with the settings of such a site   with other settings
+    the database is             with the settings of a known site  with other settings
     where it was                sends                              sends, unless it is a clone
     elsewhere, or restored      sends: it was moved                muted
     detached                    muted                              muted
 
 A clone of a whole disk keeps its place. It is recognised if it shares neither a SECRET_KEY nor a
-domain with any site of that place: a deploy of production rarely replaces both at once.
+domain with any known site of that place: a deployment of production rarely replaces both at once.
 
-A member of a cluster has better evidence, and `node.copies` decides for it.
+A member of a cluster has better evidence, so `node.copies` decides whether it is a copy.
 """
 
 from __future__ import annotations
@@ -90,7 +90,7 @@ def remember_site(node: Node, timeout_seconds: float | None = None) -> None:
 
 
 def unmute(node: Node) -> None:
-    """Let this site send, because an operator says so. Raises as `send`."""
+    """Allow this site to send, at an operator's request. Raises as `send`."""
     if node.state.is_alone:
         set_home(node.config.database, place_of(node.config.database))
     node.copies.require_original()

@@ -21,20 +21,20 @@ class Position:
     """The record of one target. Times are seconds since the epoch."""
 
     index: int
-    """The target has had the history up to here."""
+    """The history up to this index has been sent to the target."""
     busy_until: float = 0.0
-    """Nobody else sends before then: a process is sending, or the last attempt has failed."""
+    """No other process sends before then: one is sending, or the last attempt failed."""
     failures: int = 0
     problem: str = ""
     """What went wrong, without the address; "" during an attempt."""
     retry_after_seconds: float = 0.0
-    """The pause that the receiver has asked for."""
+    """The delay that the receiver has requested."""
     is_gone: bool = False
     """The receiver wants no more messages. None is sent until an operator asks for it."""
     reached: Sequence[str] = ()
     """The recipients that already have the next message."""
     refused: str = ""
-    """The recipients that have refused the last message for good, while others have it."""
+    """The recipients that permanently refused the last message, while others received it."""
     sent_at: float = 0.0
     """When the last message was delivered."""
     stored_at: int = 0
@@ -52,7 +52,7 @@ def positions(node: Node) -> dict[str, Position]:
         stored = json.loads(value.text)
         position = Position(**{key: stored[key] for key in known & stored.keys()})
         if stored.get("address", target.digest) != target.digest:
-            # What the former address has answered says nothing about this one.
+            # The target's address has changed, so the failures of the former one no longer apply.
             busy_until = 0.0 if position.problem else position.busy_until
             position = Position(position.index, busy_until, reached=position.reached)
         found[target.name] = replace(position, stored_at=value.index)
@@ -60,7 +60,10 @@ def positions(node: Node) -> dict[str, Position]:
 
 
 def store(target: Target, position: Position, timeout_seconds: float | None = None) -> Position:
-    """Replace the record at `stored_at`. Raises ConflictError if it is gone, and as `send`."""
+    """Store the position by compare-and-set on `stored_at`.
+
+    Raises ConflictError if the record has changed since, and the errors of `send`.
+    """
     stored = {key: value for key, value in asdict(position).items() if key != "stored_at"}
     text = json.dumps({**stored, "address": target.digest})
     command = Bookmark(uuid.uuid4().hex, BOOKMARKS + target.name, text, position.stored_at)
@@ -68,10 +71,10 @@ def store(target: Target, position: Position, timeout_seconds: float | None = No
 
 
 def begin(node: Node, timeout_seconds: float | None = None) -> None:
-    """Let new targets begin at the end of the history, and note which site sends.
+    """Start new targets at the end of the history, and record which site sends.
 
     Every change calls this first. Otherwise a change from a deploy script could come before a new
-    target's position, and never be sent. If this fails, the change goes ahead.
+    target's position, and never be sent. If this function fails, the change is still made.
     """
     known = positions(node)
     new = [target for target in node.config.notify if target.name not in known]

@@ -32,7 +32,7 @@ from .positions import Position, begin, positions, store
 logger = logging.getLogger("raft_config")
 
 LEASE_SECONDS: Final = 2 * ANSWER_SECONDS
-"""If the process that sends dies, another one goes on after this time."""
+"""If the sending process dies, another one takes over after this time."""
 
 LONGEST_PAUSE_SECONDS: Final = 300
 """The pause after a failure begins at 2 s, and doubles up to this."""
@@ -42,9 +42,10 @@ POLL_AGAIN_SECONDS: Final = 5.0
 
 
 def send_waiting(node: Node, target: Target, *, at_once: bool = False) -> None:
-    """Send until nothing waits, an attempt fails, or another process is faster.
+    """Send until no message is pending, an attempt fails, or another process takes the lease.
 
-    `at_once` ends the pause after a failure, and tries a receiver that is gone. Raises as `send`.
+    `at_once` skips the pause after a failure, and tries even a receiver that is gone. Raises as
+    `send`.
     """
     position, has_sent = positions(node).get(target.name), False
     if position is None or (_wait_seconds(position) and not (at_once and position.problem)):
@@ -128,8 +129,8 @@ class Sender:
         self._poll_at = math.inf
         self._problems = OngoingProblems()
         self._has_begun = False
-        """A process registers its site unprompted only once, or many sites could keep evicting each
-        other from the list."""
+        """Whether this process has registered its site. Without a pending message it does so only
+        once, or many sites could keep evicting each other from the list."""
 
     def poll(self, delay_seconds: float = 0.0) -> None:
         """Start the threads that are needed. Raises the errors of the database.
@@ -142,12 +143,12 @@ class Sender:
             if token != self._token:
                 self._token, self._poll_at = token, min(self._poll_at, now + delay_seconds)
             if now >= self._poll_at:
-                self._poll_at = now + POLL_AGAIN_SECONDS  # if this fails
+                self._poll_at = now + POLL_AGAIN_SECONDS  # the retry time, in case this poll fails
                 with own_connection(node.config.database):
                     self._poll_at = now + self._start_threads(node) + delay_seconds
 
     def _start_threads(self, node: Node) -> float:
-        """Return the seconds until the next poll."""
+        """Start a thread for each target that needs one; return the seconds until the next poll."""
         known, waits = positions(node), [math.inf]
         # After an upgrade or a new SECRET_KEY, register the site now: the database may be moved
         # before the next change does it.

@@ -11,13 +11,13 @@ from ..schema import display, display_text, setting_of, shorten
 def changed_value(
     name: str, old: str | None, new: str | None, width: int, *, is_temporary: bool = False
 ) -> str:
-    """What happened between two stored strings. None is the default."""
+    """Describe the change between two encoded values. None stands for the default."""
     sentence = summarize(name, old, new, Style(width=width), is_temporary=is_temporary)
     return shorten(sentence, 4 * width)
 
 
 def coming_value(name: str, present: str | None, new: str | None, width: int) -> str:
-    """A value that is planned or requested; if it is too long, how it differs from the present."""
+    """Show a scheduled or requested value; if it is too long, how it differs from `present`."""
     shown = _displayed(name, new)
     if len(shown) > width and shown != _displayed(name, present):
         return changed_value(name, present, new, width)
