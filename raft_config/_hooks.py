@@ -1,7 +1,7 @@
 """Lets a lower layer call a feature above it without importing it.
 
-The lower layer declares a hook, and `apps` registers the function that implements it. That is a
-dotted path, imported at the first call, so a process loads a feature only if it uses it.
+The lower layer declares a hook, and `apps` registers the dotted path of the function that
+implements it. The path is imported at the first call, so a process loads only the features it uses.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ def register(**paths: str) -> None:
 
 
 def hook(name: str) -> Callable[..., Any]:
-    """A function that calls the one that is registered under this name."""
+    """Return a function that calls the implementation registered under this name."""
 
     def call(*arguments: Any) -> Any:
         return import_string(_paths[name])(*arguments)

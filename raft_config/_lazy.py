@@ -1,4 +1,4 @@
-"""Lets a package offer names without importing their modules until somebody uses them."""
+"""Lets a package export names without importing their modules until the names are used."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def exports(
     """A `__getattr__` for the package (PEP 562). The modules' names are relative to it.
 
     With `submodules`, the package's modules are attributes too. With `cache`, each name is looked
-    up once. That is faster, but the package then misses a test's patch of a module.
+    up once. That is faster, but the package then does not see a test's patch of a module.
     """
     modules = {name: module for module, names in names_by_module.items() for name in names}
 

@@ -18,7 +18,7 @@ from django.utils.translation import gettext_lazy
 from . import _hooks
 from .compat import settings_at_start
 
-# Not in `ready`: an app that is listed earlier may read or change a setting in its own.
+# Not in `ready`: an app that is listed earlier may read or change a setting in its own `ready`.
 _hooks.register(
     raft_node="raft_config.node.raft.raft_node",
     etcd_node="raft_config.node.etcd.node.EtcdNode",
@@ -43,12 +43,12 @@ class RaftConfigConfig(AppConfig):
 
     def __init__(self, app_name: str, app_module: ModuleType | None) -> None:
         super().__init__(app_name, app_module)
-        # These read their settings in their own `ready`, which may come before ours.
+        # These apps read their settings in their own `ready`, which may run before ours.
         if any(app.startswith(("cachalot", "cacheops")) for app in settings.INSTALLED_APPS):
             class_prepared.connect(_exclude_from_query_caches)
 
     def ready(self) -> None:
-        """Do what has to wait for the models."""
+        """Register the checks, the middleware and the signal receivers; import `raft_settings`."""
         settings_at_start()
         import_module("raft_config.checks")
         autodiscover_modules("raft_settings")
@@ -66,7 +66,7 @@ class RaftConfigConfig(AppConfig):
 def _include_middleware() -> None:
     """Add the middleware that settings with conditions need, so that no project has to list it.
 
-    It goes first, but after UpdateCacheMiddleware, which must see the Vary header that it sets.
+    It goes first, but after UpdateCacheMiddleware, which must see the Vary header that ours sets.
     """
     path, storing = (
         "raft_config.middleware.settings_for_visitor",
@@ -79,7 +79,7 @@ def _include_middleware() -> None:
 
 
 def _include_node_urls() -> None:
-    """With SERVE_URL, requests for the node come before all other middleware."""
+    """With SERVE_URL, put `node_urls` first, so the node's requests bypass all other middleware."""
     path = "raft_config.middleware.node_urls"
     given = getattr(settings, "RAFT_CONFIG", None)  # `conf` is loaded only when it is needed
     if isinstance(given, dict) and given.get("SERVE_URL") and path not in settings.MIDDLEWARE:

@@ -1,7 +1,7 @@
-"""Every use of a name that another library does not document, and may change in any release.
+"""All uses of other libraries' undocumented names, which may change in any of their releases.
 
-`tests/test_compat.py` tries each of them with the installed release. `Model._meta` and its like are
-not here: Django documents them.
+`tests/test_compat.py` tests each of them against the installed release. `Model._meta` and similar
+names are not here, because Django documents them.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ def is_under_test() -> bool:
 
 
 def is_starting_tests() -> bool:
-    """Whether a test runner is loading the apps. `is_under_test` holds only after that."""
+    """Whether a test runner is loading the apps. `is_under_test` is True only after that."""
     if apps.ready or not notices_tests:
         return False
     for frame, _line in walk_stack(main_frame()):
@@ -92,7 +92,7 @@ def connections_replaced_by(stand_in: Any) -> Iterator[None]:
 
 
 def main_frame() -> FrameType | None:
-    """Where the main thread is now."""
+    """The main thread's current stack frame."""
     return sys._current_frames().get(threading.main_thread().ident or 0)  # noqa: SLF001
 
 
@@ -137,7 +137,7 @@ def libpq_version(connection: Any) -> int:
 
 
 def driver_of(connection: Any) -> str:
-    """The name of the module that speaks to the database, such as "psycopg2" or "pymysql"."""
+    """The name of the database driver's module, such as "psycopg2" or "pymysql"."""
     return str(connection.Database.__name__)
 
 
@@ -172,7 +172,7 @@ def close_pools() -> None:
 
 
 def is_mariadb(connection: Any) -> bool:
-    """Whether a connection of Django's MySQL backend leads to MariaDB."""
+    """Whether a connection of Django's MySQL backend is to a MariaDB server."""
     return bool(connection.mysql_is_mariadb)
 
 
@@ -182,14 +182,14 @@ def has_receivers(sent: Signal) -> bool:
 
 
 def lazy_target(lazy: Any, *, evaluates: bool) -> Any:
-    """What a `LazyObject` stands for. Unless it `evaluates`, None for one that nobody has used."""
+    """The object that a `LazyObject` wraps; None if it is not set up, unless `evaluates` is set."""
     if lazy._wrapped is empty and evaluates:  # noqa: SLF001
         lazy._setup()  # noqa: SLF001
     return None if lazy._wrapped is empty else lazy._wrapped  # noqa: SLF001
 
 
 def loaded_session(attributes: Mapping[str, Any]) -> Mapping[str, Any] | None:
-    """The data of the session with these attributes; None until it is loaded, or if it is none."""
+    """A session's data, given its attributes; None if it is not loaded, or is not a session."""
     return attributes.get("_session_cache")
 
 
@@ -199,7 +199,7 @@ def loaded_relations(instance: Any) -> list[object]:
 
 
 def project_context_values() -> list[object]:
-    """The values of the context variables, also in asgiref's `Local`; not ours or asgiref's own.
+    """The values of all context variables and asgiref `Local`s, except ours and asgiref's own.
 
     Asgiref replaces its variables whenever work moves between a thread and the event loop.
     """
@@ -214,7 +214,7 @@ def project_context_values() -> list[object]:
 
 
 def is_awaited_by_cache(request: HttpRequest) -> bool:
-    """Whether `cache_page` or the cache middleware has missed this page, and means to store it."""
+    """Whether `cache_page` or the cache middleware had a cache miss, and will store the page."""
     return getattr(request, "_cache_update_cache", False) is True
 
 
@@ -235,18 +235,18 @@ def django_request(request: Request) -> HttpRequest:
 
 
 def authenticate(request: Request) -> None:
-    """Let DRF find the user now, unless it has done so or is doing so. Raises as DRF does."""
+    """Make DRF authenticate the request, unless it has done so or is doing so. Raises as DRF."""
     if "_user" in vars(request):
         return
     for frame, _line in walk_stack(sys._getframe()):  # noqa: SLF001
-        # An authentication class that reads a flag would otherwise call itself without end.
+        # An authentication class that reads a flag would otherwise recurse endlessly.
         if frame.f_code.co_name == "_authenticate" and frame.f_locals.get("self") is request:
             return
     _ = request.user
 
 
 def take_over_api_request(request: Request, earlier: Request) -> None:
-    """Give a new request of DRF what an earlier one has found: its user, body and attributes."""
+    """Copy the user, the parsed body and other attributes of an earlier DRF request to this one."""
     vars(request).update(vars(earlier), parser_context=request.parser_context)
     # These also set the attributes of Django's request.
     request.user = earlier.user
@@ -256,10 +256,11 @@ def take_over_api_request(request: Request, earlier: Request) -> None:
 def send_noting_refusals(
     mail: EmailMessage, timeout_seconds: float
 ) -> tuple[bool, dict[str, tuple[int, bytes]]]:
-    """Whether the mail was sent, and the answers of an SMTP server that refused some recipients.
+    """Send the mail; return whether it was sent, and the SMTP reply for each refused recipient.
 
-    Django's backend drops these answers. Other backends have none. It also waits for a silent
-    server for ever, unless the project sets a timeout.
+    Django's SMTP backend discards these replies, and other backends have none. The SMTP backend
+    would also wait forever for a silent server, so `timeout_seconds` applies unless the project
+    sets a timeout.
     """
     django_mail: Any = import_module("django.core.mail")
     has_mailers = hasattr(django_mail, "mailers")  # since Django 6.1
@@ -276,7 +277,7 @@ def send_noting_refusals(
 
 
 def give_up_form(request: Any) -> None:
-    """Empty POST and FILES. Else Django would parse again for the files, and replace a new POST."""
+    """Empty POST and FILES, or Django would parse the body again for FILES and overwrite POST."""
     request._mark_post_parse_error()  # noqa: SLF001 - no public way
 
 

@@ -2,8 +2,8 @@
 
 After a failed change a caller must know whether it took effect. So each error says one of three
 things: nothing was stored, the change was not applied, or the outcome is unknown and the same
-request can be sent again. `CommandError` and `ProposalError` are those of a change, `PeerError` and
-`MessageRefusedError` those of a message between nodes.
+request can be sent again. A change raises `CommandError` or `ProposalError`. A message between
+nodes raises `PeerError` in the sender, and `MessageRefusedError` in the receiver.
 """
 
 from __future__ import annotations
@@ -400,7 +400,7 @@ class PeerSilentError(PeerUnavailableError):
 class MessageRefusedError(RaftConfigError):
     """A received message was refused. Nothing of its body was used.
 
-    The message is sent back, so before the signature is verified it may contain only what the
+    The error's text is sent back, so before the signature is verified it may contain only what the
     sender wrote. `caller` (a `transport.auth.Caller`) is the verified signer, if there is one; the
     refusal is then signed too.
     """
@@ -419,7 +419,7 @@ class AuthenticationError(MessageRefusedError):
 
 
 class ClockSkewError(AuthenticationError):
-    """It was signed too long ago, or in the future."""
+    """The message was signed too long ago, or in the future."""
 
 
 class ReplayedError(AuthenticationError):
@@ -427,34 +427,34 @@ class ReplayedError(AuthenticationError):
 
 
 class WrongClusterError(MessageRefusedError):
-    """It comes from a node of another cluster that has the same secret."""
+    """The message comes from a node of another cluster that has the same secret."""
 
     http_status = 412
 
 
 class MisdirectedError(MessageRefusedError):
-    """It was meant for another node, or its sender is not who it claims to be."""
+    """The message was meant for another node, or its sender is not who it claims to be."""
 
     http_status = 421
 
 
 class UnknownNodeError(MessageRefusedError):
-    """Its sender is not a member of the cluster."""
+    """The sender is not a member of the cluster."""
 
     http_status = 404
 
 
 class RemovedNodeError(MessageRefusedError):
-    """Its sender was removed from the cluster."""
+    """The sender was removed from the cluster."""
 
     http_status = 410
 
 
 class InvalidMessageError(MessageRefusedError):
-    """It is not a message of this protocol."""
+    """The request is not a valid message of this protocol."""
 
 
 class MessageTooLargeError(MessageRefusedError):
-    """It is larger than the limit for messages."""
+    """The message exceeds the size limit."""
 
     http_status = 413

@@ -1,7 +1,7 @@
-"""Serves the files that are settings, to everybody who has their URL.
+"""Serves the files that are values of settings, to anybody who has their URL.
 
-A file never runs as a part of the site. Browsers treat it as the type that its content shows, run
-no script in it, and download what could be a page.
+A file must never run as a part of the site. So browsers are told to use the type detected from its
+content, to run no script in it, and to download anything that could be a web page.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ PASSIVE: Final = re.compile(
     r"text/(plain|css|csv|calendar|markdown|vtt)|application/(pdf|json|manifest\+json)"
     r"|(font|audio|video)/[\w.-]+"
 )
-"""Types besides pictures that hold no script. All others are downloads without a type."""
+"""Types other than images that cannot contain scripts. Other types are served as downloads."""
 
 NO_SCRIPTS: Final = "default-src 'none'; style-src 'unsafe-inline'; img-src data:; sandbox"
 
@@ -35,7 +35,7 @@ def serve(request: HttpRequest, digest: str, name: str) -> HttpResponse:  # noqa
     """Serve the content with this digest. It can be cached: new content gets a new URL."""
     files = FileContent.objects.using(get_config().database)
     content = files.filter(pk=digest).values_list("content", flat=True).first()
-    # A node that lags may have only the first parts, which a browser would keep for a year.
+    # A node that lags may have only part of the file, which a browser would cache for a year.
     if content is None or sha256(content).hexdigest() != digest:
         raise Http404
     content_type = content_type_of(bytes(content), name)
@@ -47,7 +47,7 @@ def serve(request: HttpRequest, digest: str, name: str) -> HttpResponse:  # noqa
         "Content-Disposition": content_disposition_header(not is_shown, name) or "inline",
         "X-Content-Type-Options": "nosniff",
     }
-    if content_type != "application/pdf":  # browsers show it with a script of their own
+    if content_type != "application/pdf":  # browsers show a PDF with their own script
         headers["Content-Security-Policy"] = NO_SCRIPTS
     return HttpResponse(
         bytes(content),

@@ -1,4 +1,4 @@
-"""Flags in code: views that need one, and the lists of tenants or users who have one.
+"""Using flags in code: views that require a flag, and a flag's lists of tenants or users.
 
 A flag is a setting that is true or false. Here it may also be spelled as in django-waffle:
 "new-checkout" is NEW_CHECKOUT. A choice, or an undeclared name, raises ConfigurationError.
@@ -159,11 +159,12 @@ class FlagRequiredMixin:
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
         order = cls.__mro__
-        if View in order[: order.index(FlagRequiredMixin)]:  # its `dispatch` would never be called
+        # this mixin's `dispatch` would never run
+        if View in order[: order.index(FlagRequiredMixin)]:
             raise TypeError(f"List FlagRequiredMixin first in the base classes of {cls.__name__}.")
 
 
-# An OpenAPI schema describes a view with the first docstring that its base classes have.
+# An OpenAPI schema describes a view with the first docstring among its base classes, so hide ours.
 FlagRequiredMixin.__doc__ = None
 
 
@@ -181,7 +182,7 @@ class _Check:
     kwargs: Mapping[str, Any]
 
     def run(self) -> HttpResponseBase | None:
-        """The refusal, or None if the view may be called. Raises Http404."""
+        """Return the refusal as a response, or None if the view may be called. Raises Http404."""
         if isinstance(self.redirect_to, str) and self.redirect_to in declared():
             raise TypeError(f"{self.redirect_to} is not a URL. For two flags, use two decorators.")
         is_api_view = hasattr(getattr(self.view, "cls", self.instance), "initialize_request")
@@ -232,7 +233,7 @@ class _Check:
 
 
 def _instance_of(view: Callable[..., Any]) -> object:
-    """The class-based view of which this is a method, also within `method_decorator`; or None."""
+    """The view instance that this method is bound to, even within `method_decorator`; or None."""
     method = inspect.unwrap(
         view, stop=lambda found: isinstance(found, partial) or inspect.ismethod(found)
     )

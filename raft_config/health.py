@@ -1,4 +1,4 @@
-"""For load balancers and supervisors: whether this node runs, and whether to send it work.
+"""Health checks for load balancers and supervisors: whether this node runs, and can take work.
 
     live    the web server answers. Nothing else is checked, so trouble in the cluster never makes
             a supervisor restart a node.
@@ -6,8 +6,8 @@
             neither a leader nor the database, so a site stays in service without them.
     ready   its values are current, and its database can be written.
 
-`live.freshness` makes the judgement. All three are cheap, write nothing and show no value, so
-anybody may call them, often, and without a login.
+`live.freshness` decides whether the values are current. All three checks are cheap, write nothing
+and reveal no value, so anybody may call them often, and without a login.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ class Readiness:
 
 
 PROBLEMS: Final = tuple(reason.value for reason in Reason if reason is not Reason.NOTHING_APPLIED)
-"""All that `ready` may report. An empty node that hears a leader can forward changes."""
+"""The problems that `ready` can report. An empty node with a leader can still forward changes."""
 
 
 def check() -> Readiness:
@@ -65,15 +65,15 @@ def check() -> Readiness:
 
 
 def check_state() -> Readiness:
-    """Like `check`, but without inspecting the database: only failed writes count against it."""
+    """Like `check`, but without testing the database for writes: only failed writes count."""
     return _readiness(_freshness())
 
 
 def examine() -> tuple[Freshness, Readiness]:
-    """`check`, with the answer that it is based on."""
+    """Like `check`, and also return the `Freshness` that the result is based on."""
     found = _freshness()
     try:
-        # Of the other queries, the inspection comes first, because only it has a lock timeout.
+        # Inspect the database before the remaining queries: only the inspection has a lock timeout.
         has_fault = Reason.DATABASE in found.reasons or _has_write_fault()
     except (DatabaseFailure, RaftConfigError):
         has_fault = True
@@ -129,7 +129,7 @@ def ready(request: HttpRequest) -> HttpResponse:
 @require_safe
 @never_cache
 def values(request: HttpRequest) -> HttpResponse:
-    """Answer 200, or 503 while visitors would get defaults, or newer values on another node."""
+    """Answer 200, or 503 if visitors would get the defaults or another node has newer values."""
     found = _freshness()
     problems: list[str] = []
     if not found.may_serve_visitors:
@@ -147,7 +147,7 @@ def values(request: HttpRequest) -> HttpResponse:
 
 
 def log_quietly(request: HttpRequest, response: AnyResponse) -> AnyResponse:
-    """Log an expected 4xx or 5xx at DEBUG, in place of Django.
+    """Log an expected 4xx or 5xx response at DEBUG, so that Django does not log it.
 
     Django logs each 5xx as an error to `django.request`, which mails it to ADMINS. Load balancers
     and peers poll every second, so a minute without the database would send a hundred emails.

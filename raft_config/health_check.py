@@ -20,7 +20,7 @@ class RaftConfigReady(HealthCheck):  # type: ignore[misc]
     """Whether this node's values are current, and its database can be written."""
 
     async def run(self) -> None:
-        # In the thread of the request, whose connection Django closes.
+        # Run it in the request's thread, because Django closes that thread's connection.
         found = await sync_to_async(check)()
         if not found.is_ready:
             raise ServiceUnavailable(", ".join(found.problems))

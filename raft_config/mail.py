@@ -27,7 +27,7 @@ class EmailBackend(smtp.EmailBackend):
     """
 
     def __init__(self, **options: Any) -> None:
-        # A caller that names another server must not send it the password of this one.
+        # If the caller names another server, do not send it the configured server's password.
         if not options.get("host"):
             names = [name for name in _OPTIONS if name == "EMAIL_HOST" or name in config]
             for name, value in config.get_many(*names).items():

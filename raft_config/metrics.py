@@ -75,7 +75,7 @@ class Collector:
     """Reads the node's status at each scrape."""
 
     def collect(self) -> Iterator[Any]:
-        """Raises an error of the database if that fails or hangs."""
+        """Raises a database error if the database fails or hangs."""
         time_limits = get_node().time_limits
         yield from time_limits.run("metrics", lambda: list(self._read()), health.QUERY_SECONDS)
 
@@ -137,7 +137,7 @@ def _derived(here: ClusterStatus) -> Iterator[tuple[str, str, float]]:
 
 
 class _Health:
-    """Whether the values are current. It needs no database: it matters most during an outage."""
+    """Whether the values are current. Works without the database, as it must during an outage."""
 
     def collect(self) -> Iterator[Any]:
         from prometheus_client.core import GaugeMetricFamily  # noqa: PLC0415 - may be missing
@@ -173,8 +173,8 @@ class _ProcessMetrics:
             return
         from prometheus_client import multiprocess  # noqa: PLC0415 - may be missing
 
-        # The project's own metrics are in the same directory. Our readers may not be allowed to
-        # see them.
+        # The project's own metrics are in the same directory. Leave them out, because those who may
+        # scrape this view may not be allowed to see them.
         names = {family.name for family in own}
         shared: Any = multiprocess.MultiProcessCollector(None)  # type: ignore[no-untyped-call]
         yield from (family for family in shared.collect() if family.name in names)

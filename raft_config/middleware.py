@@ -45,7 +45,7 @@ REMEMBERED_SECONDS: Final = 60
 """How long a browser remembers its last change."""
 
 MAX_WAIT_SECONDS: Final = 2.0
-"""After this, the page is shown with what this node has."""
+"""How long a request waits for the node to catch up, before it uses the values that are there."""
 
 
 T = TypeVar("T")
@@ -105,7 +105,7 @@ def _per_request(
 
 
 def _prepare() -> None:
-    """A web server has loaded the site."""
+    """Called when a web server loads the middleware."""
     timed_work.start()  # scheduled changes must not wait for the first visitor
     with suppress(ConfigurationError):  # the checks report it
         if get_config().context:
@@ -132,7 +132,7 @@ def _end_visit(visitor: RequestVisitor, request: HttpRequest, response: HttpResp
 
 
 def _abort_visit(visitor: RequestVisitor, request: HttpRequest, error: BaseException) -> None:
-    """The error page has failed too, the worker is being stopped, or the client has left."""
+    """Handle a request without a response: the error page failed, or the worker or client quit."""
     visitor.is_answered = True
     if visit := visitor.visit:
         if _is_cancellation(error) and not visitor.reports_failure:
@@ -144,8 +144,8 @@ def _abort_visit(visitor: RequestVisitor, request: HttpRequest, error: BaseExcep
 def _is_cancellation(error: BaseException) -> bool:
     """Whether the request was cancelled, as Django does under ASGI when the client disconnects.
 
-    A view that awaits a cancelled task raises the same error, and has failed. Only Python 3.11 and
-    later can tell, and only in a coroutine.
+    A view that awaits a cancelled task raises the same error, but that is a failure. The two can be
+    told apart only in Python 3.11 and later, and only in a coroutine.
     """
     if not isinstance(error, asyncio.CancelledError):
         return False
@@ -163,7 +163,7 @@ def _catch_up(request: HttpRequest) -> None:
         index = int(text or 0)
     except (BadSignature, ValueError):
         return
-    # If this node cannot catch up, the page is shown with what it has.
+    # If this node cannot catch up, the page uses the values that the node has.
     with suppress(RaftConfigError, DatabaseFailure, TimeoutError):
         if index and index > latest().version:
             wait_until_applied(index, MAX_WAIT_SECONDS)
@@ -196,10 +196,10 @@ cookie waits until it has applied that index.
 
 @sync_and_async_middleware
 def node_urls(get_response: Callable[[HttpRequest], Any]) -> Callable[[HttpRequest], Any]:
-    """Answers other nodes and probes below the node's URL, without the project's middleware.
+    """Serve peers and health checks under the node's URL, bypassing the project's middleware.
 
-    They may use any host name or address: messages are signed, and neither kind of view reads the
-    host. Metrics and files are served only where the project includes `raft_config.urls`.
+    These requests may use any host name or address: messages are signed, and neither kind of view
+    reads the host. Metrics and files are served only where the project includes `raft_config.urls`.
     """
     config = get_config()
     if not (config.serve_url and config.url):

@@ -49,7 +49,7 @@ class InvalidContext(drf.ParseError):
 
 
 class ClaimingVisitor(FlagVisitor):
-    """The caller as a visitor. The context gives the language, and what the site does not know."""
+    """The caller as a visitor. The context sets the language, and attributes the site lacks."""
 
     def __init__(self, targeting_key: str, claimed: dict[str, Any], around: Visitor) -> None:
         language = {"language": claimed["language"]} if "language" in claimed else {}

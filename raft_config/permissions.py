@@ -44,7 +44,7 @@ SKIP_APPROVAL: Final = "skip_approval"
 _VIEWING: Final = (VIEW, CHANGE, APPROVE)
 
 MAX_SLUG_LENGTH: Final = 80
-"""With its prefix it has to fit in the 100 characters of a codename."""
+"""Together with its prefix, the slug has to fit in the 100 characters of a codename."""
 
 MAX_NAME_LENGTH: Final = 255
 
@@ -65,12 +65,12 @@ def may_approve(user: Any, setting: Setting | None) -> bool:
 
 
 def may_skip_approval(user: Any) -> bool:
-    """Whether this user needs no second person, in an emergency, for what they may change."""
+    """Whether this user may skip approval in an emergency, for the settings they may change."""
     return bool(user.has_perm(f"{APP}.{SKIP_APPROVAL}"))
 
 
 def can_edit(user: Any, setting: Setting) -> bool:
-    """Whether a change by this user takes effect here: the node's environment must not fix it."""
+    """Whether this user may change the setting, and no environment variable overrides it here."""
     return may_change(user, setting) and not setting.is_from_environment
 
 
@@ -105,7 +105,7 @@ def may_see(user: Any, name: str) -> bool:
 
 
 def may_change_all(user: Any, names: Iterable[str]) -> bool:
-    """Whether this user may change each of these.
+    """Whether this user may change each of the named settings.
 
     An undeclared setting has no group, so it requires the permission for all settings.
     """

@@ -3,7 +3,7 @@
 def test_short_page(client, override_raft_config):
     override_raft_config(MAX_ITEMS=3)
 
-It also makes the node a cluster of one, and ends an assignment to `config` with its test.
+The plugin also makes the node a cluster of one, and undoes assignments to `config` after each test.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ T = TypeVar("T", bound=Callable[..., Any])
 
 
 class Override:
-    """An override that starts at once. As a `with` block or a decorator, it lasts only for that."""
+    """An override that starts at once. Used with `with` or as a decorator, it covers only that."""
 
     def __init__(self, values: dict[str, Any]) -> None:
         # Imported here: pytest loads its plugins before Django is set up.
@@ -84,6 +84,6 @@ def _raft_config_of_one_node() -> Iterator[None]:
 
 
 def pytest_runtest_logfinish() -> None:
-    """After a test and its fixtures, end what they have assigned to `config`."""
+    """After a test and its fixtures have finished, undo their assignments to `config`."""
     if assignments := sys.modules.get("raft_config.live.assignments"):
         assignments.end_test()

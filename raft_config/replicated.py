@@ -76,7 +76,7 @@ class ReplicatedModel(models.Model):
 
 
 def _guard(sender: type[models.Model], **_: Any) -> None:
-    """Connect for each model: a receiver for all would slow down every delete of the project."""
+    """Connect the receivers per model: a global one would slow down every delete in the project."""
     if issubclass(sender, ReplicatedModel):
         signals.pre_save.connect(_require_writable, sender)
         signals.pre_delete.connect(_require_writable, sender)

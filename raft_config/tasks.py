@@ -1,8 +1,8 @@
 """Celery drives the node: beat starts a task each second, which ticks until the next one.
 
-Ticks may be late, doubled or many at once. Deadlines are compared with the clock, and ticks are
-never counted; an old task expires; and a second task returns at once while the first one is
-running.
+Ticks may be late, duplicated or arrive in a burst. That does no harm: deadlines are compared with
+the clock, and ticks are never counted; an old task expires; and a second task returns at once while
+the first one is running.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ KEPT_BEATS = 2
 """A tick expires after waiting for this many intervals."""
 
 SLACK = 0.5
-"""A tick drives for this part of an interval longer, so that a late beat leaves no gap."""
+"""A tick keeps driving for this extra fraction of an interval, so a late beat leaves no gap."""
 
 SENDER_HEADER = "raft_config_sender"
 BEGUN_HEADER = "raft_config_begun_on"
@@ -47,7 +47,7 @@ _MARK = "is_leader_only"
 
 
 class Drive:
-    """Until when this process drives its node, and whether it is doing so."""
+    """Whether this process is driving its node, and until when."""
 
     def __init__(self) -> None:
         self.lock = threading.Lock()
@@ -57,7 +57,7 @@ class Drive:
         """The worker is shutting down, and waits for the tick to end."""
 
     def extend(self, until: float) -> bool:
-        """Drive until then. Return True if no other thread does, so that the caller has to."""
+        """Extend the drive to `until`. Return True if the caller has to drive: no thread does."""
         with self.lock:
             self.until = max(self.until, until)
             if self.is_running:
@@ -66,7 +66,7 @@ class Drive:
             return True
 
     def ends(self, now: float) -> bool:
-        """Return whether the time is over. Then another thread may drive."""
+        """Return whether the drive is over. If it is, another thread may start one."""
         with self.lock:
             self.is_running = now < self.until and not self.is_stopping
             return not self.is_running
@@ -76,9 +76,9 @@ _drive = Drive()
 
 
 class TickTask(Task):  # type: ignore[type-arg]  # Celery's own class takes no arguments
-    """Expires by itself: django-celery-beat ignores the `expires` of a schedule.
+    """A task that sets its own expiry: django-celery-beat ignores the `expires` of a schedule.
 
-    Otherwise the ticks of an hour without a worker would keep it busy for longer than that.
+    Otherwise, after an hour without a worker, the queued ticks would take over an hour to run.
     """
 
     @property
@@ -116,9 +116,9 @@ def tick(intervals: int = 1) -> None:
 
 @celeryd_after_setup.connect
 def _begin(instance: Any, **_: Any) -> None:
-    """The start of this node's worker ends a drain, and its end transfers leadership.
+    """When this node's worker starts, end any drain. When it stops, transfer leadership.
 
-    Other workers of the project drive nothing: only one that consumes the node's queue counts.
+    This applies only to a worker that consumes the node's queue. Other workers drive nothing.
     """
     if queue_name() in instance.app.amqp.queues.consume_from:
         _drive.is_stopping = False
@@ -203,9 +203,9 @@ def leader_only(function: Callable[Arguments, Returned]) -> Callable[Arguments, 
 
 
 def _begun_on() -> str:
-    """If the running task is the retry of a leader's run: that node.
+    """The node that made the first attempt as leader, if the running task is its retry; else "".
 
-    The number of retries does not tell: a follower's copy may be retried too, before it was begun.
+    The number of retries is not enough: a follower's copy may also be retried, without having run.
     """
     request = getattr(current_task, "request", None)  # outside a worker there is no task
     if request is None or not request.retries:
@@ -224,7 +224,7 @@ def _common_queue(node_id: str) -> str:
 
 
 def _is_broadcast() -> bool:
-    """Whether each worker has got a copy of the running task."""
+    """Whether every worker has received a copy of the running task."""
     name = _delivery().get("exchange")
     exchanges = (queue.exchange for queue in current_task.app.amqp.queues.values()) if name else ()
     return any(
@@ -245,7 +245,7 @@ def _name_sender(sender: str, headers: dict[str, Any], **_: Any) -> None:
 
 
 def _require_own_message(node_id: str, queue: str) -> None:
-    """A follower may drop its own copy of a task, because the leader has one too."""
+    """Raise ConfigurationError if another node sent the task: the leader may have no copy of it."""
     sender = current_task.request.get(SENDER_HEADER) or node_id
     if sender != node_id:
         raise ConfigurationError(
@@ -264,14 +264,14 @@ def queue_name(node_id: str = "") -> str:
 
 
 class SteadySchedule(schedule):
-    """Runs at a fixed interval, also when the clock is set.
+    """Runs at a fixed interval, even when the system clock is changed.
 
     Celery's own schedule waits until the clock is past the last run. With a clock that was set back
     by an hour, the node would get no ticks for an hour.
     """
 
     def now(self) -> datetime:
-        """The time of day at the start, and what has passed since."""
+        """The wall-clock time at startup, plus the monotonic time that has passed since."""
         return _BEGUN_AT + timedelta(seconds=time.monotonic())
 
     def remaining_estimate(self, last_run_at: datetime) -> timedelta:
@@ -295,7 +295,7 @@ def beat_schedule(*node_ids: str) -> dict[str, dict[str, Any]]:
         name: {
             "task": "raft_config.tick",
             "schedule": SteadySchedule(seconds),
-            # One more may wait while one runs, or there would be a gap between the two.
+            # One more tick may wait while one runs, or there would be a gap between the two.
             "options": {"queue": queue_name(node_id), "expires": KEPT_BEATS * seconds},
         }
         for name, node_id in names.items()

@@ -5,9 +5,9 @@
     @override_config(MAX_ITEMS=3)
     def test_short_page(): ...
 
-Every thread of the process reads the values, so a live server's pages show them; other processes
-do not, so tests may run in parallel. Nothing is imported that needs Django to be set up until a
-test begins: a conftest.py may import this module at its top.
+Every thread of the process sees the overrides, so a live server's pages show them. Other processes
+do not, so tests may run in parallel. A conftest.py may import this module at its top: nothing that
+needs Django to be set up is imported until a test begins.
 """
 
 from __future__ import annotations
@@ -94,7 +94,7 @@ def _wrapper(function: Callable[..., Any], override: override_config) -> Callabl
     return run_coroutine if inspect.iscoroutinefunction(function) else run
 
 
-# -- class decorators: of a class and its bases, all overrides are entered by the outermost one
+# -- class decorators: the most derived decorated class enters its own and its bases' overrides
 
 
 _OVERRIDES: Final = "_raft_config_overrides"
@@ -102,7 +102,7 @@ _OVERRIDES: Final = "_raft_config_overrides"
 
 def _decorate_class(decorated: type, override: override_config) -> None:
     before = vars(decorated).get(_OVERRIDES)
-    # Of two decorators on one class the upper one comes second, and is the outer one.
+    # With two decorators on one class, the upper one is applied second, and is the outer override.
     setattr(decorated, _OVERRIDES, (override, *(before or ())))
     if before is None:
         is_unittest = issubclass(decorated, unittest.TestCase)
@@ -123,7 +123,7 @@ def _wrap_unittest_class(decorated: Any) -> None:
     set_up = _class_hook(decorated, "setUpClass")
 
     def set_up_class(cls: type[unittest.TestCase]) -> None:
-        # Unlike tearDownClass, called after a setUpClass that fails as well.
+        # Unlike tearDownClass, a class cleanup also runs if setUpClass fails.
         cls.addClassCleanup(_enter_all(decorated, cls).close)
         set_up(cls)
 
@@ -138,7 +138,7 @@ def _wrap_pytest_class(decorated: Any) -> None:
     def setup_class(cls: type) -> None:
         with _enter_all(decorated, cls) as stack:
             set_up(cls)
-            # Not after an error: pytest would call no teardown_class.
+            # Keep the overrides only if the setup succeeded: otherwise pytest skips teardown_class.
             entered.append(stack.pop_all())
 
     def teardown_class(cls: type) -> None:
@@ -150,7 +150,7 @@ def _wrap_pytest_class(decorated: Any) -> None:
 
 
 def _class_hook(decorated: type, name: str) -> Callable[[type], None]:
-    """The class's own hook, a classmethod or a static one; else one that does nothing."""
+    """The class's hook, which is a classmethod or a staticmethod; a no-op if it has none."""
     hook = getattr(decorated, name, None)
     if hook is None:
         return lambda _cls: None

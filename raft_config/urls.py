@@ -1,9 +1,9 @@
 """Include these URLs under any prefix; the base URL of a node ends with it.
 
-rpc/      other nodes; every request is signed
-health/   load balancers; one word
-metrics/  Prometheus; names of nodes but no values: let only your monitoring reach it
-files/    visitors: images and other files that are settings
+rpc/      for other nodes; every request is signed
+health/   for load balancers; a short status
+metrics/  for Prometheus; shows node names but no values. Allow only your monitoring to reach it
+files/    for visitors: images and other files that are values of settings
 """
 
 from django.urls import path

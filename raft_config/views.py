@@ -1,8 +1,8 @@
 """The endpoints for other nodes: signed POST requests, answered with signed replies.
 
-A request passes four steps. Its signature is verified before its body is parsed; the body has to be
-a well-formed message; the node handles it, in a transaction that has ended before a reply exists;
-the reply is signed. The sender learns from the status what to do:
+A request takes four steps. Its signature is verified before its body is parsed; the body is checked
+to be a well-formed message; the node handles it, in a transaction that ends before the reply is
+built; the reply is signed. The status tells the sender what to do:
 
     200  done                            the body is the answer
     400  malformed                       401  not signed, or not with a secret of this node
@@ -13,15 +13,15 @@ the reply is signed. The sender learns from the status what to do:
     500  a bug here                      501  the entry needs a newer release
     503  busy, or the database fails     504  outcome unknown
 
-The node handles it in another thread, so that a database that hangs cannot take the workers of the
-web server: see `process.time_limits`, and `_time_limit_of` below.
+The node handles the request in another thread, so that a database that hangs cannot block the web
+server's workers: see `process.time_limits`, and `_time_limit_of` below.
 
-Messages of Raft itself are also accepted from nodes that this one does not know, because a follower
-that lags has not heard of a new leader yet. A node that was removed learns it from PreVoteResponse.
+Raft's own messages are also accepted from unknown nodes, because a follower that lags may not know
+the new leader yet. A node that was removed learns of its removal from a PreVoteResponse.
 
 The project's settings for Django REST framework are for its own API and would break these views: a
 throttle would refuse heartbeats, and ATOMIC_REQUESTS would undo a vote that was already granted. So
-each of them is fixed here.
+these views override each of those settings.
 """
 
 from __future__ import annotations
@@ -79,7 +79,7 @@ ROUTINE_KINDS: Final = frozenset({"raft", "fetch", "ping", "describe"})
 """The requests that nodes repeat by themselves, and that wait for no other node."""
 OPERATOR_KINDS: Final = frozenset({"operate", "digest"})
 OPERATOR_SECONDS: Final = 60.0
-"""An operation takes several steps, and a digest reads the whole history."""
+"""Extra time for OPERATOR_KINDS: an operation has several steps; a digest reads all history."""
 
 HEADERS: Final = {
     name: HttpHeaders.to_wsgi_name(name) for name in (*SIGNED_HEADERS, *tracing.HEADERS)
@@ -95,7 +95,7 @@ INTERNAL_ERROR: Final = b'{"error": "InternalError", "detail": "See the log of t
 T = TypeVar("T")
 
 Handler = Callable[[Node, Caller, bytes], bytes]
-"""Makes the reply's body from a request's."""
+"""Takes the body of a request, and returns the body of the reply."""
 
 
 problems = OngoingProblems()
@@ -221,7 +221,7 @@ def _time_limit_of(kind: str) -> float:
     config = get_config()
     if kind in ROUTINE_KINDS:
         return config.rpc_timeout_seconds
-    # The others wait for the cluster. When that times out, their own error says more than ours.
+    # The other requests wait for the cluster. Let them time out first: their error is more precise.
     seconds = config.write_timeout_seconds + config.rpc_timeout_seconds
     return seconds + OPERATOR_SECONDS if kind in OPERATOR_KINDS else seconds
 
@@ -257,7 +257,7 @@ def _json(reply: object) -> bytes:
 
 
 def _require_member(node: Node, caller: Caller) -> None:
-    """Refuse a node that is not a member. Only a leader knows for certain; others say who leads."""
+    """As leader, refuse a caller that is not a member. Only a leader knows that for certain."""
     state = node.state
     if not state.is_leader or caller.node_id in state.configuration.by_id:
         return
@@ -305,7 +305,7 @@ def handle_propose(node: Node, caller: Caller, body: bytes) -> bytes:
 
 
 def handle_fetch(node: Node, caller: Caller, body: bytes) -> bytes:
-    """Take a follower's reply, and give it the next message: see `node.fetching`."""
+    """Handle a follower's reply, and return its next message: see `node.fetching`."""
     sent = _request(calls.FetchRequest, body).reply
     _require_member(node, caller)
     replies = [wire.decode_envelope(sent)] if sent else []
@@ -355,7 +355,7 @@ def handle_operate(node: Node, caller: Caller, body: bytes) -> bytes:
 
 
 def handle_describe(node: Node, caller: Caller, body: bytes) -> bytes:
-    """Describe this node, even to one that is not a member and wants to know why."""
+    """Describe this node, even to a caller that is not a member and needs to find out why."""
     _request(calls.Question, body)
     facts = cluster.describe(node)
     if facts.peers and facts.is_blank and caller.node_id not in (*facts.peers, *facts.members):
