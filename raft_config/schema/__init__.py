@@ -1,16 +1,16 @@
-"""Declared settings: what each one is called, which values it may have, and how they are written.
+"""Declared settings: their names, their valid values, and how those values are encoded.
 
-A project declares a setting once, in code: a name, a default, perhaps a type. The cluster stores
-only what differs from that. Each node therefore reads a stored value by its own declaration, and
-releases with different declarations can run side by side during an upgrade.
+A project declares a setting once, in code, with a name, a default and optionally a type. The
+cluster stores only the values that have been set. Each node decodes a stored value according to its
+own declaration, so releases with different declarations can run side by side during an upgrade.
 
-That gives three rules:
+Three rules follow from this:
 
 - **An encoded value names its type.** A release that cannot read it uses its own default, and keeps
   the value for the release that can.
-- **A typed-in string has one meaning.** The admin, the API, the command line, files, environment
+- **An input string has one meaning.** The admin, the API, the command line, files, environment
   variables and code share one parser and one writer per type. The visitor's language plays no part,
-  and only the admin reads a datetime in the editor's time zone, which it names at the input.
+  and only the admin reads a datetime in the editor's time zone, which it shows beside the field.
 - **A secret stays hidden.** It is encrypted in the log, masked wherever values are shown, and left
   out of error messages.
 

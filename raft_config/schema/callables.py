@@ -11,7 +11,10 @@ from ..exceptions import ConfigurationError
 
 
 def load(given: Any, place: str) -> Any:
-    """Import a dotted path; return anything else as is. Raises ConfigurationError for `place`."""
+    """Import a dotted path; return anything else unchanged.
+
+    Raises ConfigurationError, which names `place` as the location of the mistake.
+    """
     if not isinstance(given, str):
         return given
     try:
@@ -22,7 +25,10 @@ def load(given: Any, place: str) -> Any:
 
 
 def load_callable(given: object, place: str) -> Callable[..., Any]:
-    """The callable; `place` is where the project wrote it. Raises ConfigurationError."""
+    """Return the callable, importing it if it is a dotted path.
+
+    Raises ConfigurationError, which names `place` as the location of the mistake.
+    """
     found = load(given, place)
     if not callable(found):
         raise ConfigurationError(place, f"is {found!r}, which cannot be called.")

@@ -1,25 +1,26 @@
-"""The three forms of a value: as people write it, as the log holds it, and as Python has it.
+"""Converts a value between three forms: user input, Python object, and encoded for the log.
 
     people                 Python                log
       "1.50"   -- parse -->  Decimal("1.50")  -- encode -->  {"type":"decimal","value":"1.50"}
                <-- write --                   <-- decode --
 
-**For people** there is one parser and one writer per type (see `text`). `clean` also accepts
-Python values, and `clean_json` what programs send as JSON. All of them validate, and raise
-ValidationError.
+**User input** has one parser and one writer per type (see `text`). `clean` also accepts Python
+values, and `clean_json` accepts the JSON that programs send. All of them validate the value, and
+raise ValidationError.
 
-**The log** is strict, because every node must read it alike. An encoded value names the type that
-it was written as, since another release may declare another type. `decode` reads exactly what
-`encode` writes, of the declared type or of a narrower one (an int as a float). Anything else is a
-SchemaError: the reader then uses the declared default and keeps the encoded value, which an older
-release can still read after a downgrade. Validators and choices are not checked again: an accepted
-value stays in force until somebody changes it.
+**The log** is strict, because every node must decode it identically. An encoded value names the
+type that it was written as, since another release may declare a different type. `decode` accepts
+exactly what `encode` writes, for the declared type or a narrower one (an int is read as a float).
+Anything else raises SchemaError. The reader then uses the declared default and keeps the encoded
+value, which an older release can still read after a downgrade. Validators and choices are not
+checked again: an accepted value stays in force until somebody changes it.
 
-A secret is stored as the type "secret", with such an encoded value encrypted in it. A setting may
-become a secret later, or stop being one: both forms are readable in both cases.
+A secret is stored with the type "secret", and contains an ordinary encoded value in encrypted form.
+A setting may become secret later, or stop being secret, so both forms can always be read.
 
-Nothing here unpickles or imports. Only a project's own choices, form fields and validators may
-query the database, and only when a value is entered: a read cleans its values `offline`.
+Nothing here unpickles data or imports code. Only a project's own choices, form fields and
+validators may query the database, and only when a value is entered. Reads clean their values
+without the database (see `offline`).
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ from django.core.exceptions import ValidationError
 from django.utils.functional import Promise
 from django.utils.translation import gettext_lazy as _
 
-from .. import schema  # its modules are loaded when they are used, not with settings.py
+from .. import schema  # submodules load on first use, not when settings.py is imported
 from ..exceptions import SchemaError, noop
 from .masking import MASK, without_value
 from .strict_json import (
@@ -115,14 +116,15 @@ class Codec(Generic[T]):
 
     @cached_property
     def enum(self) -> builtins.type[Enum] | None:
-        """The Enum whose members are the values, or the items of the list; None if none is."""
+        """The Enum whose members are the setting's values or list items; None if there is none."""
         given: Any = self._item_type or schema.registry.without_none(self.type)
         if isinstance(given, EnumMeta):
             # A project may have registered a kind for it.
             return None if schema.registry.is_registered(given) else cast("Any", given)
         items = self.default if isinstance(self.default, list | tuple) else [self.default]
         classes = {type(item) for item in items if item is not None}
-        # The keys of Django's own Choices classes are plain values, so there the default decides.
+        # Django's Choices classes have plain values as keys, so with those the type of the default
+        # decides.
         if not classes and (self.default is None or not hasattr(self.choices, "choices")):
             classes = {self.choices} if isinstance(self.choices, EnumMeta) else set()
         found: builtins.type[Any] = classes.pop() if len(classes) == 1 else object
@@ -135,12 +137,15 @@ class Codec(Generic[T]):
 
     @cached_property
     def items(self) -> schema.lists.Items:
-        """The type of its items, if it is a list. Raises SchemaError if that is not supported."""
+        """The item type of a list setting. Raises SchemaError if that type is not supported."""
         return schema.lists.items_of(self._item_type, self.default, self.enum)
 
     @property
     def checks_items(self) -> bool:
-        """Whether its type is like `list[int]`. Other settings are read without `schema.lists`."""
+        """Whether the type declares its items, as `list[int]` does.
+
+        Other settings can be read without importing `schema.lists`.
+        """
         return self._item_type is not None and self.items.is_declared
 
     @cached_property
@@ -149,7 +154,7 @@ class Codec(Generic[T]):
 
     @property
     def type_name(self) -> str:
-        """For programmers: the name of its kind, or of its Enum."""
+        """The type's name as shown to programmers: the name of the kind or of the Enum."""
         if self.enum is None:
             return f"list[{self.items.kind}]" if self.checks_items else self.kind_name
         return f"list[{self.enum.__name__}]" if self.kind.stored == "json" else self.enum.__name__
@@ -160,14 +165,17 @@ class Codec(Generic[T]):
 
     @cached_property
     def offered_choices(self) -> Any:
-        """The choices of the form field, with plain keys; None if it has none, or has its own.
+        """The choices for the form field, with plain keys.
 
-        If they are lazy, iterating over them runs the project's code.
+        None if the setting has no choices, or if a custom form field provides them.
+
+        If the choices are lazy, iterating over them runs the project's code.
         """
         if not self._declares_choices:
             if not self.enum or schema.form_fields.is_factory(self.type):
                 return None
-            # Flags can be combined, and a list has an order.
+            # A choice field does not suit an `enum.Flag`, whose members can be combined, or a list,
+            # whose order matters.
             is_choice = not issubclass(self.enum, Flag) and self.kind.stored != "json"
             return schema.enums.plain_choices(self.enum) if is_choice else None
         if self.enum and schema.fields.are_lazy(self.choices):
@@ -176,7 +184,7 @@ class Codec(Generic[T]):
 
     @cached_property
     def nullable(self) -> bool:
-        """Whether None is a value."""
+        """Whether None is a valid value."""
         if self.default is None or self.kind_name == "json":
             return True
         if schema.form_fields.is_factory(self.type):
@@ -185,9 +193,9 @@ class Codec(Generic[T]):
 
     @cached_property
     def is_secret(self) -> bool:
-        """Whether its values are masked: it is `secret`, or its form field has a PasswordInput.
+        """Whether values are masked: the setting is `secret`, or its field has a PasswordInput.
 
-        Only a `secret` one is encrypted too, and needs a key.
+        Only a `secret` setting is also encrypted, and so needs a key.
         """
         if self.secret or self.public:
             return self.secret
@@ -197,11 +205,11 @@ class Codec(Generic[T]):
                 return False
             with schema.offline.refusing_queries():
                 field = self.kind.field(nullable=False, required=False, help_text="", validators=[])
-        except schema.offline.QueryRefusedError:  # but its class may name the widget
+        except schema.offline.QueryRefusedError:  # the field's class may still name the widget
             widget = getattr(self.type, "widget", None)
             widget_class = widget if isinstance(widget, builtins.type) else type(widget)
             return issubclass(widget_class, forms.PasswordInput)
-        except SchemaError:  # the checks report the declaration
+        except SchemaError:  # the system checks report the invalid declaration
             return False
         return isinstance(field.widget, forms.PasswordInput)
 
@@ -213,9 +221,9 @@ class Codec(Generic[T]):
     # -- strings
 
     def encode(self, value: Any) -> str:
-        """The string to replicate and store. Raises SchemaError unless the value is cleaned.
+        """Encode a cleaned value for the log. Raises SchemaError if it has not been cleaned.
 
-        A secret's encoding differs each time: to compare two, use `encode_plain`.
+        A secret's encoding differs on each call. To compare two values, use `encode_plain`.
         """
         return self.seal(self.encode_plain(value))
 
@@ -230,7 +238,7 @@ class Codec(Generic[T]):
     def _round_trip(
         self, value: Any, cases: Sequence[tuple[str, Any]] = (), salt: str = ""
     ) -> tuple[T, str]:
-        """The value as every reader will decode it, and its unencrypted encoding."""
+        """Return the value as every reader will decode it, and its unencrypted encoding."""
         raw = self.to_json(value)
         raw_cases = [(condition, self.to_json(case_value)) for condition, case_value in cases]
         require_json([raw, raw_cases])
@@ -258,15 +266,16 @@ class Codec(Generic[T]):
             return self._load(*parse_typed(plain))
         except SchemaError:
             problem = noop("holds a secret that cannot be read as %(kind)s")
-            # Its cause may repeat the secret.
+            # Drop the cause, because it may contain the secret.
             raise SchemaError(problem, kind=self.kind_name) from None
 
     def decode_given(self, text: str) -> T | schema.Conditional:
-        """The value with its conditions, to be set again or shown.
+        """Decode a value together with its conditions, so that it can be shown or set again.
 
-        The encoded value may be from a file or the history. It may only be encrypted if the setting
-        is a secret. Otherwise anybody with an encrypted text could show it in another setting. Of a
-        setting that is switched off, this is what resuming brings back.
+        The encoded value may come from a file or the history. An encrypted value is accepted only
+        if the setting is secret. Otherwise anybody who has a ciphertext could reveal it by storing
+        it in another setting. For a setting that is switched off, this returns the value that
+        resuming restores.
         """
         from ..state_machine import inner_texts, is_off  # noqa: PLC0415 - not with settings.py
 
@@ -285,10 +294,10 @@ class Codec(Generic[T]):
         return schema.Conditional(value, pairs, salt_in(text))
 
     def _keeps_default(self, text: str) -> bool:
-        """Whether this is a roll-out over a translated default.
+        """Whether the encoded value is a roll-out that started from a translated default.
 
-        The encoded value has that default in one language only, so readers must use the declared
-        one.
+        The encoded value contains that default in one language only, so readers must use the
+        declared default instead.
         """
         if f'"{ROLLOUT}":' not in str(text) or not has_translation(self.default):
             return False
@@ -297,7 +306,7 @@ class Codec(Generic[T]):
         return isinstance(rollout, dict) and rollout.get("before") is None
 
     def decode_or_default(self, text: str) -> T:
-        """The value, or the default if it cannot be decoded: what readers get."""
+        """Return what readers get: the decoded value, or the default if decoding fails."""
         try:
             return self.decode(text)
         except SchemaError:
@@ -334,9 +343,9 @@ class Codec(Generic[T]):
     # -- JSON
 
     def to_json(self, value: Any) -> Any:
-        """The value as JSON holds it in the log: a decimal is a string, a timedelta microseconds.
+        """Return the value's JSON form in the log: a decimal is a string, a timedelta microseconds.
 
-        One with conditions is {"value": ..., "when": [{"if": "staff", "value": ...}]}.
+        A conditional value becomes {"value": ..., "when": [{"if": "staff", "value": ...}]}.
         """
         if isinstance(value, schema.Conditional):
             when = [
@@ -346,7 +355,7 @@ class Codec(Generic[T]):
         return None if value is None else self._convert(self.kind.dump, plain_value(value))
 
     def from_json(self, raw: Any) -> T:
-        """The cleaned value from the form that `to_json` writes. Raises ValidationError."""
+        """Clean a value from the JSON form that `to_json` returns. Raises ValidationError."""
         is_whole = isinstance(raw, int) and not isinstance(raw, bool)
         stored = "int" if is_whole and "int" in self.kind.reads else self.kind.stored
         self.require_room(raw)
@@ -361,7 +370,7 @@ class Codec(Generic[T]):
     # -- people and programs
 
     def write(self, value: Any) -> str:
-        """The readable string that `parse` accepts; a secret is not masked here."""
+        """Format a value as a string that `parse` accepts. A secret is not masked here."""
         if isinstance(value, schema.Conditional):
             return value.written(self.write)
         if self.kind.stored == "json":
@@ -371,9 +380,10 @@ class Codec(Generic[T]):
         return schema.text.write(plain_value(value))
 
     def clean_json(self, raw: Any) -> T:
-        """The value of JSON that a program sent. Raises ValidationError.
+        """Clean a JSON value that a program sent. Raises ValidationError.
 
-        It may be what `to_json` gives, what JavaScript makes of such a value, or a typed-in string.
+        This accepts the output of `to_json`, the same after a round trip through JavaScript, or a
+        string as a user would type it.
         """
         is_duration = self.kind.stored == "timedelta" and not isinstance(raw, str)
         self.require_room(raw)
@@ -392,7 +402,9 @@ class Codec(Generic[T]):
                 return self.parse(raw) if isinstance(raw, str) else self.clean(raw)
 
     def clean(self, value: Any) -> T:
-        """The value as it will be stored, from a Python value or a string. Raises ValidationError.
+        """Validate a Python value or a string, and return the value as it will be stored.
+
+        Raises ValidationError.
 
         For a JSON, list or dict setting, a string is the value itself and is not parsed: see
         `parse`.
@@ -401,7 +413,7 @@ class Codec(Generic[T]):
 
     def clean_with_text(self, value: Any) -> tuple[T, str]:
         """Like `clean`, but also return the string that `encode_plain` would."""
-        self._refuse_conditions_if_secret(value)  # its message has no value that needs masking
+        self._refuse_conditions_if_secret(value)  # its error contains no value to mask
         with self._masking_errors(value):
             return self._clean(plain_value(value))
 
@@ -411,7 +423,7 @@ class Codec(Generic[T]):
             return self._clean(plain_value(value), offline=True)[0]
 
     def parse(self, text: str, *, offline: bool = False) -> T:
-        """The value that was typed, as on a command line. Raises ValidationError."""
+        """Parse and clean user input, such as a command line argument. Raises ValidationError."""
         with self._masking_errors(text):
             if self.kind.stored == "json":
                 return self._clean(self._parsed_json(text), offline=offline)[0]
@@ -431,7 +443,7 @@ class Codec(Generic[T]):
                 return self._clean(value, offline=offline)[0]
 
     def _parsed_json(self, text: str) -> Any:
-        """A simple list can also be written as in the admin."""
+        """Parse JSON input. A simple list may also be written as plain items, as in the admin."""
         text = schema.list_input.without_empty_word(self, text)
         if schema.list_input.takes_items(self) and not schema.lists.is_json(text):
             return schema.list_input.parse_items(self, text)
@@ -478,7 +490,8 @@ class Codec(Generic[T]):
             value = field.with_clean_items(value)
             field.run_validators(value)
             return value
-        # A project's choice field takes its keys, although it may give them as strings.
+        # A project's choice field accepts its own keys, whatever their type, although it may return
+        # them as strings.
         is_key = isinstance(field, forms.ChoiceField) and self.offered_choices is None
         is_json_number = isinstance(field, forms.JSONField) and isinstance(value, int | float)
         given = value if is_key or is_json_number else self._acceptable(value)
@@ -544,7 +557,7 @@ class Codec(Generic[T]):
         return not (self.nullable or self.kind.may_be_blank or self.default == "")
 
     def _acceptable(self, value: Any) -> Any:
-        """Refuse what a form field would convert: True to a number, a datetime to a date."""
+        """Reject what a form field would coerce, such as True to 1 or a datetime to a date."""
         kind = self.kind
         if isinstance(value, (str, *kind.accepts)) and not isinstance(value, kind.refuses):
             return value
@@ -553,8 +566,8 @@ class Codec(Generic[T]):
         raise validation_error(SchemaError(problem, kind=self.kind_name, type=found))
 
     def require_room(self, value: Any) -> None:
-        """Raise ValidationError at once for a value that is far too large, or too deep."""
-        if self.kind.stored != "file":  # its content is stored apart, with a limit of its own
+        """Raise ValidationError early for a value that is far too large or too deeply nested."""
+        if self.kind.stored != "file":  # a file's content is stored separately, with its own limit
             schema.size.require_room(value)
 
     def _validate_storable(self, value: Any) -> None:

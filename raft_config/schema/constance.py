@@ -20,7 +20,7 @@ from .setting import Setting
 
 
 class StringSetting(Setting[Any]):
-    """A string declared as a tuple. It may be a list of lines, so it gets a textarea."""
+    """A string setting declared as a tuple. It may hold several lines, so it gets a textarea."""
 
     def formfield(self, **options: Any) -> forms.Field:
         if self.type in (None, str) and self.kind_name == "str" and self.enum is None:
@@ -36,7 +36,7 @@ def setting_of_tuple(declaration: Sequence[Any]) -> Setting[Any]:
 
 
 def file_kind(name: object, fields: Mapping[Any, Sequence[Any]]) -> str:
-    """The kind for the uploads that this entry of FIELDS takes; "" if it takes none."""
+    """Return "image" or "file" if this entry of FIELDS is an upload field, otherwise ""."""
     if not isinstance(name, str | type) or name not in fields:
         return ""
     field_class = load(fields[name][0], f"{name_of('FIELDS')}[{name!r}]")
@@ -64,7 +64,8 @@ def named_field(name: str | type, spec: FieldSpec) -> Callable[[], forms.Field]:
         field: forms.Field = field_class(**options)
         return field
 
-    # What is known of the field if it cannot be made, because that needs the database.
+    # Record the class and widget, for cases where the field cannot be instantiated because that
+    # needs the database.
     widget = widget_class or getattr(field_class, "widget", None)
     vars(make).update(field_class=field_class, widget=widget)
     return make
@@ -74,14 +75,14 @@ _PATH_OPTIONS = frozenset({"required", "label", "help_text", "max_length", "init
 
 
 def groups_of(config: RaftConfig) -> dict[str, str]:
-    """Name -> the group that RAFT_CONFIG["FIELDSETS"] puts it in, in that order."""
+    """Map each setting name to its group in RAFT_CONFIG["FIELDSETS"], keeping that order."""
     return {name: title for title, names in config.fieldsets for name in names}
 
 
 def fieldset_problems(
     config: RaftConfig, declared: Collection[str]
 ) -> Iterator[ConfigurationError]:
-    """Names that are not declared, or are in two groups."""
+    """Yield an error for each name in FIELDSETS that is undeclared or listed twice."""
     names = [name for _title, names in config.fieldsets for name in names]
     for name in sorted(set(names) - set(declared)):
         problem = f"names {name}, which is not declared. {did_you_mean(name, tuple(declared))}"

@@ -31,13 +31,13 @@ RESERVED_NAMES: Final = frozenset(
     | {"compare_and_set", "get", "get_many", "is_overlaid", "latest", "meta", "offer"}
     | {"pinned", "read", "reset", "set", "source", "update", "withdraw"}
 )
-"""Names that `config` needs for itself."""
+"""The names of `config`'s own attributes, which settings cannot use."""
 
 _VARIABLE: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 
 
 class _Declarations(NamedTuple):
-    """The settings, and what each request or write would otherwise have to search them for."""
+    """The settings, plus lookups that each request or write would otherwise have to compute."""
 
     settings: Mapping[str, Setting]
     present_names: Mapping[str, str]
@@ -87,7 +87,7 @@ def _declarations(config: RaftConfig, classes: tuple[type[Settings], ...]) -> _D
 def groups() -> dict[str, list[str]]:
     """The names of the settings by group, in the order of FIELDSETS and of their declaration.
 
-    Those without a group are in "".
+    Settings without a group are listed under "".
     """
     settings = declared()
     found: dict[str, list[str]] = {}
@@ -119,7 +119,7 @@ def _read(
             problem = str(error)
             end = "" if problem.endswith((".", "?")) else "."
             errors.append(ConfigurationError(place, problem + end))
-        except ConfigurationError as error:  # of FIELDS: several settings may use the entry
+        except ConfigurationError as error:  # an error in FIELDS, which several settings may share
             if str(error) not in map(str, errors):
                 errors.append(error)
     errors += _renaming_problems(found, places)
@@ -131,7 +131,7 @@ def _read(
 def _given(
     config: RaftConfig, classes: tuple[type[Settings], ...]
 ) -> Iterator[tuple[str, str, object]]:
-    """Place, name and declaration of each setting, as the project wrote them."""
+    """Yield the location, name and raw declaration of each setting."""
     for name, declaration in config.settings.items():
         yield f"{name_of('SETTINGS')}[{name!r}]", name, declaration
     for owner in classes:
@@ -168,7 +168,7 @@ def _as_setting(declaration: object, config: RaftConfig) -> Setting:
     match declaration:
         case Setting():
             setting = declaration
-        # Constance takes lists too.
+        # Constance accepts lists as well as tuples.
         case (_,) | (_, _) | (_, _, _) if isinstance(declaration, list | tuple):
             setting = setting_of_tuple(declaration)
         case _:
@@ -178,7 +178,7 @@ def _as_setting(declaration: object, config: RaftConfig) -> Setting:
     key = type(setting.default) if is_plain else setting.type
     if file_kind(key, config.fields):
         if key in ("image", "file") and setting.default is None and setting is declaration:
-            return setting  # our kind of that name, although FIELDS has the name too
+            return setting  # use the built-in kind, although FIELDS has the same name
         if setting.default is False:  # what Django's form field gives for "no file"
             setting = replace(setting, default="")
     if isinstance(key, str | type) and key in config.fields:
@@ -187,7 +187,7 @@ def _as_setting(declaration: object, config: RaftConfig) -> Setting:
 
 
 def _with_clean_default(setting: Setting, *, is_checked: bool) -> Setting:
-    kind = setting.kind  # first, because cleaning a default of None does not need it
+    kind = setting.kind  # check the type now: cleaning a default of None would not
     if setting.env and not _VARIABLE.fullmatch(setting.env):
         raise SchemaError(
             f"has env={setting.env!r}, which is not a valid name for an environment variable"
@@ -210,7 +210,7 @@ def _with_clean_default(setting: Setting, *, is_checked: bool) -> Setting:
     except ValidationError as error:
         if not is_checked:  # constance validates only new values
             default = setting.default
-            if is_factory(setting.type):  # its field may take another type, such as 5 for "5"
+            if is_factory(setting.type):  # its field may coerce the type, such as 5 to "5"
                 default = cleaned_if_valid(setting.type, default)
             with suppress(SchemaError):
                 return replace(setting, default=setting.decode(setting.encode(default)))

@@ -3,8 +3,9 @@
     class Shop(Settings):
         MAX_ITEMS = Setting(20)
 
-is the setting SHOP_MAX_ITEMS in the group "Shop", and `Shop.MAX_ITEMS` is its value in force: an
-`int`, to Python and to type checkers. `bind` sets the function that reads it: that of `config`.
+declares the setting SHOP_MAX_ITEMS in the group "Shop". `Shop.MAX_ITEMS` returns its current value,
+which is an `int` both at runtime and for type checkers. `bind` installs `config`'s function for
+reading the value.
 """
 
 from __future__ import annotations
@@ -26,11 +27,11 @@ def _config() -> Any:
 
 
 class Attribute:
-    """One setting of a class. Reading the attribute gives its value."""
+    """A descriptor for one setting of a class. Reading the attribute returns the value."""
 
     @staticmethod
     def read(name: str) -> Any:
-        """Until `config` is imported, which replaces this function with its own."""
+        """Read a setting. Importing `config` replaces this function through `bind`."""
         return _config()[name]
 
     def __init__(self, name: str, setting: Setting) -> None:
@@ -47,7 +48,7 @@ def bind(read: Read) -> None:
 
 
 class SettingsType(type):
-    """Refuses to change or instantiate the classes, because the cluster would not notice.
+    """A metaclass that forbids instances, and assignments that the cluster would not notice.
 
     `mock.patch` may replace a setting: that is the same as patching it on `config`.
     """
@@ -67,7 +68,7 @@ class SettingsType(type):
             super().__setattr__(name, value)
 
     def __delattr__(cls, name: str) -> None:
-        if attribute := cls._attribute_for_mock(name):  # an inherited one
+        if attribute := cls._attribute_for_mock(name):  # the mock patched an inherited setting
             delattr(_config(), attribute.name)
         else:
             super().__delattr__(name)
@@ -76,7 +77,10 @@ class SettingsType(type):
         raise TypeError(f"{cls.__name__} has no instances: read {cls.__name__}.NAME.")
 
     def _attribute_for_mock(cls, name: str) -> Attribute | None:
-        """The setting of this name, if any. Raises AttributeError unless `mock.patch` calls."""
+        """Return the setting with this name, or None if there is none.
+
+        Raises AttributeError if there is one and the caller is not `mock.patch`.
+        """
         found = next((vars(base)[name] for base in cls.__mro__ if name in vars(base)), None)
         if not isinstance(found, Attribute):
             return None
@@ -121,7 +125,7 @@ class Settings(ValueReader, metaclass=SettingsType):
 
 
 def attributes(owner: type[Settings]) -> dict[str, Attribute]:
-    """The settings that the class itself declares, by the names they have there."""
+    """Return the settings that the class itself declares, keyed by attribute name."""
     return {
         name: attribute
         for name, attribute in vars(owner).items()
@@ -133,7 +137,7 @@ def plain_attributes(owner: type[Settings]) -> list[str]:
     """The names in the class that look like settings, but have a plain value or only a type."""
     try:
         hints = inspect.get_annotations(owner)
-    except NameError:  # since Python 3.14, of a name that only type checkers import
+    except NameError:  # Python 3.14+: an annotation uses a name that only type checkers import
         hints = {}
     settings = [attribute.setting for attribute in attributes(owner).values()]
     parts = {id(part) for found in settings for part in (found.choices, found.validators)}
@@ -151,10 +155,10 @@ class Registry:
 
     def __init__(self) -> None:
         self.classes: tuple[type[Settings], ...] = ()
-        """A new tuple after each change, so that a cache can compare it."""
+        """Replaced after each change, so that it can serve as a cache key."""
 
     def add(self, owner: type[Settings]) -> None:
-        # A module that is loaded again declares its classes again.
+        # Reloading a module declares its classes again, so replace the earlier class.
         kept = (
             registered for registered in self.classes if place_of(registered) != place_of(owner)
         )

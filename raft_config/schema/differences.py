@@ -18,23 +18,23 @@ OLD: Final = "old"
 NEW: Final = "new"
 
 SHORT_CHARACTERS: Final = 40
-"""Two values that are no longer than this are compared at a glance."""
+"""Values up to this length are shown whole, because they are easy to compare by eye."""
 MAX_WORDS: Final = 1000
 """More changed words than this are shown as one difference."""
 CONTEXT_CHARACTERS: Final = 40
 MAX_SHORTENED: Final = 400
-"""The most characters of one difference that a list shows."""
+"""The maximum number of characters of one difference to show in a list."""
 
 
 class Part(NamedTuple):
-    """A stretch of text, which is in both values, or only in the old or the new one."""
+    """A run of text that is in both values, only in the old one, or only in the new one."""
 
     kind: str
     text: str
 
 
 def difference(old: str, new: str) -> list[Part]:
-    """Both values in one string; a whole replacement where marks would only confuse."""
+    """Return an inline diff, or a whole replacement if a diff would be confusing."""
     whole = [Part(OLD, old), Part(NEW, new)]
     has_file = isinstance(old, SafeString) or isinstance(new, SafeString)
     if old == new or has_file or max(len(old), len(new)) <= SHORT_CHARACTERS:
@@ -44,7 +44,7 @@ def difference(old: str, new: str) -> list[Part]:
         return list(_by_key(*objects)) or whole
     shorter = min(old, new, key=len)
     if len(shorter) <= SHORT_CHARACTERS and " " not in shorter:
-        return whole  # “on” may be in the other one by chance
+        return whole  # a short word like “on” may occur in the other value by chance
     parts = _by_word(old, new)
     common = sum(len(part.text) for part in parts if part.kind == SAME)
     return parts if 2 * common >= min(len(old), len(new)) else whole
@@ -111,7 +111,7 @@ def _by_word(old: str, new: str) -> list[Part]:
         removed = added = ""
         for kind, i, j, k, m in SequenceMatcher(None, first, second, autojunk=False).get_opcodes():
             left, right = "".join(first[i:j]), "".join(second[k:m])
-            # Words that follow each other are one difference, with the space between them.
+            # Consecutive changed words form one difference, including the spaces between them.
             if kind == "equal" and (left.strip() or not (removed and added)):
                 parts += [Part(OLD, removed), Part(NEW, added), Part(SAME, left)]
                 removed = added = ""

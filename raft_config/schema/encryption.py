@@ -1,8 +1,8 @@
-"""Secrets in the log and at rest: encrypted with a key ring that the cluster does not replicate.
+"""Encrypts secrets in the log and at rest, with keys that the cluster does not replicate.
 
-Each key is derived from one entry of RAFT_CONFIG["ENCRYPTION_KEYS"]; the first encrypts, all
-decrypt. Fernet (AES-128-CBC and HMAC-SHA256) from `cryptography`, which is imported only here, and
-only when there is a secret.
+Each key is derived from one entry of RAFT_CONFIG["ENCRYPTION_KEYS"]. The first key encrypts, and
+all keys decrypt. The cipher is Fernet (AES-128-CBC and HMAC-SHA256) from `cryptography`, which is
+imported only here, and only if there is a secret.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 STORED: Final = "secret"
 """The type name in an encoded secret."""
 _CONTEXT: Final = b"raft_config secret settings 1"
-"""So that the same secret, used for something else, gives another key."""
+"""The key derivation context, so that the same secret used elsewhere gives a different key."""
 
 
 class DecryptionError(SchemaError):
@@ -50,7 +50,7 @@ def encrypt(text: str) -> str:
 
 
 def sealed(text: str) -> str:
-    """The encoded value of a secret. Raises SchemaError if there is no key."""
+    """Encrypt an encoded value and wrap it as a secret. Raises SchemaError if there is no key."""
     return typed_text(STORED, encrypt(text))
 
 
@@ -64,7 +64,7 @@ def _open(token: str) -> tuple[int, str]:
     data, ring = require_text(token).encode(), _ring(DecryptionError)
     from cryptography.fernet import InvalidToken  # noqa: PLC0415 -- optional
 
-    # Python's decoder would overlook other characters, since 3.15 with a warning.
+    # Python's base64 decoder ignores invalid characters (with a warning since 3.15).
     is_base64 = re.fullmatch(rb"[\w-]*={0,2}", data)
     for position, fernet in enumerate(ring if is_base64 else ()):
         with suppress(InvalidToken, UnicodeDecodeError):
@@ -77,7 +77,7 @@ def _open(token: str) -> tuple[int, str]:
 def token_of(text: str) -> str | None:
     """The encrypted part of an encoded value; None if it is not encrypted."""
     if f'"{STORED}"' not in str(text):
-        return None  # nearly always, so most values are parsed only once
+        return None  # the usual case, which avoids parsing the value twice
     try:
         stored, token = parse_typed(text)
     except SchemaError:

@@ -1,6 +1,6 @@
 """Settings whose values are members of an Enum.
 
-The log has a member's value, under that value's type. So a release that declares the setting
+The log stores a member's value, with the type of that value. So a release that declares the setting
 without the Enum reads and writes the same encoded value.
 """
 
@@ -33,7 +33,7 @@ def kind_of_enum(enum: type[Enum]) -> str:
 
 
 def with_members(kind: Kind, enum: type[Enum]) -> Kind:
-    """The same kind, but it reads a value, or each item of a list, as a member."""
+    """Return a copy of the kind that decodes a value, or each list item, as an Enum member."""
 
     def member_of(value: Any) -> Enum:
         try:
@@ -53,15 +53,15 @@ def with_members(kind: Kind, enum: type[Enum]) -> Kind:
 
 
 def label_of_member(member: Enum) -> str:
-    """Its `label`, or else its value if that is a text, or else its name: nothing is made up."""
+    """Return the member's `label`, else its value if that is a string, else its name unchanged."""
     label = getattr(member, "label", None)
-    if isinstance(label, Enum | None):  # another member may have that name
+    if isinstance(label, Enum | None):  # `label` may be the name of another member
         label = member.value if isinstance(member.value, str | Promise) else None
     return str(label or member.name or member.value)
 
 
 def plain_choices(choices: Any) -> list[tuple[Any, Any]]:
-    """Choices in any form, as pairs in which the value of a member stands for the member."""
+    """Normalise choices to (key, label) pairs, replacing Enum members with their values."""
     if isinstance(choices, EnumMeta) and not hasattr(choices, "choices"):
         members: list[Enum] = list(choices)
         return [(member.value, label_of_member(member)) for member in members]

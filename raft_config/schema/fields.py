@@ -1,9 +1,9 @@
 """The form fields that edit and clean values. All of them parse text in the same way.
 
-Django parses a string according to the visitor's language and time zone. A setting has one value
-for everybody, so `setting_field` makes any field read by the one parser of its type (`text`), and
-by the time zone of the site, unless the admin gives it the editor's. Below are the fields that
-Django does not have.
+Django parses a string according to the visitor's language and time zone, but input for a setting
+must mean the same for everybody. So `setting_field` makes any field use the single parser for its
+type (see `text`) and the site's time zone, unless the admin passes the editor's zone. This module
+also defines the fields that Django does not have.
 
 The types of settings themselves are in `kinds`: add a new one there.
 """
@@ -28,7 +28,7 @@ from django.utils.choices import flatten_choices, normalize_choices
 from django.utils.functional import Promise
 from django.utils.translation import gettext_lazy as _
 
-from .. import schema  # its modules are loaded when they are used
+from .. import schema  # submodules are loaded on first use
 from ..exceptions import SchemaError
 from .strict_json import parse_json, plain_value
 from .text import (
@@ -75,7 +75,7 @@ _FORMATS: Final[Mapping[type[forms.Widget], str]] = {
 
 
 def setting_field(field: Field, *, last: Iterable[Callable[[Any], None]] = ()) -> Field:
-    """Make the field parse strings as every setting does; the validators `last` come last."""
+    """Make the field parse strings like every other setting. The `last` validators run last."""
     if not isinstance(field, SettingField):
         base: Any = type(field)
         field.__class__ = _setting_field_class(base)
@@ -84,7 +84,7 @@ def setting_field(field: Field, *, last: Iterable[Callable[[Any], None]] = ()) -
             if part is not field:
                 setting_field(part)
         if not any(_has_own_formats(part) for part in parts):
-            # A date is shown as it is read, and not as the visitor's language writes it.
+            # Show dates in the ISO format that is parsed, not in the visitor's locale format.
             for widget in getattr(field.widget, "widgets", [field.widget]):
                 iso = next(
                     (iso for kind, iso in _FORMATS.items() if isinstance(widget, kind)), None
@@ -102,7 +102,7 @@ def _has_own_formats(field: forms.Field) -> bool:
 
 
 class SettingField(forms.Field):
-    """What `setting_field` adds to a field of any class."""
+    """The mixin that `setting_field` adds to a field of any class."""
 
     parser: ClassVar[Any] = None
     parser_message: ClassVar[Any] = None
@@ -110,7 +110,7 @@ class SettingField(forms.Field):
     holds_container = False
     """Whether its values are lists or dicts. A string is then raw user input."""
     time_zone: tzinfo | None = None
-    """The zone in which it reads and shows a datetime; None for that of the site."""
+    """The time zone for parsing and showing a datetime; None for the site's time zone."""
 
     def to_python(self, value: Any) -> Any:
         if isinstance(value, str) and is_empty_word(value) and self._reads_empty_word:
@@ -120,12 +120,13 @@ class SettingField(forms.Field):
         try:
             with _in_time_zone(self):
                 return super().to_python(value)
-        except (ValueError, RecursionError) as error:  # a project's field lets its parser fail
+        # A project's field may not catch its parser's errors.
+        except (ValueError, RecursionError) as error:
             raise ValidationError(_("Enter a valid value."), code="invalid") from error
 
     @property
     def _reads_empty_word(self) -> bool:
-        """Free text is taken as it is typed, and so is the input of a project's own field."""
+        """Whether "(empty)" means an empty value. In free text and custom fields it is literal."""
         if isinstance(self, forms.EmailField | forms.URLField | forms.UUIDField):
             return True
         return isinstance(self, ColourField | ChoiceField) or self.parser not in (None, parse_lines)
@@ -133,7 +134,7 @@ class SettingField(forms.Field):
     def _parse(self, parser: Callable[[str], Any], value: str) -> Any:
         if not isinstance(self, forms.CharField):
             value = value.strip()
-        # An empty string is neither yes nor no, unless None is a value too.
+        # An empty string is invalid for a boolean, unless the field also allows None.
         is_null = isinstance(self, forms.NullBooleanField)
         is_yes_or_no = isinstance(self, forms.BooleanField) and not is_null
         if value in self.empty_values and not is_yes_or_no:
@@ -188,11 +189,12 @@ class SettingField(forms.Field):
             return super().has_changed(initial, data) or self._is_reordered(initial, data)
 
     def _is_reordered(self, initial: Any, data: Any) -> bool:
-        """Django's fields take a dict with its keys in another order for the same value."""
+        """Whether a dict's keys were reordered, which Django's fields do not count as a change."""
         if self.disabled or not _key_order(initial):
             return False
         sent = _key_order(self.to_python(data))
-        # A widget's script sends what it has parsed, even if nobody has touched it.
+        # A JavaScript widget submits the value as it parsed it, which may reorder the keys even if
+        # the user changed nothing.
         is_by_script = bool(self.widget.media.render_js()) and sent == _key_order(
             initial, arrange=_as_in_javascript
         )
@@ -209,7 +211,7 @@ def _key_order(value: Any, arrange: Callable[[Any], list[Any]] = list) -> list[A
 
 
 def _as_in_javascript(keys: Iterable[str]) -> list[str]:
-    """An object of JavaScript has the keys that are array indexes first, in ascending order."""
+    """Order keys as a JavaScript object does: array indexes first, in ascending order."""
 
     def place(key: str) -> int:
         is_number = re.fullmatch(r"0|[1-9][0-9]{0,9}", str(key))
@@ -229,18 +231,18 @@ def _setting_field_class(base: Any) -> Any:
 
 
 def _in_time_zone(field: SettingField) -> AbstractContextManager[object]:
-    """Django's fields read and show times in the time zone of the visitor."""
+    """Activate the field's time zone, because Django's fields would use the visitor's."""
     if isinstance(field, (forms.CharField, forms.IntegerField, forms.BooleanField)):
         return nullcontext()
     zone = field.time_zone or timezone.get_default_timezone()
-    # It is usually active already, and activating it takes as long as cleaning a number.
+    # The zone is usually active already, and activating it takes as long as cleaning a number.
     return nullcontext() if timezone.get_current_timezone() is zone else timezone.override(zone)
 
 
 class DateTimeField(forms.DateTimeField):
     """An aware datetime that is not a setting, such as the time of a scheduled change.
 
-    It is in the current time zone, which the page names.
+    The value is in the current time zone, which the page displays.
     """
 
     def to_python(self, value: Any) -> Any:
@@ -256,7 +258,7 @@ _HOST: Final = (
 
 
 class HostURLValidator(URLValidator):
-    """Django's, but a host needs no dot: containers and home networks have `http://web:8000`."""
+    """A URLValidator that allows hosts without a dot, such as a container's `http://web:8000`."""
 
     def __call__(self, value: Any) -> None:
         found = re.match(_HOST, value) if isinstance(value, str) else None
@@ -279,7 +281,7 @@ validate_colour = RegexValidator(r"\A#[0-9a-f]{6}\Z", _("Enter a colour like #00
 
 
 class ColourField(forms.CharField):
-    """As a browser's colour picker gives it: six digits in lower case. `#FFF` is `#ffffff`."""
+    """A colour in a colour picker's form: six lower-case hex digits. `#FFF` becomes `#ffffff`."""
 
     default_validators = [validate_colour]  # noqa: RUF012 -- as Django types it
 
@@ -292,7 +294,7 @@ class ColourField(forms.CharField):
 
 
 class JSONField(forms.JSONField):
-    """An empty list is a value; JSON that is too deep, or has a duplicate key, is an error."""
+    """A JSON field that accepts an empty list, and rejects deep nesting and duplicate keys."""
 
     default_error_messages: ClassVar = {
         "invalid": _('Enter JSON, like ["a", "b"], {"a": 1} or "text".')
@@ -310,7 +312,7 @@ class JSONField(forms.JSONField):
         return found
 
     def with_clean_items(self, value: Any) -> Any:
-        """A Python value, ready for the validators. Only a `ListField` has anything to do."""
+        """Prepare a Python value for the validators. Only `ListField` changes anything."""
         return value
 
     def bound_data(self, data: Any, initial: Any) -> Any:
@@ -362,9 +364,10 @@ class WriteOnlyTextarea(forms.Textarea):
 
 
 class SecretField(forms.Field):
-    """Takes a secret and never shows it. Left blank, it is unchanged, and `clean` gives None.
+    """A field that never shows its secret. If left blank, it is unchanged and cleans to None.
 
-    `parse` turns the typed string into the value. `widget` is the one that it would otherwise have.
+    `parse` converts the input to the value. `widget` is the widget that the setting would have if
+    it were not secret.
     """
 
     def __init__(self, parse: Callable[[str], Any], *, widget: Any, **options: Any) -> None:
@@ -389,7 +392,7 @@ class SecretField(forms.Field):
     def prepare_value(self, value: Any) -> None:  # noqa: ARG002 -- not even as an attribute
         return None
 
-    def has_changed(self, initial: Any, data: Any) -> bool:  # noqa: ARG002 -- what is set is not known
+    def has_changed(self, initial: Any, data: Any) -> bool:  # noqa: ARG002 -- no initial value
         return not self.disabled and data not in self.empty_values
 
     def clean(self, value: Any) -> Any:
@@ -404,7 +407,7 @@ def _submitted_text(value: Any) -> str:
 def add_missing_choices(field: forms.ChoiceField, values: Iterable[Any]) -> None:
     """Add these values to the widget's choices, although `clean` may refuse them.
 
-    If no option is selected, a browser sends the first one, although nobody chose it.
+    If no option is selected, a browser submits the first one, although the user did not choose it.
     """
     known = {_submitted_text(key) for key in choice_keys(field.choices)}
     others = dict.fromkeys(text for text in map(_submitted_text, values) if text not in known)

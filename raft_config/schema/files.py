@@ -3,11 +3,11 @@
     an upload, or data:image/png;...  -->  StoredFile(name, digest, ...)  -->  the same as JSON
     what people give                       Python                              the log
 
-The log, the values in memory and the history only have what identifies a file. Its content is
-replicated once, before the value (see `writing.files`), no matter how many settings have it.
+The log, the values in memory and the history hold only a reference to a file. Its content is
+replicated once, before the value (see `writing.files`), however many settings use it.
 
-As a string, a file is a data URL (RFC 2397) that also has the name. So it works wherever a string
-is accepted: the command line, the API, a form's hidden field, an export.
+As a string, a file is a data URL (RFC 2397) that includes the file name. So it works wherever a
+string is accepted: on the command line, in the API, in a form's hidden field and in an export.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ _NAME: Final = r"(?i);name=([^;]+)"
 _SIZE: Final = r"(?i);size=(\d+)"
 _MAX_NAME: Final = 100
 _JOINERS: Final = "\N{ZERO WIDTH NON-JOINER}\N{ZERO WIDTH JOINER}"
-"""Part of the spelling in Persian and in Indian scripts."""
+"""Allowed in file names, because they are part of the spelling in Persian and Indic scripts."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,7 +100,7 @@ def as_data_url(content_type: str, name: str, content: bytes) -> str:
     return f"data:{content_type};name={quote(name)};base64,{b64encode(content).decode()}"
 
 
-# -- what was given to this process, and is not replicated yet
+# -- uploads that this process has received, but not yet replicated
 
 
 _given: Final[dict[str, bytes]] = {}
@@ -109,7 +109,7 @@ MAX_GIVEN_BYTES: Final = 32 * MAX_FILE_BYTES
 
 
 def given_content(digest: str) -> bytes | None:
-    """The content, if it was among the last ones given to this process."""
+    """Return the content of a recent upload to this process, or None."""
     return _given.get(digest)
 
 
@@ -122,7 +122,7 @@ def forget_content(digest: str) -> None:
 
 
 def file_of(given: Any) -> StoredFile:
-    """The file that was given: an upload, a path, or a data URL. Raises ValidationError."""
+    """Convert an upload, a path or a data URL to a `StoredFile`. Raises ValidationError."""
     if isinstance(given, StoredFile):
         return given
     if isinstance(given, str):
@@ -147,12 +147,12 @@ def _of_data_url(text: str) -> StoredFile:
             _("Upload a file, or write it as a data URL: data:image/png;name=logo.png;base64,..."),
             code="invalid",
         )
-    if size := re.search(_SIZE, found["parameters"]):  # of an upload that was too large to carry
+    if size := re.search(_SIZE, found["parameters"]):  # set if the upload was too large to include
         _check_size(int(size[1]))
     try:
         if found["base64"]:
             content = b64decode(re.sub(r"\s", "", found["data"]), validate=True)
-        else:  # like browsers, without its line breaks
+        else:  # ignore line breaks, as browsers do
             content = unquote_to_bytes(re.sub(r"[\t\r\n]", "", found["data"]))
     except binascii.Error as error:
         raise ValidationError(_("The base64 text of the file is damaged."), "invalid") from error
@@ -176,7 +176,7 @@ def _check_size(size: int) -> None:
 def _stored_file(name: str, content: bytes) -> StoredFile:
     name, content = _safe_name(name), schema.pictures.without_position(content)
     digest = hashlib.sha256(content).hexdigest()
-    _given.pop(digest, None)  # so that it becomes the last one
+    _given.pop(digest, None)  # move it to the end, as the most recent
     _given[digest] = content
     size = 0
     for old_digest, kept in reversed(list(_given.items())):
@@ -187,7 +187,7 @@ def _stored_file(name: str, content: bytes) -> StoredFile:
 
 
 def _safe_name(given: str) -> str:
-    """The letters of any script with their marks, digits, and "_.-": a part of a URL."""
+    """Make a file name safe for URLs: keep only letters, combining marks, digits and "_.-"."""
     name = unicodedata.normalize("NFC", PurePath(given.replace("\\", "/")).name)
     kept = (
         character
@@ -211,7 +211,7 @@ def content_type_of(content: bytes, name: str) -> str:
 
 
 def check_image(file: StoredFile) -> None:
-    """Raise ValidationError if browsers cannot show it. A stored file is not checked again."""
+    """Raise ValidationError if browsers cannot show the image. A stored file is not rechecked."""
     content = given_content(file.digest)
     if content is None and file.content_type in schema.pictures.PICTURE_TYPES:
         return
@@ -240,7 +240,7 @@ def check_image(file: StoredFile) -> None:
 
 
 def load_file(raw: Any) -> StoredFile:
-    """The file that the log has; an export has a data URL instead. Raises SchemaError."""
+    """Decode a file from the log, or from the data URL in an export. Raises SchemaError."""
     if isinstance(raw, str):
         return file_of(raw)
     try:
@@ -278,7 +278,8 @@ class FileWidget(forms.FileInput):
         except ValidationError:
             text = shown = ""
         chosen = super().render(name, None, attrs, renderer)
-        # The last value counts, and without a chosen file that input sends an empty one.
+        # The hidden input must come last. The last submitted value wins, and the file input submits
+        # an empty value if no file is chosen.
         kept = format_html('<input type="hidden" name="{}" value="{}">', name, text)
         return format_html("{} {}{}", shown, chosen, kept)
 
@@ -287,7 +288,7 @@ def file_preview(file: StoredFile) -> SafeString:
     """A thumbnail of an image, or a link to any other file. It need not be stored yet."""
     is_stored = given_content(file.digest) is None
     url, text = file.url if is_stored else file.data_url, file.described()
-    if is_stored and url.startswith("data:"):  # a page may show many files
+    if is_stored and url.startswith("data:"):  # do not inline it: a page may show many files
         return format_html("{}", text)
     if file.content_type in schema.pictures.PICTURE_TYPES:
         image = '<img class="raft-config-file" src="{}" alt="{}" height="48"> {}'

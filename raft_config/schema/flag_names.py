@@ -1,4 +1,4 @@
-"""Which setting a flag's name means, and whether that setting can serve as a flag."""
+"""Maps a flag's name to its setting, and checks that the setting can serve as a flag."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from .setting import Setting
 
 
 def setting_name(flag: str) -> str:
-    """The setting for a flag: `new-checkout` is NEW_CHECKOUT, unless it is declared as it is."""
+    """Return a flag's setting name: `new-checkout` is NEW_CHECKOUT, unless declared verbatim."""
     found = flag if flag in declared() else re.sub(r"\W", "_", flag).upper()
     found = found if found[:1].isalpha() else f"FLAG_{found}"
     return present_names().get(found, found)
@@ -32,7 +32,7 @@ def declared_name(flag: str) -> str:
 
 
 def readable_name(flag: str) -> str:
-    """Like `declared_name`, but also refuses a choice: nothing says which of its values is "on"."""
+    """Like `declared_name`, but also rejects a choice, because none of its values means "on"."""
     name = declared_name(flag)
     if _is_choice(declared()[name]):
         problem = (

@@ -1,9 +1,11 @@
 """Any form field as the type of a setting: type=forms.GenericIPAddressField, or a factory.
 
-The field edits and cleans. The default decides how values are stored, because every encoded value
-names its type. A field whose values cannot be stored (a file, a row of the database) is refused.
+The field edits and cleans the values. The default determines how they are stored, because every
+encoded value names its type. A field whose values cannot be stored (a file or a model instance) is
+rejected.
 
-Every read needs the type, so that is found with a `sample_field`, which has no database.
+Every read needs the type, so it is determined with `sample_field`, which never queries the
+database.
 """
 
 from __future__ import annotations
@@ -85,7 +87,10 @@ def kind_of_factory(factory: Factory, default: object) -> str:
 
 
 def _kind_of_choices(field: forms.TypedChoiceField | forms.TypedMultipleChoiceField) -> str:
-    """The kind of what `coerce` makes of a choice. Lazy choices are not fetched: "1" stands in."""
+    """Return the kind that `coerce` produces.
+
+    Lazy choices are not fetched; "1" is tried instead.
+    """
     keys = ["1"] if are_lazy(field.choices) else choice_keys(field.choices)
     key = next((key for key in keys if key not in field.empty_values), "")
     with suppress(Exception, QueryRefusedError), refusing_queries():  # a project's own `coerce`
@@ -94,7 +99,7 @@ def _kind_of_choices(field: forms.TypedChoiceField | forms.TypedMultipleChoiceFi
 
 
 def kind_with_field(factory: Factory, name: str) -> Kind:
-    """The kind of that name, edited and cleaned with the field."""
+    """Return the named kind, with this form field for editing and cleaning."""
     kind, sample = KINDS[name], sample_field(factory)
     if name == "list" and isinstance(sample, forms.TypedMultipleChoiceField):
         kind = with_typed_items(kind) if _kind_of_choices(sample) in ITEM_KINDS else kind
@@ -102,7 +107,7 @@ def kind_with_field(factory: Factory, name: str) -> Kind:
     def build(*, nullable: bool, **options: Any) -> forms.Field:
         field: Any = _make_field(factory)
         if kind.stored == "json" and _is_plain_text(field):
-            # It would turn a list into its `str()`.
+            # A plain text field would turn a list into its `str()`.
             return kind.field(nullable=nullable, widget=field.widget, **options)
         required = options.pop("required") and not isinstance(field, forms.BooleanField)
         field.required = field.widget.is_required = field.required and required
@@ -112,7 +117,7 @@ def kind_with_field(factory: Factory, name: str) -> Kind:
         validators = options.pop("validators")
         for option, value in options.items():
             setattr(field, option, value)
-        # After the field's own, so that they see a value of the right type.
+        # Run these validators after the field's own, so that they get a value of the right type.
         found: Any = setting_field(field, last=validators)
         found.holds_container = name in {"list", "dict"}
         return cast("forms.Field", found)
@@ -142,22 +147,22 @@ def is_none_when_empty(factory: Factory, kind_name: str) -> bool:
             empty = field.clean("")
             is_typed = isinstance(field, forms.TypedChoiceField) and kind_name != "str"
             return empty is None or (is_typed and empty == "")
-    except (Exception, QueryRefusedError):  # noqa: BLE001 - a project's own field, given what it may not expect
+    except (Exception, QueryRefusedError):  # noqa: BLE001 - a custom field may raise anything
         return False
 
 
 def cleaned(field: forms.Field, value: object, kind_name: str = "str") -> Any:
-    """The value, cleaned. A field that takes only strings gets the string that it would display."""
+    """Clean the value. A field that accepts only strings gets the string that it would display."""
     if isinstance(field, forms.MultiValueField):
         return _compressed(field, _whole_value(value, kind_name))
     if isinstance(field, forms.MultipleChoiceField):
         if value and isinstance(value, str) and _takes_only_lists(field):
-            value = [value]  # one key, which the widget shows as chosen
+            value = [value]  # a single key, which the widget shows as selected
         return field.clean(_whole_value(value, kind_name))
     if isinstance(field, forms.JSONField) and value in ([], (), {}):
         return field.clean(
             field.prepare_value(value)
-        )  # it would take the value itself for no input
+        )  # the field would treat an empty list or dict as missing input
     try:
         return field.clean(value)
     except (AttributeError, TypeError):
@@ -175,7 +180,7 @@ def _whole_value(value: object, name: str) -> object:
 
 
 def _compressed(field: forms.MultiValueField, value: object) -> Any:
-    """The value, cleaned by a field with several inputs, each of which gets its part."""
+    """Clean the value with a MultiValueField, by splitting it into a part for each input."""
     try:
         is_divided = isinstance(value, list | tuple)
         parts = value if is_divided else field.widget.decompress(field.prepare_value(value))
@@ -185,10 +190,11 @@ def _compressed(field: forms.MultiValueField, value: object) -> Any:
 
 
 def sample_field(factory: Factory) -> forms.Field | None:
-    """The field, made without the database. It takes any choice if its choices are lazy.
+    """Instantiate the field without the database. If its choices are lazy, it accepts any.
 
-    If making it needs the database, a field of its Django base class stands in. None if there is
-    no such class, or if that does not say which type the values have.
+    If instantiating it needs the database, an instance of its Django base class is returned
+    instead. Returns None if there is no such class, or if that class does not determine the type of
+    the values.
     """
     try:
         with refusing_queries():
@@ -204,7 +210,7 @@ def sample_field(factory: Factory) -> forms.Field | None:
 
 
 def without_lazy_choices(field: forms.Field) -> forms.Field:
-    """Make the field accept any choice, if it would have to call the project's code for them."""
+    """Make the field accept any choice if listing its choices would run the project's code."""
     if isinstance(field, forms.ChoiceField) and are_lazy(field.choices):
         field.valid_value = lambda value: True  # type: ignore[method-assign]  # noqa: ARG005
     return field
@@ -227,9 +233,9 @@ def _is_plain_text(field: forms.Field | None) -> bool:
 
 
 def reads_own_format(given: object, text: str) -> bool:
-    """Whether the type is a field that makes a list or dict of this text, which is not JSON.
+    """Whether the type is a custom field that parses this non-JSON string into a list or dict.
 
-    A text that begins like JSON has a mistake, and must not become items.
+    A string that starts like JSON is treated as malformed JSON, and must not be split into items.
     """
     if not is_factory(given) or text.lstrip().startswith(("[", "{", '"', "'")):
         return False
@@ -239,7 +245,7 @@ def reads_own_format(given: object, text: str) -> bool:
 
 
 def _takes_only_lists(field: forms.MultipleChoiceField) -> bool:
-    """Whether it cleans as Django's does. A project's subclass may give a string a meaning."""
+    """Whether the field cleans like Django's own. A project's subclass may also accept a string."""
     methods = ("clean", "to_python", "prepare_value")
     classes = [base for base in type(field).__mro__ if base is not SettingField]
     own = [base for base in classes if not base.__module__.startswith("django.forms.")]
@@ -247,22 +253,25 @@ def _takes_only_lists(field: forms.MultipleChoiceField) -> bool:
 
 
 def _makes_list(field: forms.Field) -> bool:
-    """Whether the field splits a string into a list, which an empty default does not show."""
+    """Whether the field splits a string into a list. An empty default does not reveal that."""
     try:
         with refusing_queries():
             return isinstance(field.clean("a"), list)
-    except (Exception, QueryRefusedError):  # noqa: BLE001 - a project's own field, given what it may not expect
+    except (Exception, QueryRefusedError):  # noqa: BLE001 - a custom field may raise anything
         return False
 
 
 def cleaned_if_valid(factory: Factory, value: object) -> object:
-    """The value as the field returns it without the database; unchanged if it refuses it."""
+    """Clean the value with the field, without the database.
+
+    Return it unchanged if it is invalid.
+    """
     field = sample_field(factory)
     if field is None:
         return value
     with suppress(ValidationError, ValueError, QueryRefusedError), refusing_queries():
         try:
             return cleaned(field, value)
-        except QueryRefusedError:  # usually from a validator, which has no say in the type
+        except QueryRefusedError:  # usually from a validator, which does not affect the type
             return field.to_python(value)
     return value

@@ -1,7 +1,8 @@
-"""Values as people see them: as the admin's input shows them, in the reader's language and zone.
+"""Formats values for display, as the admin's inputs do, in the reader's language and time zone.
 
-`display` is the one function that writes a value for people, and `brief` fits that into a sentence.
-A secret is never shown. Programs and the command line get `Setting.write` or `json_value` instead.
+`display` is the only function that formats a value for people, and `brief` shortens its result for
+use in a sentence. A secret is never shown. Programs and the command line get `Setting.write` or
+`json_value` instead.
 """
 
 from __future__ import annotations
@@ -35,16 +36,19 @@ from .text import amount_and_unit, clock, date_and_time, empty_word, write
 from .wording import isolated, shorten
 
 NOTHING: Final = "\N{EN DASH}"
-"""Stands where no value is stored."""
+"""Shown when no value is stored."""
 MAX_UNREADABLE: Final = 200
 MAX_BRIEF: Final = 32
-"""Room for a date with its time and zone."""
+"""Long enough for a date with its time and zone."""
 
 T = TypeVar("T")
 
 
 def display(setting: Setting, value: object) -> str:
-    """A value of the setting, in full. Its input reads this back, except for empty free text."""
+    """Format a value in full.
+
+    The setting's input accepts the result, except for empty free text.
+    """
     if isinstance(value, Conditional):
         return value.in_words(lambda plain: display(setting, plain))
     if value is None:
@@ -59,7 +63,7 @@ def display(setting: Setting, value: object) -> str:
 def _display_json(setting: Setting, value: object) -> str:
     """The items of a simple list; any other value as JSON."""
     is_container = isinstance(value, list | tuple | dict)
-    if is_container and not value and not setting.nullable:  # or the word would stand for None
+    if is_container and not value and not setting.nullable:  # if nullable, the word means None
         return empty_word()
     if isinstance(value, list | tuple) and value and can_write_items(setting, value):
         return _display_items(setting, value)
@@ -76,7 +80,7 @@ def _display_items(setting: Setting, values: Sequence[object]) -> str:
 
 
 def _item(setting: Setting, item: object, labels: Labels) -> str:
-    """An item of a list, which must never look like several."""
+    """Format one list item so that it cannot be mistaken for several."""
     plain = plain_value(item)
     if labels:
         return in_quotes_if_needed(labels.label_of(plain) or write(plain))
@@ -86,9 +90,9 @@ def _item(setting: Setting, item: object, labels: Labels) -> str:
 
 
 def brief(setting: Setting, value: object, length: int = MAX_BRIEF) -> str:
-    """A value within a sentence: on one line, and at most about `length` characters for each value.
+    """Format a value for a sentence: on one line, and about `length` characters per value.
 
-    A text of several words is in quotes, so that it does not run into the sentence.
+    A string of several words is quoted, to set it apart from the sentence.
     """
     if isinstance(value, Conditional):
         if not value.cases:
@@ -107,7 +111,7 @@ def quoted(text: str) -> str:
 
 
 def json_value(setting: Setting, value: Any) -> Any:
-    """A value as JSON, or the mask; as a string, if it is a default that cannot be stored."""
+    """Return the value as JSON, masked if secret. A default that cannot be stored is a string."""
     if setting.is_secret:
         if not isinstance(value, Conditional):
             return MASK
@@ -127,7 +131,7 @@ def display_text(name: str, text: str | None) -> str:
 
 
 def described_text(name: str, text: str, write: Callable[[Setting, object], str]) -> str:
-    """Like `written_text`; it also says if the setting is switched off, and what it keeps."""
+    """Like `written_text`, but also say if the setting is switched off, and which value is kept."""
     kept_text = inner_texts(text)[0]
     kept = _("the default") if kept_text is None else _with_rules(name, kept_text, write)
     if not is_off(text):
@@ -137,7 +141,7 @@ def described_text(name: str, text: str, write: Callable[[Setting, object], str]
 
 
 def _with_rules(name: str, text: str, write: Callable[[Setting, object], str]) -> str:
-    """Like `written_text`, which leaves out the rules of a setting that is not declared."""
+    """Like `written_text`, but also show the conditions of a setting that is not declared."""
     value = written_text(name, text, write)
     if value != MASK and setting_of(name) is None:
         with suppress(SchemaError):
@@ -149,7 +153,7 @@ def _with_rules(name: str, text: str, write: Callable[[Setting, object], str]) -
 def written_text(
     name: str, text: str, write: Callable[[Setting, object], T], length: int | None = None
 ) -> T | str:
-    """An encoded value as `write` formats it; failing that, the mask or the raw value.
+    """Format an encoded value with `write`. If that fails, return the mask or the raw value.
 
     A raw value is shown only within `revealing_unknown`, and is cut to `length`.
     """
@@ -167,7 +171,7 @@ def written_text(
 
 
 def _raw(text: str) -> str:
-    """What is stored, where no declaration says how to read it."""
+    """Format an encoded value that no declaration can decode."""
     try:
         found = parse_json(text)
     except SchemaError:
@@ -176,7 +180,7 @@ def _raw(text: str) -> str:
 
 
 def plain_in_words(value: object) -> str:
-    """What `display` makes of a value without a label or a mask. Use that for a setting's."""
+    """Format a value without labels or masking. For the value of a setting, use `display`."""
     match value:
         case Enum():
             text = label_of_member(value)
@@ -198,7 +202,7 @@ def plain_in_words(value: object) -> str:
 
 
 def duration_in_words(value: dt.timedelta) -> str:
-    """In the largest unit in which it is a whole number, as its input shows it."""
+    """Format a duration in the largest unit that gives a whole number, as its input does."""
     amount, unit = amount_and_unit(value)
     count = abs(int(amount))
     if count != abs(amount):

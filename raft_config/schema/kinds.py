@@ -1,8 +1,8 @@
 """The types of settings: how each is stored, what it accepts, and how it is edited.
 
-To add one, add a `Kind` to BUILTIN, and its Python type to PYTHON_TYPES. If strings may have to be
-parsed as this type, give it a parser in `text`, and name it in `fields`. Projects add types of
-their own with `register_kind`.
+To add a type, add a `Kind` to BUILTIN and its Python type to PYTHON_TYPES. If strings may have to
+be parsed as this type, add a parser to `text` and register it in `fields`. Projects add their own
+types with `register_kind`.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ from .strict_json import (
 from .text import as_site_datetime, in_utc
 
 MAX_EXPONENT: Final = 1000
-"""A limit, because printing a Decimal could take a gigabyte."""
+"""Limits a Decimal's exponent and length, because printing one could otherwise take a gigabyte."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -65,7 +65,7 @@ class Kind:
 def _canonical_reader(
     load: Callable[[str], Any], dump: Callable[[Any], Any]
 ) -> Callable[[Any], Any]:
-    """A reader that accepts only the spelling that `dump` writes, although `load` knows others.
+    """Return a reader that accepts only the spelling `dump` writes, although `load` accepts more.
 
     So the kind's form field must convert what people type to the Python type.
     """
@@ -176,7 +176,7 @@ _TEXT: Final = {"text": require_text}
 _FILE: Final = Kind(
     stored="file",
     reads={"file": load_file},
-    dump=lambda file: sorted_keys(asdict(file)),  # `writing.files` searches for this order
+    dump=lambda file: sorted_keys(asdict(file)),  # `writing.files` relies on this key order
     accepts=FILES,
     field=_plain(FileField),
 )
@@ -304,9 +304,9 @@ PYTHON_TYPES: Final[Mapping[type, str]] = {
 }
 
 
-# -- Lists and dicts with items that JSON does not have, such as dates. Constance allows them.
-# Such an item states its type: {"__type__": "date", "__value__": "2030-01-31"}. Only a setting
-# whose default or form field has such items reads JSON in this way.
+# -- Lists and dicts whose items JSON cannot represent, such as dates. Constance allows them. Such
+# an item is tagged with its type: {"__type__": "date", "__value__": "2030-01-31"}. Tags are decoded
+# only for a setting whose default or form field has such items.
 
 TYPE: Final = "__type__"
 VALUE: Final = "__value__"
@@ -323,7 +323,7 @@ def has_typed_items(value: Any) -> bool:
 
 
 def with_typed_items(kind: Kind) -> Kind:
-    """The same kind of list or dict, but its items may have types."""
+    """Return a copy of a list or dict kind that supports items tagged with their type."""
     load = kind.reads["json"]
     return replace(
         kind, dump=_dumped, reads={**kind.reads, "json": lambda raw: loaded_items(load(raw))}
@@ -331,7 +331,7 @@ def with_typed_items(kind: Kind) -> Kind:
 
 
 class Encoder(json.JSONEncoder):
-    """Writes JSON for people, who can type it again."""
+    """Encodes JSON for display, with tagged items, in a form that is also valid input."""
 
     def default(self, o: Any) -> Any:
         return _dumped(o) if isinstance(o, _TYPES) else super().default(o)

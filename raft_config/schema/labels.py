@@ -1,4 +1,4 @@
-"""The labels of choices and of an Enum's members: pages show them, so people may type them."""
+"""The labels of choices and Enum members. Pages show them, so they are accepted as input too."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ if TYPE_CHECKING:
 class Labels:
     """Converts between keys and their labels, in the active language.
 
-    A string that is a key means that key. Otherwise it is a label, in any letter case, unless
-    several keys have it.
+    A string that equals a key means that key. Otherwise it is matched against the labels, ignoring
+    case. A label that several keys share matches none of them.
     """
 
     def __init__(self, pairs: Iterable[tuple[Any, object]] = ()) -> None:
@@ -44,7 +44,7 @@ class Labels:
         return key
 
     def label_of(self, key: object) -> str | None:
-        """The label, or the key itself if the label could mean another. None for an unknown key."""
+        """Return the key's label, or the key if the label is ambiguous. None for an unknown key."""
         label = self._labels_by_key.get(str(key))
         if label is None:
             return None
@@ -76,9 +76,12 @@ def member_labels(enum: type[Enum]) -> Labels:
 
 
 def setting_labels(setting: Codec[Any]) -> Labels:
-    """The labels of its values or items. Lazy choices have none: they would need a query."""
+    """Return the labels of a setting's values or items.
+
+    Lazy choices are skipped: they may query.
+    """
     choices = setting.offered_choices
-    if is_factory(setting.type):  # a form field has its own, if any
+    if is_factory(setting.type):  # a custom form field provides its own choices, if any
         choices = getattr(sample_field(setting.type), "choices", None)
     if not are_lazy(choices) and choices:
         return Labels(choice_pairs(choices))
@@ -86,7 +89,10 @@ def setting_labels(setting: Codec[Any]) -> Labels:
 
 
 def labelled_value(setting: Codec[Any], text: str) -> Any:
-    """The value with this label; of a Flag, also several joined by `|`. Raises KeyError."""
+    """Return the value with this label.
+
+    For an `enum.Flag`, labels may be joined by `|`. Raises KeyError.
+    """
     labels = setting_labels(setting)
     if not (setting.enum and issubclass(setting.enum, Flag)):
         return labels.key_of(text)

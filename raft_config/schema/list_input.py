@@ -1,4 +1,4 @@
-"""Which settings are written as items, and not as JSON. `lists` reads and writes the items."""
+"""Decides which lists are written as plain items instead of JSON. See `lists` for the format."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ if TYPE_CHECKING:
     from .codec import Codec
 
 _CHOSEN: Final = Items(CHOICE)
-"""Labels or keys. The setting's field checks them, so any comma can separate them."""
+"""Items that are labels or keys. The setting's field validates them, so every comma separates."""
 
 
 def takes_items(setting: Codec[Any]) -> bool:
-    """Whether it is a list of choices, of one simple type, or of which nothing is known."""
+    """Whether the setting is a list of choices, of one simple type, or of an unknown item type."""
     if setting.kind_name != "list":
         return setting.kind_name == "choices"
     if is_factory(setting.type):
@@ -30,7 +30,7 @@ def takes_items(setting: Codec[Any]) -> bool:
 
 
 def written_items(setting: Codec[Any], labels: Labels) -> Items:
-    """The type that its items are written as."""
+    """Return the item type that is used to write and parse the setting's items."""
     has_choices = setting.kind_name == "choices" or (labels and not setting.enum)
     return _CHOSEN if has_choices else setting.items
 
@@ -51,7 +51,7 @@ def can_write_items(setting: Codec[Any], values: Sequence[Any]) -> bool:
 
 
 def parse_items(setting: Codec[Any], text: str) -> list[Any] | None:
-    """The list that was typed; None for no items, if that is a value. Raises ValidationError."""
+    """Parse the typed items. An empty list becomes None if nullable. Raises ValidationError."""
     labels = setting_labels(setting)
     items = written_items(setting, labels)
     if items is _CHOSEN:
@@ -69,9 +69,9 @@ def _key_or_text(labels: Labels, text: str) -> Any:
 
 
 def from_variable(setting: Codec[Any], text: str) -> str:
-    """What `Setting.parse` gets for a variable of the environment or of a .env file.
+    """Prepare the value of an environment or .env variable for `Setting.parse`.
 
-    Commas separate the items of a list there, even where they could be a part of one.
+    In such a variable, commas separate list items even where they could be part of an item.
     """
     if not takes_items(setting) or is_json(text):
         return text
@@ -79,7 +79,7 @@ def from_variable(setting: Codec[Any], text: str) -> str:
 
 
 def without_empty_word(setting: Codec[Any], text: str) -> str:
-    """For a setting that takes JSON: the JSON of its empty value, if that is what the text says."""
+    """Replace "(empty)" with the JSON for the setting's empty value. Other input is unchanged."""
     if not is_empty_word(text):
         return text
     if setting.nullable:

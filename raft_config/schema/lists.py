@@ -2,11 +2,11 @@
 
     Setting([], type=list[int])     each item is checked, in every interface
     Setting([10])                   any JSON is accepted, but what people type is read as numbers
-    Setting([])                     any JSON is accepted, and nothing says what `17` is
+    Setting([])                     any JSON is accepted, and a typed `17` has no known type
 
-People write one item on each line, as they would write a single value. A comma or a semicolon also
-separates items, unless it could be a part of one: then the line is refused, and quotes, as a
-spreadsheet writes them, make it clear.
+People write one item per line, in the same form as a single value. A comma or semicolon also
+separates items, unless it could be part of an item. In that case the line is rejected, and the user
+can resolve the ambiguity with quotes, as in a CSV file.
 """
 
 from __future__ import annotations
@@ -108,24 +108,28 @@ _NOT_ONLY_TEXT: Final = r"-?(0|[1-9][0-9]*)(\.[0-9]+)?|true|false|null"
 _WITH_THOUSANDS: Final = r"[+-]?\d{1,3}(,\d{2,3})*,\d{3}(\.\d+)?"
 _WITH_DECIMAL_COMMA: Final = r"[+-]?(\d+|\d{1,3}(\.\d{3})+),\d+"
 _BETWEEN_DURATIONS: Final = r"(?<=[^\W\d])\s+(?=[\d.,]+\s*[^\W\d])"
-# Also JSON with a mistake, which must not become items. `[draft]` and `[2024] Sale` are items.
+# Also matches malformed JSON, which must not be split into items. `[draft]` and `[2024] Report` are
+# ordinary items.
 _BEGINS_LIKE_JSON: Final = rf"\s*(\[\s*[{_QUOTES}\[{{]|\[[^\]\n]*(\n|\Z|, *\])|\{{\s*[{_QUOTES}}}])"
 
 
 @dataclass(frozen=True)
 class Items:
-    """What is known of the items of a list. All methods give the values of members, not members."""
+    """The item type of a list. For an Enum, all methods return the members' values, not members."""
 
     kind: str | None = None
-    """One of SIMPLE_KINDS, or CHOICE; None if nothing says it."""
+    """One of SIMPLE_KINDS, or CHOICE; None if the type is unknown."""
     enum: type[Enum] | None = None
     is_declared: bool = False
-    """False if only the default has this type. The list then accepts other items too."""
+    """False if the type is only inferred from the default.
+
+    The list then accepts other items too.
+    """
 
     # -- the log
 
     def checking(self, kind: Kind) -> Kind:
-        """The same kind of list, but it reads only items of this type; its field cleans them."""
+        """Return a copy of the list kind that decodes and cleans only items of this type."""
         load = kind.reads["json"]
 
         def field(*, nullable: bool, **options: Any) -> forms.Field:
@@ -136,9 +140,9 @@ class Items:
         return replace(checked, field=field) if kind is BUILTIN["list"] else checked
 
     def _read_all(self, stored: Sequence[Any]) -> list[Any]:
-        """Before its type was declared, a list may have got "2.50" for 2.5, or a label.
+        """Decode the stored items, accepting each one that would be valid as input.
 
-        So it reads each item that it would accept as input.
+        A list that was stored before its type was declared may contain "2.50" for 2.5, or a label.
         """
         with suppress(*_UNREADABLE):
             return [self._read(item) for item in stored]
@@ -147,7 +151,7 @@ class Items:
             return [self._read_as_input(item, clean) for item in stored]
 
     def _read(self, raw: Any) -> Any:
-        """An item as this type stores it. Raises one of _UNREADABLE."""
+        """Decode an item in this type's stored form. Raises one of _UNREADABLE."""
         is_typed = isinstance(raw, dict) and raw.keys() == {TYPE, VALUE}
         stored = raw[TYPE] if is_typed else _JSON_KINDS.get(type(raw), "")
         read = BUILTIN[str(self.kind)].reads["text" if stored == "str" else stored]
@@ -169,7 +173,7 @@ class Items:
     # -- programs
 
     def clean(self, given: Sequence[Any], zone: dt.tzinfo | None = None) -> list[Any]:
-        """Each item as a single setting of its type would take it. Raises ValidationError."""
+        """Clean each item like a single setting of its type. Raises ValidationError."""
         clean, found = self._cleaner(zone), []
         for number, item in enumerate(given, 1):
             try:
@@ -179,10 +183,11 @@ class Items:
         return found
 
     def converted(self, given: Sequence[Any], texts: Sequence[str | None] = ()) -> list[Any]:
-        """The items of a file or of JSON, which have no dates and the like, in their own type.
+        """Convert items from a file or from JSON, which lack types such as dates, to the item type.
 
-        `texts` are the items as they were written, in a format that does not tell "17" from 17.
-        What is not of the type is left as it is: `clean` refuses it, if the type is declared.
+        `texts` holds the items as they were written, for a format that does not distinguish "17"
+        from 17. An item that cannot be converted is left unchanged; `clean` rejects it if the type
+        is declared.
         """
         if self.kind is None or not (texts or self.kind in ITEM_KINDS):
             return list(given)
@@ -193,7 +198,7 @@ class Items:
         return found
 
     def strangers(self, given: Sequence[Any]) -> list[Any]:
-        """The items that have another type than those of the default."""
+        """Return the items whose type differs from that of the default's items."""
         if self.kind is None or self.is_declared or self.enum:
             return []
         usual = (int, float) if self.kind in ("int", "float") else (type_of_kind(self.kind),)
@@ -225,13 +230,13 @@ class Items:
 
     @property
     def examples(self) -> list[str]:
-        """What can be typed, for a type that people do not know how to write."""
+        """Example inputs, for item types whose format is not obvious."""
         if self.enum:
             return [self.write_one(member.value) for member in self.enum]
         return _EXAMPLES[str(self.kind)].split("|")
 
     def parse(self, text: str, zone: dt.tzinfo | None = None) -> list[Any]:
-        """The items on these lines. Raises ValidationError, which names the line."""
+        """Parse the items, line by line. Raises a ValidationError that includes the line number."""
         if is_empty_word(text):
             return []
         clean = self._cleaner(zone)
@@ -251,14 +256,15 @@ class Items:
             return clean(int(cell) if is_whole and not self.enum else cell)
         except ValidationError as error:
             if self.kind == "int" and not (self.is_declared or self.enum):
-                with suppress(ValueError):  # such a list has always taken fractions
+                # A list with an inferred type has always accepted fractions.
+                with suppress(ValueError):
                     return parse_float(cell)
-            if getattr(error, "code", None) == "ambiguous":  # its message has the text
+            if getattr(error, "code", None) == "ambiguous":  # the message already quotes the input
                 raise
             raise ValidationError(f"{_('“%s”') % cell}: {' '.join(error.messages)}") from error
 
     def _cells(self, line: str, count: int) -> list[str]:
-        """The items of a line, without their quotes. `count` is the number of those before it."""
+        """Split a line into items and unquote them. `count` is the number of items so far."""
         if not re.search(_HAS_MARKS, line):
             return self._unquoted(line, line) if line else []
         ends = re.finditer(rf"[^{_SEPARATORS}\s]\s?[{_SEPARATORS}]", line)
@@ -286,7 +292,7 @@ class Items:
         return found
 
     def _is_one_value(self, text: str) -> bool:
-        """Whether its comma is part of what a single setting accepts: `2,50`, `1 day, 2:00:00`."""
+        """Whether the comma is part of one valid value, as in `2,50` or `1 day, 2:00:00`."""
         parser = _PARSERS_WITH_COMMAS.get(str(self.kind))
         if parser is None or self.enum or text.count(",") != 1:
             return False
@@ -297,7 +303,7 @@ class Items:
         return True
 
     def _may_be_one_duration(self, line: str) -> bool:
-        """Whether it is like `1 hour, 30 minutes`, which people write for one duration too."""
+        """Whether the line could also mean a single duration, like `1 hour, 30 minutes`."""
         parts = line.split(",")
         return self.kind == "timedelta" and len(parts) > 1 and _is_falling(parts)
 
@@ -348,7 +354,7 @@ class Items:
             raise _two_meanings(text, text.replace(".", "").replace(",", "."), several)
 
     def with_commas_as_separators(self, text: str) -> str:
-        """Rewrite a variable, in which each comma outside quotes separates items, for `parse`."""
+        """Rewrite an environment variable for `parse`: each unquoted comma separates items."""
         if self.kind in _FREE_TEXT or self.kind == "url":
             separator = "\n"
         else:
@@ -356,7 +362,7 @@ class Items:
         return re.sub(_QUOTED_ITEM_OR_COMMA, lambda found: found["item"] or separator, text)
 
     def on_one_line(self, texts: Sequence[str]) -> str:
-        """Join written items. Where `parse` could take that for one item, each is in quotes."""
+        """Join formatted items. Quote each one if `parse` could read the result as one item."""
         line = ", ".join(texts)
         is_free_text = self.kind in _FREE_TEXT and not self.enum
         if len(texts) > 1 and (is_free_text or self._may_be_one_duration(line)):
@@ -364,11 +370,11 @@ class Items:
         return line
 
     def write(self, items: Sequence[Any]) -> str:
-        """One item on each line. `parse` reads most lists back, but not one with other types."""
+        """Format one item per line. `parse` reads this back, unless items have other types."""
         return "\n".join(self.write_one(item) for item in plain_value(list(items)))
 
     def write_one(self, item: object) -> str:
-        """An item as it is typed. It is in quotes if it could be taken for several, or for none."""
+        """Format one item as input. Quote it if it could be mistaken for several items, or none."""
         if self.enum and (label := member_labels(self.enum).label_of(item)):
             return in_quotes_if_needed(label)
         if isinstance(item, str):
@@ -383,7 +389,7 @@ class Items:
 
 
 def items_of(item_type: Any, default: object, enum: type[Enum] | None) -> Items:
-    """What a declaration says about items. Raises SchemaError."""
+    """Determine the item type from a declaration. Raises SchemaError."""
     if item_type is Any:
         return Items()
     if item_type is None:
@@ -402,7 +408,10 @@ def items_of(item_type: Any, default: object, enum: type[Enum] | None) -> Items:
 
 
 def in_quotes_if_needed(text: str, *, is_text: bool = True) -> str:
-    """Unless the items are known to be strings, one that looks like a number needs them too."""
+    """Quote the item if it would otherwise be misread.
+
+    Unless the items are known to be strings, this includes an item that looks like a number.
+    """
     is_whole_list = is_empty_word(text) or is_json(text)
     is_other_type = not is_text and re.fullmatch(_NOT_ONLY_TEXT, text)
     if re.search(_NEEDS_QUOTES, text) or is_whole_list or is_other_type:
@@ -411,7 +420,7 @@ def in_quotes_if_needed(text: str, *, is_text: bool = True) -> str:
 
 
 def is_json(text: str) -> bool:
-    """Whether the text is a list in JSON, perhaps with a mistake, and not one item on each line."""
+    """Whether the string is a JSON list, possibly malformed, rather than one item per line."""
     if re.match(_BEGINS_LIKE_JSON, text) or text.strip() == "null":
         return True
     if not text.lstrip().startswith("["):
@@ -440,7 +449,7 @@ class ListField(JSONField):
 
 
 def _choosing(enum: type[Enum], clean: Callable[[Any], Any]) -> Callable[[Any], Any]:
-    """Like `clean`, but it takes only the values of the members, or their labels."""
+    """Wrap `clean` so that it accepts only the values or labels of the Enum's members."""
     labels = member_labels(enum)
 
     def choose(item: Any) -> Any:
@@ -457,7 +466,7 @@ def _choosing(enum: type[Enum], clean: Callable[[Any], Any]) -> Callable[[Any], 
 
 
 def _is_falling(durations: Sequence[str]) -> bool:
-    """Whether the strings could be the parts of one duration: each has a smaller unit."""
+    """Whether the strings could be parts of one duration, because their units decrease."""
     parts = [duration_parts(text.strip()) for text in durations]
     units = [unit for part in parts for _amount, unit in part]
     return all(parts) and all(first > second for first, second in pairwise(units))

@@ -10,22 +10,22 @@ from typing import Any, Final
 from django.core.exceptions import ValidationError
 from django.utils.translation import gettext_lazy as _
 
-from .. import schema  # its modules are loaded when they are used, not with settings.py
+from .. import schema  # submodules load on first use, not when settings.py is imported
 
 MASK: Final = "********"
 """Shown in place of every secret. Its length says nothing about the secret."""
 REPEATS_A_PART: Final = "invalid_item"
-"""The code of an error that may repeat a part of what was typed, such as one item of a list."""
+"""The code of an error whose message may quote part of the input, such as one list item."""
 
 _reveals: Final[ContextVar[bool]] = ContextVar("raft_config_reveals", default=False)
 
 
 @contextmanager
 def revealing_unknown(*, is_allowed: bool) -> Iterator[None]:
-    """Within the block, show stored values that no declaration of this release can read.
+    """Inside the block, show stored values that no declaration in this release can decode.
 
-    Only the declaration says that a value is masked. One that is gone, or was another, may have
-    said so. So these values are masked unless the reader may change all settings.
+    Only a declaration marks a value as masked, and a declaration that was removed or changed may
+    have done so. These values therefore stay masked unless the user may change all settings.
     """
     token = _reveals.set(is_allowed)
     try:
@@ -39,7 +39,7 @@ def reveals_unknown() -> bool:
 
 
 def without_value(error: ValidationError, value: object) -> ValidationError:
-    """Replace the messages that repeat a part of the value."""
+    """Replace the error messages that contain any part of the value."""
     hidden = {""} if getattr(error, "code", None) == REPEATS_A_PART else set(_leaves(value))
     messages: list[Any] = [
         _("The value is not valid. It is a secret, so it is not repeated here.")
@@ -51,7 +51,7 @@ def without_value(error: ValidationError, value: object) -> ValidationError:
 
 
 def _leaves(value: object) -> Iterator[str]:
-    """Every part of the value that a message could repeat, however deep it is."""
+    """Yield every part of the value that a message could contain, at any depth."""
     parts, seen = [value], set()
     while parts:
         part = parts.pop()

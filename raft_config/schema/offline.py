@@ -1,9 +1,9 @@
 """Runs a project's form fields and validators without its database.
 
-Reading a setting needs the type and the default of every setting, and a form field may have a say
-in both. But a read also happens before the first `migrate` and in async code, where a query fails.
-So the field gets no database, even where there is one: the declarations then mean the same in every
-process. A field's tables are used only when a value is entered.
+Reading a setting needs the type and default of every setting, and a custom form field may affect
+both. But reads also happen before the first `migrate` and in async code, where a query fails. So
+the field is never given the database, even if one is available, and the declarations mean the same
+in every process. A field's tables are queried only when a value is entered.
 """
 
 from __future__ import annotations
@@ -16,9 +16,10 @@ from ..compat import connections_replaced_by
 
 
 class QueryRefusedError(BaseException):
-    """The code needs the database.
+    """Raised when code uses the database inside `refusing_queries`.
 
-    It is not an Exception, or a field that catches those might remember that it has no choices.
+    This is not an Exception, because a field that catches Exception might cache an empty list of
+    choices.
     """
 
 

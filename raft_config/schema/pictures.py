@@ -1,6 +1,7 @@
-"""Reads from an image's bytes its format, whether it is complete, and where it was taken.
+"""Detects an image's format, checks that it is complete, and removes its GPS location.
 
-A name says nothing about a file, and a picture is never encoded again: that would cost quality.
+Only the bytes are inspected, because a file name is unreliable. An image is never re-encoded,
+because that would reduce its quality.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from typing import Final
 from xml.parsers import expat
 
 MAX_PIXELS: Final = 50_000_000
-"""A small file can unpack to gigabytes."""
+"""Guards against decompression bombs: a small file can expand to gigabytes."""
 
 _SIGNATURES: Final = {
     "image/png": re.compile(rb"\x89PNG\r\n\x1a\n"),
@@ -28,7 +29,7 @@ _SIGNATURES: Final = {
 }
 SVG: Final = "image/svg+xml"
 PICTURE_TYPES: Final = frozenset({*_SIGNATURES, SVG})
-"""What every browser shows."""
+"""The image types that every browser can display."""
 
 
 def picture_type(content: bytes) -> str | None:
@@ -40,7 +41,7 @@ def picture_type(content: bytes) -> str | None:
 
 
 def _is_svg(content: bytes) -> bool:
-    """Browsers show nothing unless it is well-formed XML, in the namespace of SVG."""
+    """Whether the content is well-formed XML in the SVG namespace, as browsers require."""
     elements: list[str] = []
     parser = expat.ParserCreate(namespace_separator=" ")
     parser.StartElementHandler = lambda name, _attributes: elements.append(name)
@@ -53,7 +54,7 @@ def _is_svg(content: bytes) -> bool:
 
 @lru_cache(maxsize=4)  # one save validates its values several times
 def is_whole_picture(content: bytes) -> bool:
-    """Whether browsers show all of it. Without Pillow, only its beginning and end are checked."""
+    """Whether the image is complete. Without Pillow, only its beginning and end are checked."""
     found = picture_type(content)
     if found is None or found == SVG:
         return found == SVG
@@ -78,7 +79,7 @@ def _has_its_end(content: bytes, content_type: str) -> bool:
         case "image/avif":
             at = content.find(b"mdat") - 4
             return at > 0 and at + int.from_bytes(content[at : at + 4], "big") <= len(content)
-        case _:  # an icon begins with the size and the place of its first picture
+        case _:  # an icon's header has the size and offset of its first image
             size, place = (int.from_bytes(content[at : at + 4], "little") for at in (14, 18))
             return 0 < size <= len(content) - place
 
@@ -100,11 +101,11 @@ def _can_be_decoded(content: bytes, content_type: str) -> bool:
     return True
 
 
-# -- the position in a photo
+# -- the GPS location in a photo
 
 _OTHER_PHOTOS: Final = re.compile(rb"\xff\xd8\xff|RIFF....WEBP|....ftyp(avi|hei|mif1)", re.DOTALL)
 _EXIF: Final = re.compile(rb"II\*\0|MM\0\*")
-"""EXIF data is a small TIFF file, in each format. A photo may have several, for its previews."""
+"""EXIF data is a small TIFF file in every image format. A photo's previews may have their own."""
 _MAX_EXIF_BLOCKS: Final = 16
 _GPS_TAGS: Final = range(32)
 _MAX_GPS_VALUE_BYTES: Final = 1024
@@ -117,7 +118,7 @@ _XMP_POSITION: Final = re.compile(
 
 
 def without_position(content: bytes) -> bytes:
-    """A photo without its GPS data; all else stays, such as its orientation and its colours."""
+    """Remove a photo's GPS data. Everything else stays, such as its orientation and colours."""
     if _OTHER_PHOTOS.match(content) or _EXIF.match(content):
         return _erased(content)
     if not _SIGNATURES["image/png"].match(content):
@@ -136,19 +137,22 @@ def without_position(content: bytes) -> bytes:
 
 
 def _erased(content: bytes) -> bytes:
-    """Overwrite the position in place, so that each offset in the file stays right."""
+    """Overwrite the GPS location in place, so that all offsets in the file stay valid."""
     data = bytearray(_XMP_POSITION.sub(lambda found: found[1] + b" " * len(found[2]), content))
     for found in islice(_EXIF.finditer(content), _MAX_EXIF_BLOCKS):
         tiff, before = memoryview(data)[found.start() :], content[: found.start()][-10:]
-        if before.startswith(b"\xff\xe1"):  # a segment of a JPEG: the picture follows it
+        if before.startswith(b"\xff\xe1"):  # a JPEG segment: stop before the image data
             tiff = tiff[: int.from_bytes(before[2:4], "big") - 8]
-        with suppress(struct.error):  # these four bytes were there by chance
+        with suppress(struct.error):  # the TIFF signature matched by chance
             _erase_gps(tiff, "<" if found[0].startswith(b"II") else ">")
     return bytes(data)
 
 
 def _erase_gps(tiff: memoryview, order: str) -> None:
-    """A directory has a count, fields (tag, type, count, value or offset), and 4 more bytes."""
+    """Erase the GPS fields of a TIFF block, and remove the pointer to them.
+
+    A TIFF directory has a count, fields (tag, type, count, value or offset), and 4 more bytes.
+    """
 
     def directory(at: int) -> range:
         (count,) = struct.unpack_from(f"{order}H", tiff, at)
@@ -166,7 +170,7 @@ def _erase_gps(tiff: memoryview, order: str) -> None:
         for position in directory(gps)[: len(_GPS_TAGS)]:
             tag, kind, count, offset = struct.unpack_from(f"{order}HHII", tiff, position)
             size = count * _TYPE_BYTES.get(kind, 1)
-            # Some editors leave offsets that lead to other data.
+            # Some image editors leave offsets that point to unrelated data.
             if tag in _GPS_TAGS and size <= _MAX_GPS_VALUE_BYTES:
                 erase(offset, size if size > struct.calcsize("<I") else 0)
                 erase(position, _FIELD_BYTES)

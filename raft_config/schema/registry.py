@@ -1,4 +1,4 @@
-"""The kinds by name and by Python type: those that come with the app, and those of projects."""
+"""The registry of built-in and custom kinds, by name and by Python type."""
 
 from __future__ import annotations
 

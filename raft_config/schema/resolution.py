@@ -1,7 +1,7 @@
-"""Which value is in force: the environment's, the stored one, or the declared default.
+"""Resolves a setting's value: from the environment, else the stored one, else the default.
 
-In that order. A stored value may still be under a former name of its setting. The encoded values
-are arguments here; `live.cache` reads them.
+A value may still be stored under a former name of its setting. The functions here receive the
+encoded values as arguments; `live.cache` loads them.
 """
 
 from __future__ import annotations
@@ -79,7 +79,7 @@ def resolve(given: Mapping[str, Found]) -> dict[str, Found]:
 def environment_values() -> dict[str, Any]:
     """The values that environment variables decide in this process; they win over stored ones.
 
-    An unreadable one is left out, with one warning in the log. The system checks report it too.
+    An invalid variable is ignored, and one warning is logged. The system checks report it too.
     """
     found = {}
     for name, setting in declared().items():
@@ -102,13 +102,16 @@ _problems: Final = OngoingProblems()
 
 
 def listeners(name: str) -> list[Callable[..., Any]]:
-    """The `on_change` of the setting, imported. Raises ConfigurationError."""
+    """Import and return the setting's `on_change` callables. Raises ConfigurationError."""
     place = f"on_change of {name}"
     return [load_callable(handler, place) for handler in declared()[name].on_change]
 
 
 def clean_each(values: Mapping[str, Any]) -> dict[str, tuple[Any, str]]:
-    """Each cleaned value and its plain encoding. Raises ValidationError with all errors by name."""
+    """Return each cleaned value with its unencrypted encoding.
+
+    Raises a ValidationError with all errors, keyed by setting name.
+    """
     settings, found, errors = declared(), {}, {}
     for name, value in values.items():
         try:
@@ -125,15 +128,16 @@ def clean_together(
     in_force: Callable[[], Mapping[str, Any]],
     rolled_out: Callable[[], Mapping[str, Any]] = dict,
 ) -> None:
-    """Run the project's checks that the values fit together. Raises ValidationError, by name.
+    """Run the project's cross-setting validation. Raises ValidationError, keyed by setting name.
 
-    `changed` are the new values, with the default for a reset. `in_force` gives the current values
-    of all settings with their conditions, and `rolled_out` the values of running roll-outs; both
-    are called only if there is a check. RAFT_CONFIG["CLEAN"] is always called, the `clean` of a
-    class when one of its settings changes.
+    `changed` holds the new values, with the default for a reset. `in_force` returns the current
+    values of all settings with their conditions, and `rolled_out` returns the values of running
+    roll-outs. Both are called only if there is a check to run. RAFT_CONFIG["CLEAN"] always runs;
+    the `clean` of a class runs when one of its settings changes.
 
-    A value that only some visitors get, of any setting, is checked against the values for
-    everybody. The value of a roll-out will be for everybody, so new conditions must fit it too.
+    Each conditional value, of any setting, is checked against the other settings' values for
+    everybody. A roll-out's value will eventually apply to everybody, so new conditions are checked
+    against it too.
     """
     checks = list(_checks(changed))
     if not checks:
@@ -152,13 +156,13 @@ def clean_together(
         try:
             _check_together(checks, {**after, **other, **case})
         except ValidationError:
-            # What did not fit before must not keep people from changing anything else.
+            # An inconsistency that already existed must not block unrelated changes.
             if _fits(checks, {**before, **other}):
                 raise
 
 
 def _cases(values: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
-    """Each value that some visitors get, with the name of its setting."""
+    """Yield each distinct conditional value, as {setting name: value}."""
     for name, value in values.items():
         cases = value.cases if isinstance(value, Conditional) else ()
         yield from (
@@ -188,7 +192,7 @@ def _check_together(
             error.update_error_dict(errors)
     for name, found in errors.items():
         setting = declared().get(name)
-        if setting is not None and setting.is_secret:  # the errors may repeat its present value
+        if setting is not None and setting.is_secret:  # the errors may contain its value
             errors[name] = without_value(ValidationError(found), in_question.get(name)).error_list
     if errors:
         raise ValidationError(errors)

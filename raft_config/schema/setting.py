@@ -17,7 +17,7 @@ from django.utils.functional import Promise
 from django.utils.timezone import get_default_timezone
 from django.utils.translation import override
 
-from .. import schema  # its modules are loaded when they are used, not with settings.py
+from .. import schema  # submodules load on first use, not when settings.py is imported
 from .codec import Codec, FieldFactory, T, Text
 from .masking import MASK
 
@@ -29,14 +29,14 @@ if TYPE_CHECKING:
 U = TypeVar("U")
 
 Listener = Callable[..., object] | str
-"""Called after a change; or the dotted path to it."""
+"""A callable to run after a change, or its dotted path."""
 TextKind = Literal["str", "text", "email", "url", "URL", "colour", "choice"]
 """The names of kinds whose values are strings, for type checkers."""
 TextListKind = Literal["list[email]", "list[url]", "list[URL]", "list[colour]"]
 
 
 class ValueReader:
-    """The base of `Settings`: on its subclasses, a setting reads as its value in force."""
+    """The base of `Settings`. Tells type checkers that a `Setting` attribute returns its value."""
 
 
 class Options(TypedDict, total=False):
@@ -240,18 +240,18 @@ class Setting(Codec[T]):
         return f"Setting({default}, type={self.type!r}, group={self.group!r})"
 
     def in_group(self, group: str) -> Setting[T]:
-        """A setting that names a group itself keeps it."""
+        """Return the setting assigned to `group`, unless it already has a group."""
         return replace(self, group=group) if group and not self.group else self
 
     @cached_property
     def group_id(self) -> str:
-        """The group's name as the code has it: a translated one differs between visitors."""
+        """The untranslated group name, which is the same for every visitor."""
         with override(None):
             return str(self.group)
 
     @property
     def lacks_item_type(self) -> bool:
-        """Whether it is a list of which neither the type nor the default names the items."""
+        """Whether this is a list for which neither `type` nor the default gives an item type."""
         given = schema.registry.without_none(self.type)
         is_plain = given in (None, list, tuple, "list") and self.kind_name == "list"
         return is_plain and not self.default
@@ -264,7 +264,7 @@ class Setting(Codec[T]):
 
     @property
     def is_set_in_environment(self) -> bool:
-        """Whether this process has the variable, readable or not."""
+        """Whether the environment variable is set in this process, even to an invalid value."""
         if not self.env or self.env not in os.environ:
             return False
         # Docker Compose passes a variable without a value as an empty string.
@@ -272,13 +272,13 @@ class Setting(Codec[T]):
             return True
         if self.kind.stored != "text" or self.secret:
             return False
-        if schema.fields.are_lazy(self.choices):  # a read does not need them
+        if schema.fields.are_lazy(self.choices):  # a read must not evaluate lazy choices
             return self.nullable or self.default == ""
         return not self._is_required
 
     @property
     def is_from_environment(self) -> bool:
-        """Whether the value of the variable is in force in this process."""
+        """Whether the environment variable provides the setting's value in this process."""
         if not self.is_set_in_environment:
             return False
         try:
@@ -288,9 +288,10 @@ class Setting(Codec[T]):
         return True
 
     def environment_value(self) -> T:
-        """The value of the variable. Raises ValidationError, KeyError without the variable.
+        """Parse the environment variable. Raises ValidationError, or KeyError if it is not set.
 
-        Docker passes on the quotes of an env file, and Kubernetes the line end of a secret.
+        Surrounding quotes and a trailing newline are stripped, because Docker keeps the quotes of
+        an env file, and Kubernetes keeps the newline of a secret.
         """
         text = os.environ[self.env].removesuffix("\n").removesuffix("\r")
         quoted = re.fullmatch(r"""\s*(["'])(.*)\1\s*""", text, re.DOTALL)
@@ -303,7 +304,7 @@ class Setting(Codec[T]):
         if self.kind.stored != "json":
             return self._parse_variable(text if quote in inner else inner)
         inner = inner.replace('\\"', '"')
-        if schema.list_input.takes_items(self):  # else the quotes would make one item of it all
+        if schema.list_input.takes_items(self):  # the quotes would make the list a single item
             is_wrapped = quote not in inner or schema.lists.is_json(inner)
             return self._parse_variable(inner if is_wrapped else text)
         try:

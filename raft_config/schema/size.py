@@ -1,4 +1,4 @@
-"""Refuses a value that is far too large or too deep, before anything works its way through it.
+"""Rejects a value that is far too large or too deeply nested, before anything processes it.
 
 The exact size is known only once the value is encoded (`writing.large_changes`), and the exact
 depth is checked by `require_json`. What is refused here would be refused there too.
@@ -17,22 +17,23 @@ from .conditions import Conditional
 from .strict_json import MAX_JSON_DEPTH, too_deep
 
 TOO_LARGE: Final = "too_large"
-"""The code of that error."""
+"""The code of the ValidationError for a value that is too large."""
 
 _LEAST_ITEM_BYTES: Final = len("0,")
 _MOST_LEVELS: Final = 2 * MAX_JSON_DEPTH
-"""With room for what a condition or a file wraps around a value."""
+"""Twice the limit, to allow for the levels that a condition or a file wraps around a value."""
 
 
 def require_room(value: object) -> None:
-    """Raise ValidationError if no entry of the log can hold it. Counting stops at the limit."""
+    """Raise ValidationError if the value cannot fit in a log entry. Counting stops at the limit."""
     left = get_config().timing.max_command_bytes
     level = [value.value, *value.cases] if isinstance(value, Conditional) else [value]
     for _depth in range(_MOST_LEVELS):
         below: list[object] = []
         for part in level:
             if isinstance(part, str):
-                # Only half: a text is quick to encode, and its refusal can then name its size.
+                # Count only half: a string is quick to encode, and the later error can then state
+                # its exact size.
                 left -= len(part) // 2
             elif isinstance(part, list | tuple | dict):
                 left -= _LEAST_ITEM_BYTES * len(part)
@@ -46,13 +47,16 @@ def require_room(value: object) -> None:
 
 
 def require_room_for_items(count: int) -> None:
-    """For a value that is not parsed yet, and has at least so many items. Raises likewise."""
+    """Raise ValidationError if `count` items cannot fit in a log entry. Use it before parsing."""
     if count > most_items():
         raise _too_large()
 
 
 def require_room_for_json(text: str) -> None:
-    """Each comma is stored, whether it is between items or within a text."""
+    """Raise ValidationError if unparsed JSON has too many commas to fit in a log entry.
+
+    Every comma is stored, whether it separates items or is part of a string.
+    """
     require_room_for_items(text.count(",") // _LEAST_ITEM_BYTES)
 
 

@@ -1,4 +1,4 @@
-"""JSON that every node reads as the same value, or SchemaError.
+"""Strict JSON that every node decodes to the same value. Anything else raises SchemaError.
 
 JSON libraries differ on NaN, on integers beyond 64 bits, on duplicate keys, on deep
 nesting and on lone surrogates. What one of them might refuse or read differently is refused here,
@@ -22,14 +22,14 @@ MAX_JSON_DEPTH: Final = 32
 MAX_INTEGER: Final = 2**63 - 1
 
 SALT: Final = "hash_salt"
-"""It sorts first among the keys of an encoded value, where the state machine looks for it."""
+"""The key of the salt in an encoded value. It sorts first, where the state machine expects it."""
 
 ROLLOUT: Final = "rollout"
-"""The key of a roll-out in an encoded value. Not part of the value, so never set again."""
+"""The key of a roll-out in an encoded value. It is dropped when that value is set again."""
 
 
 def plain_value(value: Any, depth: int = 0) -> Any:
-    """An enumeration's member as its value, a translation as a string; in lists and dicts too."""
+    """Replace Enum members with their values, and lazy translations with strings, recursively."""
     if isinstance(value, Enum):
         return value.value
     if isinstance(value, Promise):
@@ -44,7 +44,7 @@ def plain_value(value: Any, depth: int = 0) -> Any:
 
 
 def is_same_value(first: Any, second: Any) -> bool:
-    """Like `==`, but the order of a dict counts, and True is not 1."""
+    """Like `==`, but the order of dict keys matters, and True does not equal 1."""
     if isinstance(first, dict) and isinstance(second, dict):
         first, second = list(first.items()), list(second.items())
     if isinstance(first, list | tuple) and isinstance(second, list | tuple):
@@ -71,7 +71,8 @@ def require_json(value: object, depth: int = 0) -> None:
             require_text(key)
             require_json(inner, depth + 1)
     elif isinstance(value, list | tuple):
-        # A file may have millions of numbers, and only the smallest and the largest can be wrong.
+        # An imported list may have millions of integers. Only the smallest and the largest can be
+        # out of range.
         are_numbers = set(map(type, value)) == {int}
         for inner in (min(value), max(value)) if are_numbers else value:
             require_json(inner, depth + 1)
@@ -100,7 +101,7 @@ def require_bool(value: object) -> bool:
 
 
 def require_text(value: object) -> str:
-    """The value, if every database stores it and every browser shows it."""
+    """Return the value if it is a string that every database can store and every browser show."""
     if not isinstance(value, str):
         raise SchemaError(noop("must be text"))
     is_half = not value.isascii() and re.search(r"[\ud800-\udfff]", value)
@@ -139,7 +140,7 @@ def parse_json(text: str) -> Any:
         found = _DECODER.decode(text)
     except RecursionError as error:
         raise too_deep() from error
-    # Not JSON, or an integer of thousands of digits; not a string at all.
+    # ValueError: invalid JSON, or an integer with thousands of digits. TypeError: not a string.
     except (ValueError, TypeError) as error:
         raise SchemaError(noop("is not valid JSON")) from error
     require_json(found)
@@ -154,7 +155,10 @@ def typed_text(stored: str, raw: Any, cases: Sequence[tuple[str, Any]] = (), sal
 
 
 def _stored_text(content: dict[str, Any]) -> str:
-    """Our own keys are sorted, because readers search the string. A value keeps its order."""
+    """Encode with sorted top-level keys, because readers search the string.
+
+    Keys inside a value keep their order.
+    """
     return _ENCODER.encode(sorted_keys(content))
 
 

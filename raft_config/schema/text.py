@@ -2,12 +2,13 @@
 
 All input is parsed here: from the admin, the API, the command line, files, environment variables,
 defaults in code and `config.NAME = "..."`. So it has the same meaning everywhere, and in every
-language. A string with two meanings is refused, and the message gives both ways to write
-it: `1.000` is a thousand in Germany and one in England. Dates are written with the year first,
-because `03/04/2026` is in March or in April. The `parse_` function of a type reads what `write` has
-written. Its `read_` function also reads what pages show, such as `7 Tage`.
+language. An ambiguous string is rejected, and the message shows how to write each meaning: `1.000`
+is a thousand in Germany and one in England. Dates are written with the year first, because
+`03/04/2026` could be in March or in April. A type's `parse_` function reads the output of `write`.
+Its `read_` function also accepts the forms that pages display, such as `7 Tage`.
 
-A parser raises ValueError for a string of another type; the form field has the message for it.
+A parser raises ValueError for a string that is not of its type. The form field provides the error
+message.
 """
 
 from __future__ import annotations
@@ -80,7 +81,7 @@ _MICROSECOND: Final = dt.timedelta(microseconds=1)
 
 
 def parse_boolean(text: str) -> bool:
-    """Accept the spellings of people, YAML, systemd and JavaScript."""
+    """Parse a boolean, in the spellings that people, YAML, systemd and JavaScript use."""
     try:
         return _BOOLEANS[text.strip().lower()]
     except KeyError as error:
@@ -130,7 +131,7 @@ def parse_time(text: str) -> dt.time:
 
 
 def parse_datetime(text: str, zone: dt.tzinfo | None = None) -> dt.datetime:
-    """ISO 8601. Without an offset it is in `zone`, or else in that of the site (TIME_ZONE)."""
+    """Parse ISO 8601. A value without an offset is in `zone`, or else in the site's TIME_ZONE."""
     found = _matching(rf"{_DAY}([T ]{_CLOCK}({_ZONE})?)?", text, dateparse.parse_datetime)
     if timezone.is_naive(found):
         zone = zone or timezone.get_default_timezone()
@@ -169,7 +170,7 @@ def amount_and_unit(duration: dt.timedelta) -> tuple[Decimal, str]:
 
 
 def seconds_in(unit: str) -> int:
-    """Of the units d, h, m and s."""
+    """Return the number of seconds in the unit d, h, m or s."""
     return int(_UNITS[unit])
 
 
@@ -183,7 +184,7 @@ def as_earlier_duration(text: str) -> str:
 
 
 def _two_durations(text: str) -> tuple[str, str] | None:
-    """What a person may mean, and what Django reads, if the string can be either."""
+    """For an ambiguous duration, return what a person may mean and what Django reads; else None."""
     if found := re.fullmatch(_SHORT_CLOCK, text):
         before, large, small = found.groups()
         if before:
@@ -195,11 +196,11 @@ def _two_durations(text: str) -> tuple[str, str] | None:
 
 
 def duration_in_json(raw: object) -> object:
-    """The microseconds of a number in JSON. Raises ValidationError if it could be seconds as well.
+    """Convert a JSON number to microseconds. Raises ValidationError if its unit is ambiguous.
 
-    The API writes microseconds, but people and other programs mean seconds. No setting is shorter
-    than a millisecond, so `90` is 90 seconds. `3600` and `2592000` are whole minutes in seconds,
-    and odd in microseconds.
+    The API writes microseconds, but people and other programs usually mean seconds. No setting is
+    shorter than a millisecond, so `90` means 90 seconds. `3600` and `2592000` are rejected: they
+    are whole minutes if read as seconds, and implausible as microseconds.
     """
     if isinstance(raw, bool) or not isinstance(raw, int | float):
         return raw
@@ -221,7 +222,8 @@ def parse_lines(text: str) -> str:
 
 
 def _matching(pattern: str, text: str, parse: Callable[[str], Moment | None]) -> Moment:
-    # Python and Django also take forms that differ by version, and drop the zone of a time.
+    # Check the pattern first: Python and Django accept more forms, which vary by version, and drop
+    # the time zone of a time.
     text = text.strip()
     found = parse(text) if re.fullmatch(pattern, text) else None
     if found is None:
@@ -239,7 +241,7 @@ def _ambiguous(text: str, first: str, second: str) -> ValidationError:
 
 
 def write(value: Any) -> str:
-    """Format a value; a datetime is in the time zone of the site, and names it."""
+    """Format a value. An aware datetime is converted to the site's time zone, with its offset."""
     if value is None:
         return ""
     if isinstance(value, bool):
@@ -257,11 +259,11 @@ def write(value: Any) -> str:
     return str(value)
 
 
-# -- as pages write values: the same on every page, and for dates and times in every language
+# -- display formats: the same on every page, and for dates and times in every language
 
 
 def empty_word() -> str:
-    """Stands for None, and for an empty string, list or dict."""
+    """Return the translated "(empty)" that is shown for None and an empty string, list or dict."""
     return _empty_word_in(translation)
 
 
@@ -274,21 +276,21 @@ def clock(at: dt.time) -> str:
 def date_and_time(moment: dt.datetime) -> str:
     """A datetime in the reader's time zone, such as 2030-01-31 08:30 UTC+01:00.
 
-    The zone is an offset, because an abbreviation such as CST stands for several.
+    The zone is shown as an offset, because an abbreviation such as CST is ambiguous.
     """
     if timezone.is_naive(moment):
         return f"{moment.date()} {clock(moment.time())}"
     with suppress(OverflowError):  # datetime.max for "never"
         local = timezone.localtime(moment)
         offset = local.utcoffset() or dt.timedelta()
-        if not offset % dt.timedelta(minutes=1):  # before time zones, it had seconds
+        if not offset % dt.timedelta(minutes=1):  # historical offsets can include seconds
             moment = local
     zone = dt.timezone(moment.utcoffset() or dt.timedelta())
     return f"{moment.date()} {clock(moment.time())} {zone}"
 
 
-# -- A setting's input also takes these forms, with the words of all our languages, whichever is
-# active. Conditions do not: nodes of different releases must evaluate them alike.
+# -- A setting's input also accepts the following forms, in all of this app's languages, whichever
+# is active. Conditions do not, because nodes of different releases must evaluate them identically.
 
 
 def is_empty_word(text: str) -> bool:
@@ -299,7 +301,7 @@ def is_empty_word(text: str) -> bool:
 
 
 def read_boolean(text: str) -> bool:
-    """Also `on` and `off` in other languages."""
+    """Like `parse_boolean`, but also accept the translations of `on` and `off`."""
     with suppress(ValueError):
         return parse_boolean(text)
     word = text.strip().casefold()
@@ -312,12 +314,15 @@ def read_boolean(text: str) -> bool:
 
 
 def read_date(text: str) -> dt.date:
-    """Also `24.12.2027`, and `24/12/2027` if only one of its numbers can be the month."""
+    """Like `parse_date`, but also accept `24.12.2027`, and `24/12/2027` if it is unambiguous."""
     return parse_date(_with_iso_date(text.strip()))
 
 
 def read_time(text: str) -> dt.time:
-    """Also `08:30 UTC` on a site in UTC. A time has no zone, so elsewhere it would be lost."""
+    """Like `parse_time`, but also accept `08:30 UTC` if the site is in UTC.
+
+    A time is stored without a zone, so on other sites the zone would be lost.
+    """
     text = text.strip()
     zone = re.search(_UTC, text)
     if zone and not zone[1] and timezone.get_default_timezone_name() in ("UTC", "Etc/UTC"):
@@ -326,18 +331,18 @@ def read_time(text: str) -> dt.time:
 
 
 def read_datetime(text: str, zone: dt.tzinfo | None = None) -> dt.datetime:
-    """Also with a date as in `read_date`, and followed by `UTC` or `UTC+01:00`."""
+    """Like `parse_datetime`, but also accept `read_date`'s forms, and `UTC` or `UTC+01:00`."""
     text = _with_iso_date(text.strip())
     text = re.sub(_UTC, lambda found: found[1] or "Z", text)
     return parse_datetime(text, zone)
 
 
 def read_duration(text: str) -> dt.timedelta:
-    """Also `2 weeks`, `-90 minutes`, `1,5 hours`, and units in other languages."""
+    """Like `parse_duration`, but also accept `2 weeks`, `-90 min`, `1,5 h` and translated units."""
     text = text.strip()
     is_negative = text.startswith("-")
     parts = duration_parts(text.removeprefix("-"))
-    # In `-1 day 2 hours`, the minus may be that of the first part, or of both.
+    # In `-1 day 2 hours`, the minus could apply to the first part or to both.
     if not parts or (is_negative and len(parts) > 1):
         return parse_duration(text)
     try:
@@ -348,7 +353,7 @@ def read_duration(text: str) -> dt.timedelta:
 
 
 def duration_parts(text: str) -> list[tuple[Decimal, dt.timedelta]]:
-    """Each amount with its unit, if the string is like `1 hour 30 minutes`; otherwise none."""
+    """Split a string like `1 hour 30 minutes` into (amount, unit) pairs; otherwise return []."""
     if re.sub(_AMOUNT_AND_UNIT, "", text):
         return []
     try:
@@ -360,7 +365,7 @@ def duration_parts(text: str) -> list[tuple[Decimal, dt.timedelta]]:
 
 def _duration_part(amount: str, word: str) -> tuple[Decimal, dt.timedelta]:
     if "," not in amount:
-        with suppress(ValueError):  # before an English unit, a point has always begun a fraction
+        with suppress(ValueError):  # with an English unit, a point has always meant a decimal
             return Decimal(amount), parse_duration(f"1{word}")
     unit = _unit_named(word)
     return parse_decimal(amount), unit
@@ -410,13 +415,16 @@ def _empty_word_in(catalog: Any) -> str:
 
 
 def _catalogs() -> list[Any]:
-    """Those of our languages, and the active one, which a project may have translated itself."""
+    """Return this app's catalogs, plus the active language, which a project may have translated."""
     return [*_own_catalogs(), translation] if apps.ready else [*_own_catalogs()]
 
 
 @cache
 def _own_catalogs() -> tuple[NullTranslations, ...]:
-    """Django would load the catalogs of all apps with each of ours, and keep them."""
+    """Load this app's catalogs directly.
+
+    Django would also load and keep those of all other apps.
+    """
     catalogs = [NullTranslations()]
     for path in sorted(_LOCALE.glob("*/LC_MESSAGES/django.mo")):
         with path.open("rb") as file:
@@ -435,7 +443,7 @@ def as_site_datetime(moment: dt.datetime) -> dt.datetime:
 
 
 def in_utc(moment: dt.datetime) -> dt.datetime:
-    """Raises ValueError for a naive datetime, unless USE_TZ is False."""
+    """Convert to UTC. Raises ValueError for a naive datetime, unless USE_TZ is False."""
     if timezone.is_naive(moment):
         if _has_aware_datetimes():
             raise ValueError("naive")

@@ -15,9 +15,9 @@ _HEADER = '''\
 
 
 def stubs() -> str:
-    """A stub for a module that only says `from raft_config import config`.
+    """Return a stub for a module that contains only `from raft_config import config`.
 
-    There, `config` is known to have each declared setting, with the type of its values.
+    In the stub, `config` has an attribute for each declared setting, with the type of its values.
     """
     settings = declared()
     types = {name: _annotation(setting) for name, setting in settings.items()}
@@ -53,7 +53,7 @@ def _type_of_values(setting: Setting) -> str:
 
 
 def _name_of(python_type: type | None) -> str:
-    """The name for an annotation. A colon ends the module that has to be imported."""
+    """Return the type's name for an annotation, as "module:name" if it needs an import."""
     if python_type is None or "<locals>" in python_type.__qualname__:
         return "Any"
     name = python_type.__name__

@@ -1,6 +1,6 @@
-"""What every sentence for people is made of: a setting's name, a text that is cut short.
+"""Helpers for user-facing sentences: the labels of settings, and truncated strings.
 
-`formatting` writes values with these.
+`formatting` uses them to display values.
 """
 
 from __future__ import annotations
@@ -19,14 +19,14 @@ from ..conf import RaftConfig, get_config
 from .declarations import declared, present_names
 from .declarative import Settings, registry
 
-# They could add a line, or reverse the text that follows.
+# Control characters, which could add a line or reverse the text that follows.
 _CONTROLS: Final = r"[\x00-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff]"
 
 
 def label_of(name: str) -> str:
-    """What people call the setting with this present or former name: its label, or that name.
+    """Return the label of the setting with this current or former name, or else `name` itself.
 
-    A label that several settings have is followed by the name.
+    If several settings share the label, the name is appended.
     """
     present = present_names().get(name, name)
     setting = declared().get(present)
@@ -38,7 +38,7 @@ def label_of(name: str) -> str:
 
 @lru_cache(maxsize=1)
 def _sharing_labels(_config: RaftConfig, _classes: tuple[type[Settings], ...]) -> frozenset[str]:
-    """The arguments are what `declared` depends on."""
+    """Return the names of settings that share a label. The arguments are only the cache key."""
     with override(None):
         labels = {name: str(setting.label or name) for name, setting in declared().items()}
     counts = Counter(labels.values())
@@ -48,7 +48,7 @@ def _sharing_labels(_config: RaftConfig, _classes: tuple[type[Settings], ...]) -
 def labels_of(
     names: Iterable[str], limit: int | None = None, label: Callable[[str], str] = label_of
 ) -> str:
-    """Several settings in a sentence; an ellipsis stands for those beyond the first `limit`."""
+    """Join the labels of several settings. An ellipsis replaces those after the first `limit`."""
     given = list(names)
     labels = [label(name) for name in given[:limit]]
     return ", ".join([*labels, "…"] if len(labels) < len(given) else labels)

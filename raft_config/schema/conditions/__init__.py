@@ -1,9 +1,8 @@
-"""Other values for some visitors.
+"""Conditional values, which give some visitors a different value.
 
-`conditional` has the language of conditions, and decides which one holds, with the help of
-`comparisons` and `operands`. `checks` refuses conditions that cannot do what they seem to,
-`mistakes` guesses what others were meant to say, and `localized` puts them into the reader's
-language.
+`conditional` defines the syntax of conditions and evaluates them, using `comparisons` and
+`operands`. `checks` rejects conditions that cannot work as written, `mistakes` guesses what a
+suspicious condition was meant to say, and `localized` translates conditions for display.
 """
 
 from .conditional import SHARE, Clause, Condition, Conditional, for_everybody, parse_condition

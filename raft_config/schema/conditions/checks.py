@@ -1,4 +1,4 @@
-"""Refuses conditions that cannot do what they seem to, before they are stored.
+"""Rejects conditions that cannot work as written, before they are stored.
 
 Stored conditions are not checked again, so a stricter rule here never makes one unreadable.
 """
@@ -17,18 +17,21 @@ from .comparisons import ORDERS, TEXTS, is_limit, is_surely
 from .conditional import ALL, NEGATED, QUOTED, SHARE, Clause, Condition, parse_condition
 
 MAX_PARTS: Final = 50
-"""Of one condition, joined by "and"."""
+"""The maximum number of clauses, joined by "and", in one condition."""
 MAX_PARTS_IN_ALL: Final = 1000
-"""Of all conditions of one setting. The values in "is one of" are not counted."""
+"""The maximum number of clauses in one setting. The values in "is one of" are not counted."""
 _COMPARED: Final = 100
-"""A condition is compared with so many earlier ones of each name, which keeps the time linear."""
+"""How many earlier conditions per operand a condition is compared with, to keep the time linear."""
 
 _SINGLE: Final = frozenset({"user", "site"})
-"""Attributes of which a visitor has exactly one. One may be in several groups, and read German when
-the site is in Swiss German."""
+"""Attributes for which a visitor has exactly one value.
+
+Groups and languages are not among them: a visitor may be in several groups, and "de-ch" also
+matches "de".
+"""
 
 _OR: Final = re.compile(r"[^\s,]\s+or\s+(?!and\s)\S", re.IGNORECASE)
-"""Between two words; not in "state is OR and staff"."""
+"""Matches "or" between two words, but not the operand in "state is OR and staff"."""
 
 _IS: Final = ("is", "is one of")
 
@@ -44,10 +47,14 @@ OPPOSITES: Final = {
 
 
 def distinct_conditions(texts: Iterable[str]) -> list[str]:
-    """The conditions as they are stored. Raises SchemaError if one is invalid or unreachable."""
+    """Return the conditions in their stored form.
+
+    Raises SchemaError if one is invalid or unreachable.
+    """
     found = _parsed(texts)
-    # In a long list, each condition names a user, a site or a country. It can only hide one that
-    # names the same, so each is filed under its rarest name, or under None if it has none.
+    # In a long list, each condition names a user, a site or a country, and can only shadow a
+    # condition that names the same one. So index each condition by its rarest operand, or by None
+    # if it has no such operand.
     filed: defaultdict[str | None, list[int]] = defaultdict(list)
     for place, condition in enumerate(found):
         _check_alone(condition)
@@ -112,8 +119,8 @@ def _check_alone(condition: Condition) -> None:
 
 
 def _check_after(earlier: Sequence[Condition], condition: Condition) -> None:
-    """Refuse it if earlier conditions take all of its visitors, or leave less than its share."""
-    taken: defaultdict[str, float] = defaultdict(float)  # by what the shares are of
+    """Reject a condition that earlier ones make unreachable, or whose share no longer fits."""
+    taken: defaultdict[str, float] = defaultdict(float)  # keyed by `share_of`
     for before in earlier:
         if not is_within(condition, before):
             continue
@@ -132,7 +139,7 @@ def _check_after(earlier: Sequence[Condition], condition: Condition) -> None:
 
 
 def is_within(narrow: Condition, wide: Condition) -> bool:
-    """Whether every visitor who matches `narrow` surely matches `wide`. Shares are ignored."""
+    """Whether every visitor who matches `narrow` must also match `wide`. Shares are ignored."""
     return all(
         any(_implies(own, clause.operator, clause) for own in narrow.comparisons)
         for clause in wide.comparisons
@@ -140,13 +147,13 @@ def is_within(narrow: Condition, wide: Condition) -> bool:
 
 
 def is_disjoint(first: Condition, second: Condition) -> bool:
-    """Whether surely no visitor matches both. Shares are ignored."""
+    """Whether it is certain that no visitor matches both conditions. Shares are ignored."""
     pairs = product(first.comparisons, second.comparisons)
     return any(_excludes(one, other) or _excludes(other, one) for one, other in pairs)
 
 
 def _implies(clause: Clause, operator: str, other: Clause) -> bool:
-    """Whether the other one, with this operator, holds for each visitor for whom this one does."""
+    """Whether `clause` implies `other`, with `operator` in place of `other`'s own operator."""
     if clause.attribute != other.attribute:
         is_user = clause.attribute in {"staff", "superuser"} and not clause.operator
         return is_user and other.attribute == "authenticated" and not operator
@@ -161,13 +168,14 @@ def _implies(clause: Clause, operator: str, other: Clause) -> bool:
         case ("is" | "is one of", "is not"):
             found = clause.attribute in _SINGLE and own.isdisjoint(others)
         case (given, "starts with" | "ends with" | "contains") if given in {*_IS, operator}:
-            if given in _IS and clause.lookup.networks:  # it holds for other texts than its own
+            if given in _IS and clause.lookup.networks:  # a network matches more than its own text
                 return False
             found = all(any(TEXTS[operator](operand, part) for part in others) for operand in own)
         case ("is not", "is not"):
             found = own >= others
         case (given, _) if {ORDERS.get(given), ORDERS.get(operator)} in _SAME_DIRECTION:
-            # Its own limit must be within the other's, or the same if it is excluded itself.
+            # The clause's limit must satisfy the other comparison. If the clause itself is strict,
+            # the two limits may also be equal.
             within = {gt: "at least", lt: "at most"}.get(ORDERS[given], operator)
             found = is_surely(clause.operands[0], within, other.operands[0])
         case _:

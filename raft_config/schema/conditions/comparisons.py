@@ -1,10 +1,11 @@
 """Compares an attribute of a visitor with the operands of a condition, which are strings.
 
-The attribute's type says how an operand is read: as a flag, a number, a date, a time or a duration.
-An attribute that is a string itself, as from a header, is parsed like the operand. Dotted numbers
-are then versions: "2.10" comes after "2.9". What cannot be compared does not match.
+The attribute's type determines how an operand is parsed: as a boolean, number, date, time or
+duration. If the attribute is itself a string, such as a header, it is parsed like the operand.
+Dotted numbers are then versions, so "2.10" comes after "2.9". Values that cannot be compared do not
+match.
 
-This module has the comparisons with one limit; `operands` has those with a list.
+This module compares with a single limit. `operands` compares with a list of operands.
 """
 
 from __future__ import annotations
@@ -60,7 +61,7 @@ _VERSION: Final = r"""(?ix)v?(?P<numbers>\d+(?P<dotted>\.\d+)*)
     )?
     (?P<rest>([-+ ]|\.[a-z]).*)?"""
 _STAGES: Final = {"dev": "", "a": "alpha", "b": "beta"}
-"""Previews are ordered by the alphabet, and these as if they were spelled so."""
+"""Pre-release labels sort alphabetically. These labels sort as the strings they map to."""
 _YEAR_FIRST: Final = r"\d{4}-\d"
 _YEAR_LAST: Final = r"\d{1,2}\.\d{1,2}\.(19|20)\d\d"
 _NUMBER: Final = r"[+-]?\d+(\.\d+)?"
@@ -70,7 +71,7 @@ _CLOCK: Final = r"\d{1,2}(:\d\d){1,2}"
 
 
 def is_true(value: Any) -> bool:
-    """Whether a flag is set; a string may say "no"."""
+    """Whether an attribute is true. Strings such as "no" count as false."""
     if value is True or value is False:
         return value
     value = value.value if isinstance(value, Enum) else value
@@ -81,18 +82,21 @@ def is_true(value: Any) -> bool:
 
 
 def has_value(value: Any) -> bool:
-    """Whether it is neither None nor empty. 0 and False are values."""
+    """Whether the value is neither None nor empty. 0 and False count as values."""
     return isinstance(value, int | float | Decimal | dt.timedelta) or bool(value)
 
 
 def text_of(value: Any, *, is_exact: bool = False) -> str:
-    """The value as it is compared with a string."""
+    """Return the string form of a value for comparisons, case-folded unless `is_exact`."""
     text = write(value.value if isinstance(value, Enum) else value)
     return text if is_exact else text.casefold()
 
 
 def key_of(instance: Model) -> Any:
-    """Its primary key, unless `str` gives a number of its own: "room is 12" is not about a key."""
+    """Return the instance's primary key, or `str(instance)` if that is a number or it has no key.
+
+    "room is 12" means the room named 12, not the one with that primary key.
+    """
     name = str(instance)
     if instance.pk is None or _NUMERIC_NAME.fullmatch(name):
         return name
@@ -100,7 +104,7 @@ def key_of(instance: Model) -> Any:
 
 
 def instant_of(moment: dt.date) -> dt.datetime:
-    """In UTC. A naive datetime is in the time zone of the site, and a day begins at midnight."""
+    """Convert to a UTC datetime. A naive one is in the site's time zone; a date means midnight."""
     if not isinstance(moment, dt.datetime):
         moment = dt.datetime.combine(moment, dt.time())
     if timezone.is_naive(moment):
@@ -109,23 +113,23 @@ def instant_of(moment: dt.date) -> dt.datetime:
 
 
 def day_of(moment: dt.date) -> dt.date:
-    """Its day in the time zone of the site."""
+    """Return the date of `moment` in the site's time zone."""
     return instant_of(moment).astimezone(timezone.get_default_timezone()).date()
 
 
 def duration_of(operand: str) -> dt.timedelta:
-    """A bare number means days, which is what earlier releases compared. Raises ValueError."""
+    """Parse a duration. A bare number means days, as in earlier releases. Raises ValueError."""
     if re.fullmatch(_NUMBER, operand):
         return dt.timedelta(days=float(operand))
     return parse_duration(operand.lower())
 
 
 def is_in_order(value: Any, operator: str, limit: str) -> bool | None:
-    """Whether the value is at least, before ... the limit; None if they cannot be compared."""
+    """Compare the value with the limit by one of `ORDERS`. Return None if they are incomparable."""
     if isinstance(value, Enum):
         value = value.value
     elif isinstance(value, Model):
-        # A release that is named "2.10.1" is ordered by that name.
+        # An instance whose name is like "2.10.1" is compared by that name.
         name = str(value)
         by_name = is_in_order(name, operator, limit) if is_limit(name) else None
         if by_name is not None:
@@ -138,7 +142,7 @@ def is_in_order(value: Any, operator: str, limit: str) -> bool | None:
 
 
 def is_limit(operand: str) -> bool:
-    """Whether the `ORDERS` can compare with it."""
+    """Whether the operand is a valid limit for the operators in `ORDERS`."""
     version = re.fullmatch(_VERSION, operand)
     if version and not (re.match(_YEAR_FIRST, operand) or is_time(operand)):
         return not (version["rest"] or re.fullmatch(_YEAR_LAST, operand))
@@ -146,18 +150,21 @@ def is_limit(operand: str) -> bool:
 
 
 def is_time(operand: str) -> bool:
-    """Whether it is a time of day or a duration: 09:30, 30 days."""
+    """Whether the operand is a time of day or a duration, such as 09:30 or 30 days."""
     return bool(re.fullmatch(_CLOCK, operand) or re.fullmatch(_WITH_UNIT, operand))
 
 
 def has_tag(operand: str) -> bool:
-    """Whether it is a preview by the rules of SemVer only, such as 2.0.0-SNAPSHOT."""
+    """Whether the operand is a pre-release under SemVer's rules only, such as 2.0.0-SNAPSHOT."""
     version = re.fullmatch(_VERSION, operand)
     return bool(version and version["tag"])
 
 
 def is_surely(limit: str, operator: str, other: str) -> bool:
-    """Whether it holds however the two are read: 2.10 is above 2.9 only as a version."""
+    """Whether the comparison holds however the two limits are parsed.
+
+    For example, 2.10 is above 2.9 as a version, but not as a number.
+    """
     with suppress(ArithmeticError):
         if not ORDERS[operator](Decimal(limit), Decimal(other)):
             return False
@@ -179,7 +186,7 @@ def _comparable(value: Any, operator: str, limit: str) -> tuple[Any, Any]:
 
 
 def _parsed_like(text: str, limit: str) -> Any:
-    """The text as a value of the limit's type. It stays a text if both may be versions."""
+    """Parse the string as the limit's type. It stays a string if both may be versions."""
     if re.match(_YEAR_FIRST, limit):
         return parse_datetime(text)
     if re.fullmatch(_CLOCK, limit):
@@ -187,7 +194,7 @@ def _parsed_like(text: str, limit: str) -> Any:
             parse_time(limit)  # 36:00:00 is a duration
             return parse_time(text)
     if is_time(limit):
-        if re.fullmatch(_NUMBER, text):  # of which unit?
+        if re.fullmatch(_NUMBER, text):  # a bare number has no unit
             raise ValueError(text)
         return duration_of(text)
     return Decimal(text) if "-" in (text[:1], limit[:1]) else text
@@ -196,7 +203,7 @@ def _parsed_like(text: str, limit: str) -> Any:
 def _comparable_moments(moment: dt.date, operator: str, limit: str) -> tuple[Any, Any]:
     if re.fullmatch(r"\d{4}", limit):
         return day_of(moment).year, int(limit)
-    if operator == "at most":  # includes the whole of a day
+    if operator == "at most":  # a date as the limit includes that whole day
         with suppress(ValueError):
             return day_of(moment), parse_date(limit)
     return instant_of(moment), instant_of(parse_datetime(limit))
@@ -204,7 +211,7 @@ def _comparable_moments(moment: dt.date, operator: str, limit: str) -> tuple[Any
 
 @lru_cache(maxsize=2048)
 def _version(text: str) -> tuple[object, ...]:
-    """2.0 is 2, and 2.0-rc1 comes before it. Raises ValueError."""
+    """Return a version's sort key: 2.0 equals 2, and 2.0-rc1 precedes it. Raises ValueError."""
     found = re.fullmatch(_VERSION, text)
     if found is None:
         raise ValueError(text)

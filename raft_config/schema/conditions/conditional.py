@@ -1,4 +1,4 @@
-"""Conditions: for which visitors a setting has another value.
+"""Conditions, which select the visitors for whom a setting has a different value.
 
     staff                          a flag of the visitor; also `not staff`
     country is CH                  also `is not`, `starts with`, `ends with` and `contains`
@@ -9,17 +9,17 @@
     10 %                           a share of the visitors; `10 % of tenant`: of their tenants
     staff and language is de       all of them hold
 
-People type this syntax, programs send it, and the log stores it. An operand with a comma or one of
-the words "and" and "or" in it is written in quotes, as in JSON. A condition that a release could
-parse must keep its meaning, so `orders is more than 10` compares with the string "more than 10".
-`mistakes` recognises that, for a warning.
+People type this syntax, programs send it, and the log stores it. An operand that contains a comma,
+"and" or "or" is written in quotes, as in JSON. A condition that an earlier release could parse must
+keep its meaning, so `orders is more than 10` compares with the string "more than 10". `mistakes`
+detects such conditions, so that a warning can be shown.
 
-A share is stable. A salt that is stored with the value (at first the name of the setting) and the
-id of the visitor give each visitor a fixed place between 0 and 100.
-A first share of 10 % takes the places up to 10, so each visitor gets the same
-answer on every node, and keeps it when the share grows. A second one takes the places after those:
-"33 %: red; 33 %: blue; else: green" gives each colour to a third. Only shares that are meant for
-this visitor count, so a roll-out in one country moves nobody in another.
+Shares are stable. A hash of the visitor's id and a salt gives each visitor a fixed position between
+0 and 100. The salt is stored with the value, and is initially the name of the setting. A first
+share of 10 % covers the positions up to 10, so a visitor gets the same value on every node, and
+keeps it when the share grows. A second share covers the next positions: "33 %: red; 33 %: blue;
+else: green" gives each colour to a third. A share counts only if the visitor matches the rest of
+its condition, so a roll-out in one country does not move visitors in another.
 """
 
 from __future__ import annotations
@@ -52,11 +52,11 @@ ALL: Final = 100
 NODE: Final = "node"
 WAFFLE_COOKIE: Final = "waffle_cookie"
 EXACT: Final = frozenset({"user", "group"})
-"""To Django, ada and ADA are different accounts. Other attributes match in any letter case."""
+"""The case-sensitive attributes: to Django, ada and ADA are different accounts."""
 FLAGS: Final = ("authenticated", "staff", "superuser")
 
 QUOTED: Final = r'"(?:[^"\\]|\\.)*"|[“„][^“”„]*[“”]'
-"""As in JSON, or as phones and word processors write it."""
+"""A string in JSON's quotes, or in the typographic quotes of phones and word processors."""
 
 EQUALITIES: Final = ("is", "is one of", "is not")
 HAS_VALUE: Final = "has a value"
@@ -68,13 +68,13 @@ NEGATIONS: Final = {
     "does not end with": "ends with",
     "does not contain": "contains",
 }
-"""Each operator that holds when another one does not, and that other one."""
+"""Maps each negative operator to the operator that it negates."""
 NEGATED: Final = {
     **NEGATIONS,
     **{operator: negation for negation, operator in NEGATIONS.items()},
     "is one of": "is not",
 }
-"""What `not` makes of an operator."""
+"""Maps each operator to the one that results from a leading `not`."""
 
 _WITHOUT_OPERANDS: Final = {
     **dict.fromkeys((HAS_VALUE, "exists"), HAS_VALUE),
@@ -94,7 +94,7 @@ _OPERATORS: Final = {
     ">=": "at least",
     "<=": "at most",
 }
-"""How each is typed, and how it is stored."""
+"""Maps each accepted spelling of an operator to its stored form."""
 _FIRST_OPERATORS: Final = (
     "",
     "not",
@@ -136,7 +136,7 @@ class VisitorFacts(Protocol):
 
     @property
     def visitor_id(self) -> str:
-        """A stable string for each person, which decides who belongs to a share; "" for none."""
+        """A stable id that determines which share the visitor is in; "" if there is none."""
 
     def attribute(self, name: str) -> Any:
         """The attribute's value: a list if there are several, None if it is unknown."""
@@ -146,7 +146,7 @@ class VisitorFacts(Protocol):
 class Clause:
     """One comparison. Without an operator, the attribute is a flag.
 
-    The operands of a share are the percentage and, unless it is of the visitors, an attribute.
+    For a share, the operands are the percentage and an optional attribute ("10 % of tenant").
     """
 
     attribute: str
@@ -177,12 +177,12 @@ class Clause:
 
     @property
     def folded(self) -> frozenset[str]:
-        """The operands as they are compared."""
+        """The operands in the form used for comparing: case-folded, unless case matters."""
         return self.lookup.texts
 
     @property
     def is_new(self) -> bool:
-        """Whether the first release with conditions could not read it, or would misread it."""
+        """Whether the first release with conditions would reject or misread this clause."""
         return (
             self.operator not in _FIRST_OPERATORS
             or self.attribute == WAFFLE_COOKIE
@@ -192,7 +192,7 @@ class Clause:
 
     @property
     def is_newest(self) -> bool:
-        """Whether release 0.2.0 could not read it, or would compare it as a text."""
+        """Whether release 0.2.0 would reject this clause, or compare its operands as strings."""
         return (
             self.operator not in _SECOND_OPERATORS
             or (self.operator in ORDERS and is_time(self.operands[0]))
@@ -224,7 +224,8 @@ class Clause:
 
     def _is_in_order(self, value: Any) -> bool:
         found = [is_in_order(value, self.operator, limit) for limit in self.operands]
-        # A string may be anything that a client has sent. Another type never fits.
+        # Do not warn about a string, which may be anything that a client sent. Any other type that
+        # cannot be compared points to a mistake in the condition.
         if None in found and not isinstance(value, str) and _logged.begins(str(self)):
             text = "The condition “%s” never holds: it cannot be compared with a value of type %s."
             logger.warning(text, self, type(value).__name__)
@@ -241,8 +242,8 @@ class Condition:
         return " and ".join(map(str, self.clauses))
 
     def in_words(self, value: str) -> str:
-        """With its value: “For 10 % of visitors: on”, “If country is CH: on”."""
-        from .localized import all_of, clause_phrase  # noqa: PLC0415 - reading needs no words
+        """Describe the condition with a value: “For staff: on”, “If country is CH: on”."""
+        from .localized import all_of, clause_phrase  # noqa: PLC0415 - only needed for display
 
         visitors = all_of(
             _("%s of visitors") % clause
@@ -262,7 +263,7 @@ class Condition:
 
     @cached_property
     def share_of(self) -> str:
-        """The attribute that its share goes by; "" for the visitors themselves."""
+        """The attribute that the share is based on; "" for a share of the visitors themselves."""
         return next(
             ("".join(clause.operands[1:]) for clause in self.clauses if clause.attribute == SHARE),
             "",
@@ -286,14 +287,17 @@ class Condition:
         return True
 
     def id_of(self, visitor: VisitorFacts) -> str:
-        """The id that places the visitor in the share, or "". Of several values, the lowest."""
+        """Return the id to hash for the share, or "". If there are several, use the lowest."""
         if not self.share_of:
             return visitor.visitor_id
         found = _values_in(visitor.attribute(self.share_of))
         return min((text_of(value, is_exact=self.share_of in EXACT) for value in found), default="")
 
     def place_of(self, visitor: VisitorFacts, salt: str) -> float:
-        """From 0 to 100: evenly distributed, and different for each salt. Without an id, inf."""
+        """Return the visitor's position from 0 to 100, or infinity if there is no id.
+
+        Positions are evenly distributed, and differ for each salt.
+        """
         known_by = self.id_of(visitor)
         if not known_by:
             return math.inf
@@ -332,7 +336,8 @@ def _parse(text: str) -> Condition:
 
 
 _parse_short: Final = lru_cache(maxsize=10_000)(_parse)
-# A list of tenants may take megabytes, and each edit makes another one.
+# Cache only a few long conditions: a list of tenants may take megabytes, and each edit creates a
+# new one.
 _parse_long: Final = lru_cache(maxsize=8)(_parse)
 
 
@@ -362,7 +367,7 @@ class Conditional:
 
     @cached_property
     def rules(self) -> tuple[tuple[str, Condition, Any], ...]:
-        """The cases, each with its parsed condition in the middle. Raises SchemaError."""
+        """The cases as (text, parsed condition, value). Raises SchemaError."""
         return tuple((text, parse_condition(text), value) for text, value in self.cases)
 
     @cached_property
@@ -373,7 +378,7 @@ class Conditional:
 
     @cached_property
     def for_nodes(self) -> Conditional | None:
-        """Only its conditions that test nothing but the node; None if it has none."""
+        """A copy with the conditions that test only the node; None if there are none."""
         try:
             cases = [
                 (text, value)
@@ -381,7 +386,7 @@ class Conditional:
                 if condition.attributes - {SHARE} == {NODE}
                 and (condition.share is None or condition.share_of)
             ]
-        except SchemaError:  # a later release has written it
+        except SchemaError:  # written by a later release
             return None
         return Conditional(self.value, cases, self.salt) if cases else None
 
@@ -408,7 +413,10 @@ class Conditional:
         return "; ".join([*cases, _("else: %s") % write(self.value)])
 
     def case_for(self, visitor: VisitorFacts, salt: str) -> tuple[str, Any]:
-        """The first condition that holds, or "", and its value. `salt`: see `place_of`."""
+        """Return the first condition that holds (or "") and its value.
+
+        See `place_of` for `salt`.
+        """
         taken: dict[str, float] = {}
         for text, condition, value in self.rules:
             if not condition.is_meant_for(visitor):
@@ -422,7 +430,7 @@ class Conditional:
         return "", self.value
 
     def share_for(self, visitor: VisitorFacts) -> str:
-        """The condition that would decide if this visitor, who is not known, were in its share."""
+        """Return the share condition that would decide for a visitor without an id, or ""."""
         for text, condition, _value in self.rules:
             if condition.is_meant_for(visitor) and not condition.share_of:
                 return "" if condition.share in {None, ALL} else text
@@ -435,7 +443,7 @@ def for_everybody(value: Any) -> Any:
 
 
 def _clause(found: re.Match[str]) -> Clause | None:
-    """The clause; None if it cannot be read."""
+    """Build a clause from a match of `_CLAUSE`. Return None if it is invalid."""
     if found["share"]:
         share = Decimal(found["share"].replace(",", "."))
         if share > ALL:

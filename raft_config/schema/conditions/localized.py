@@ -1,4 +1,4 @@
-"""Conditions in the reader's language. What is typed and stored is always English."""
+"""Translates conditions for display. The typed and stored syntax is always English."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ LABELS: Final[Mapping[str, Any]] = {
     "site": gettext_lazy("Site"),
     "node": gettext_lazy("Node"),
 }
-"""The attributes of every project, as a list offers them."""
+"""The labels of the built-in attributes, for a select box."""
 
 _IN_A_SENTENCE: Final[Mapping[str, Any]] = {
     "user": gettext_lazy("user"),
@@ -71,7 +71,8 @@ def phrase(condition: Condition) -> str:
 
 
 def all_of(phrases: Iterable[str]) -> str:
-    # A lone "and" is in Django's catalogue, and would be translated into languages that we lack.
+    # Django's own catalogue has a plain "and", which would then be translated even in languages
+    # that this app has no catalogue for.
     text = _("%(first)s and %(second)s")
     return reduce(lambda first, second: text % {"first": first, "second": second}, phrases)
 
@@ -93,7 +94,7 @@ def clause_phrase(clause: Clause) -> str:
 
 
 def audience(condition: Condition) -> str:
-    """Who it is for, in few words that can follow “for”: “Beta testers”, “25 %”."""
+    """Describe a condition's audience in words that can follow “for”: “Beta testers”, “25 %”."""
     clause, *others = condition.clauses
     if not others and (clause.is_share or (clause.attribute, clause.operator) in _PEOPLE):
         return clause_phrase(clause)

@@ -1,6 +1,7 @@
-"""Recognises operands that were meant as more than a text: `set`, `*@acme.com`, `over 10`.
+"""Detects operands that were probably not meant literally: `set`, `*@acme.com`, `over 10`.
 
-They stay texts, because a condition that an earlier release has stored must keep its meaning.
+They are still compared as strings, because a condition that an earlier release stored must keep its
+meaning.
 """
 
 from __future__ import annotations
@@ -32,8 +33,8 @@ _RANGE: Final = r"(?:between |from )(\S+?) ?(?:-|\.\.| to ) ?(\S+)|(\d+) ?(?:\.\
 
 
 def meant_by(clause: Clause, operand: str) -> str:
-    """The condition that was probably meant, if the operand is more than a value; else ""."""
-    if operand.isdecimal():  # most of a long list
+    """Return the condition that was probably meant, or "" if the operand looks like a value."""
+    if operand.isdecimal():  # fast path: long lists are mostly ids
         return ""
     guesses: list[Callable[[Clause, str], Clause | Condition | None]] = [_as_pattern]
     if clause.operator in EQUALITIES:
@@ -50,7 +51,7 @@ def meant_by(clause: Clause, operand: str) -> str:
 
 
 def is_pattern(operand: str) -> bool:
-    """Whether it looks like a wildcard, a regular expression, or a range that we cannot read."""
+    """Whether the operand looks like a wildcard, a regular expression or an unsupported range."""
     return bool(re.search(_PATTERN, operand, re.IGNORECASE)) and network_in(operand) is None
 
 
@@ -80,8 +81,8 @@ def _as_presence(clause: Clause, operand: str) -> Clause | None:
 
 
 def _as_comparison(clause: Clause, operand: str) -> Clause | None:
-    """`orders is greater than 10`, `email is not containing test`."""
-    if operand.endswith(":semver"):  # Flagsmith's mark
+    """Detect a comparison in the operand: `orders is greater than 10`, `email is containing x`."""
+    if operand.endswith(":semver"):  # Flagsmith's suffix for versions
         return Clause(clause.attribute, clause.operator, (operand.removesuffix(":semver"),))
     spaced = re.sub(r"^[<>]=?", r"\g<0> ", operand)
     spaced = re.sub(r"(?i)^(contain|start|end)(ing)? ", r"\1s ", spaced)
@@ -117,7 +118,7 @@ def _as_list(clause: Clause, operand: str) -> Clause | None:
 
 
 def _as_pattern(clause: Clause, operand: str) -> Clause | None:
-    """A wildcard or a regular expression that one of our comparisons can replace."""
+    """Convert a wildcard or regular expression to one of our comparisons, if possible."""
     is_equality = clause.operator in EQUALITIES
     if not is_equality and "/" in operand and network_in(operand):
         return _with_sign_of(clause, Clause(clause.attribute, "is", (operand,)))
@@ -138,6 +139,6 @@ def _as_pattern(clause: Clause, operand: str) -> Clause | None:
 
 
 def _with_sign_of(typed: Clause, meant: Clause) -> Clause:
-    """What was meant, negated if the typed clause is."""
+    """Return `meant`, negated if `typed` is negated."""
     is_negated = typed.operator in NEGATIONS
     return replace(meant, operator=OPPOSITES[meant.operator]) if is_negated else meant

@@ -1,6 +1,8 @@
-"""Looks a value up among the operands of a clause, in a time that does not depend on their number.
+"""Looks up a value among a clause's operands, in constant time.
 
-A list may name thousands of tenants. It is parsed once for each type of value that meets it.
+A list may name thousands of tenants. It is parsed once for each type of value that is compared with
+it. `Operands._forms_of` alone decides which operands match a value: for "is", for "is not", and
+when a value is added to a list or removed from it.
 
 `Operands._forms_of` alone decides which operands match a value: for "is", for "is not", and when a
 value is added to a list or removed from it.
@@ -27,7 +29,7 @@ from .comparisons import UNREADABLE, day_of, duration_of, instant_of, key_of, te
 Parser = Callable[[str], Hashable]
 Network = ipaddress.IPv4Network | ipaddress.IPv6Network
 Form = tuple[Parser, Hashable, bool]
-"""A way to parse an operand, the result that matches a value, and whether it is that very value."""
+"""An operand parser, the parsed result that matches a value, and whether the match is exact."""
 
 _SAME: Final = True
 _RANGE: Final = False
@@ -48,7 +50,7 @@ class Operands:
         self._parsed: dict[Parser, frozenset[Hashable]] = {self._as_text: self.texts}
 
     def include(self, value: Any) -> bool:
-        """Whether the value is one of them, in any spelling of its type, or is within one."""
+        """Whether the value equals an operand, in any spelling, or is within an operand's range."""
         try:
             for parse, form, _is_same in self._forms_of(value):
                 if form in self._read_by(parse):
@@ -58,7 +60,7 @@ class Operands:
         return False
 
     def without(self, values: Iterable[Any]) -> tuple[str, ...]:
-        """The operands that are not a spelling of one of the values. A range around one stays."""
+        """Return the operands without any spelling of `values`. Ranges that contain one stay."""
         unwanted: defaultdict[Parser, set[Hashable]] = defaultdict(set)
         for value in values:
             with suppress(*UNREADABLE):
@@ -72,7 +74,7 @@ class Operands:
         return tuple(kept)
 
     def occur_in(self, value: Any, operator: str) -> bool:
-        """Whether the value "starts with", "ends with" or "contains" one of them."""
+        """Whether the value "starts with", "ends with" or "contains" one of the operands."""
         return any(
             part in self.texts
             for text in self._texts_of(value)
@@ -81,16 +83,16 @@ class Operands:
 
     @cached_property
     def networks(self) -> frozenset[Network]:
-        """Those that are networks, or IPv6 addresses, which have many spellings."""
+        """The operands that are networks or IPv6 addresses, both of which have many spellings."""
         found = map(_network, self._operands)
         return frozenset(network for network in found if network is not None)
 
     def _forms_of(self, value: Any) -> Iterator[Form]:
-        """Each form that an operand may have to match the value. Raises one of `UNREADABLE`."""
+        """Yield each form of operand that would match the value. Raises one of `UNREADABLE`."""
         text = text_of(value, is_exact=self._is_exact)
         yield self._as_text, text, _SAME
         if isinstance(value, str) and not isinstance(value, Enum):
-            # An id from a header or a script. A username is never spelled in another way.
+            # The string may be a UUID from a header or a script. A username has only one spelling.
             if len(text) in _UUID_LENGTHS and not self._is_exact:
                 yield _uuid_digits, text.replace("-", ""), _SAME
         elif isinstance(value, Enum):
@@ -115,8 +117,8 @@ class Operands:
         return self._parsed[parse]
 
     def _parts_of(self, text: str, operator: str) -> Iterator[str]:
-        """The parts of the text that could be an operand."""
-        if operator == "contains" and len(self.texts) < len(text):  # the shorter way
+        """Yield the substrings of `text` that could match an operand."""
+        if operator == "contains" and len(self.texts) < len(text):  # fewer operands than positions
             yield from (operand for operand in self.texts if operand in text)
             return
         for length in self._lengths:
@@ -147,7 +149,7 @@ class Operands:
 
 
 def network_in(operand: str) -> Network | None:
-    """The network that it names, such as 10.0.0.0/8; None if it is something else."""
+    """Parse the operand as a network, such as 10.0.0.0/8. Return None if it is not one."""
     try:
         return ipaddress.ip_network(operand, strict=False)
     except ValueError:
@@ -176,7 +178,7 @@ def _typed_forms(value: Any) -> Iterator[Form]:
 
 
 def _parsed(parse: Parser, operand: str) -> Hashable:
-    """None if the operand is of another type."""
+    """Parse the operand. Return None if it is not of the parser's type."""
     try:
         found = parse(operand)
         hash(found)  # the Decimal "sNaN" cannot be put into a set

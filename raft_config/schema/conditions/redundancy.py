@@ -1,4 +1,4 @@
-"""Finds the rules that make no difference: without them, every visitor gets the same as now."""
+"""Finds redundant rules: those that can be removed without changing any visitor's value."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ MAX_COMPARED: Final = 50
 
 
 def redundant_rules(conditional: Conditional) -> dict[Condition, Condition | None]:
-    """Each such rule, with the later rule that gives the same value; None for the base value.
+    """Map each redundant rule to the later rule with the same value, or to None for the base.
 
     A rule that is not listed may still be redundant: only what is certain is reported.
     """
@@ -21,7 +21,7 @@ def redundant_rules(conditional: Conditional) -> dict[Condition, Condition | Non
     base = repr(conditional.value)
     try:
         rules = [(condition, repr(value)) for _text, condition, value in conditional.rules]
-    except SchemaError:  # a preview comes before the validation, which reports this
+    except SchemaError:  # a preview runs before validation, which reports the error
         return {}
     found: dict[Condition, Condition | None] = {}
     needed: list[tuple[Condition, str]] = []

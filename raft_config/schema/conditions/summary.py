@@ -15,7 +15,7 @@ from .localized import audience, joined
 MAX_AUDIENCE: Final = 50
 MAX_NAMED: Final = 3
 MAX_BESIDE: Final = 26
-"""The longest value that stands beside others in one line."""
+"""The maximum length of a value that is shown next to others on one line."""
 
 
 def flag_summary(flag: Conditional) -> str:
@@ -35,7 +35,7 @@ def flag_summary(flag: Conditional) -> str:
 
 
 def cases_summary(whole: Conditional, write: Callable[[Any], str]) -> str:
-    """With many values, or long ones, only that for everybody else is named."""
+    """Summarise a conditional value. With many or long values, only the base value is shown."""
     values = [whole.value, *(value for _text, value in whole.cases)]
     if len(whole.cases) > MAX_NAMED or any(len(write(value)) > MAX_BESIDE for value in values):
         line = ngettext(
