@@ -1,8 +1,9 @@
 """`settings.RAFT_CONFIG` as one frozen, typed object.
 
-Read on access (`get_config()`), kept until `setting_changed` announces a new RAFT_CONFIG. A wrong
-value raises a ConfigurationError that names the setting as the project wrote it and says what to
-do; an unknown key is refused, because a misspelt one would silently mean its default.
+`get_config()` reads the setting on first use, and caches it until `setting_changed` reports a new
+RAFT_CONFIG. An invalid value raises a ConfigurationError that names the key as the project wrote it
+and says what to do. An unknown key is rejected, because a misspelt key would silently leave the
+default in place.
 
 Validation that needs the database, the network or another app is in `checks`. SETTINGS are passed
 on as they are: `schema.declared()` turns them into `Setting` objects.

@@ -1,7 +1,7 @@
-"""The keys of RAFT_CONFIG that differ between machines, from environment variables.
+"""Reads the keys of RAFT_CONFIG that differ between machines from environment variables.
 
-This runs while the project's settings are imported, so it reads none of them. An error names the
-variable, and never shows a secret.
+This runs while the project's settings are being imported, so it must not read any of them. An error
+names the variable, and never shows a secret.
 """
 
 from __future__ import annotations
@@ -65,7 +65,7 @@ def from_environment(environment: Mapping[str, str] = os.environ) -> dict[str, A
         if (text := environment.get(name, "").strip())
     }
     if not found.keys() & {"PEERS", "JOIN", "URL"}:
-        if "SECRETS" in found:  # or this machine would quietly have values of its own
+        if "SECRETS" in found:  # otherwise this node would silently run outside the cluster
             raise ConfigurationError(
                 "RAFT_PEERS",
                 f"is missing, although RAFT_SECRET is set. Write {PEERS_EXAMPLE}, or unset "
@@ -90,7 +90,8 @@ def from_environment(environment: Mapping[str, str] = os.environ) -> dict[str, A
 
 def _parsed(name: str, parse: Callable[[str], Any], text: str) -> Any:
     if text[0] in "'\"" and text.endswith(text[0]):
-        # A shell removes them, and `docker run --env-file` does not: the secrets would differ.
+        # A shell strips quotes, but `docker run --env-file` does not, so the nodes could end up
+        # with different secrets.
         raise ConfigurationError(name, "has quotes around its value; remove them.")
     try:
         return parse(text)
@@ -99,7 +100,7 @@ def _parsed(name: str, parse: Callable[[str], Any], text: str) -> Any:
 
 
 def _id_of_host(peers: Mapping[str, str]) -> str:
-    """The host name, or the one id in `peers` that stands for it."""
+    """Return the id in `peers` that matches this host if exactly one does, else the host name."""
     host = socket.gethostname()
     names = {host.lower(), host.lower().partition(".")[0]}
     ids = [
@@ -111,7 +112,7 @@ def _id_of_host(peers: Mapping[str, str]) -> str:
 
 
 def _refuse_misspelt(environment: Mapping[str, str]) -> None:
-    """Other programs have variables that begin with RAFT_ too, so only near misses are refused."""
+    """Reject likely typos. Other RAFT_ variables are allowed, because other programs use them."""
     unset = [name.removeprefix("RAFT_") for name in VARIABLES if not environment.get(name)]
     for name, text in environment.items():
         if text and name.upper().startswith("RAFT_") and name not in VARIABLES:

@@ -1,7 +1,7 @@
-"""Keeps a project's tests away from its real node: from its database, files, peers and etcd.
+"""Isolates a project's tests from its real node: its database, files, peers and etcd.
 
-Django creates a test database only for the aliases that some test declares. Every other alias
-still leads to the developer's own data, and Django stops only the queries of its own test classes.
+Django creates a test database only for the aliases that some test declares. Every other alias still
+points to the developer's real data, and Django blocks queries to it only in its own test classes.
 """
 
 from __future__ import annotations
@@ -17,11 +17,11 @@ from ..exceptions import NoTestDatabaseError
 REAL_NODE: Final = frozenset(
     {"PEERS", "JOIN", "LEARNER", "URL", "ENGINE", "ETCD", "VERSION_FILE", "NOTIFY"}
 )
-"""The keys of RAFT_CONFIG that lead out of a test."""
+"""The keys of RAFT_CONFIG through which a test could reach real nodes, files or services."""
 
 
 def for_tests(given: Mapping[str, Any]) -> dict[str, Any]:
-    """RAFT_CONFIG without the project's values of these keys. Those of a test itself stay."""
+    """Return RAFT_CONFIG without the project's `REAL_NODE` keys. A test's own overrides stay."""
     real = settings_at_start().raft_config
     left_out = {key for key in REAL_NODE if key in real and given.get(key) == real[key]}
     return {key: value for key, value in given.items() if key not in left_out}

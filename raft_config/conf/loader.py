@@ -34,21 +34,21 @@ def get_config() -> RaftConfig:
     config, errors = _build(_raw())
     if errors:
         raise errors[0]
-    for problem in wrong_targets():  # a web server runs no system checks
-        if problem not in _logged:  # a filter of the log may read a setting, and so come back here
+    for problem in wrong_targets():  # log them, because a web server runs no system checks
+        if problem not in _logged:  # a logging filter may read a setting, and so re-enter
             _logged.add(problem)
             logging.getLogger("raft_config").warning("%s", problem)
     return config
 
 
 def wrong_targets() -> list[str]:
-    """The mistakes in NOTIFY. They stop nothing, so they are not among the `problems`."""
+    """Return the mistakes in NOTIFY. They are not fatal, so `problems` does not include them."""
     given = _raw()
     return _targets(given["NOTIFY"])[1] if isinstance(given, Mapping) and "NOTIFY" in given else []
 
 
 def problems() -> list[ConfigurationError]:
-    """Everything that is wrong with RAFT_CONFIG, for the system checks. Reads it again."""
+    """Return all errors in RAFT_CONFIG, for the system checks. This bypasses the cache."""
     return _build(_raw())[1]
 
 
@@ -59,7 +59,7 @@ def given_keys() -> frozenset[str]:
 
 
 def apps_of_tenants() -> set[str]:
-    """The apps that django-tenants gives tables in the schema of each tenant."""
+    """Return the apps for which django-tenants creates tables in each tenant's schema."""
     public = getattr(settings, "PUBLIC_SCHEMA_NAME", "public")
     types = getattr(settings, "TENANT_TYPES", {})
     lists = (tenant_type.get("APPS", ()) for name, tenant_type in types.items() if name != public)
@@ -67,7 +67,7 @@ def apps_of_tenants() -> set[str]:
 
 
 def cookie_options(*, is_secure: bool) -> dict[str, Any]:
-    """For `set_cookie`: our cookies have the same scope as that of the session."""
+    """Return `set_cookie` options that give our cookies the same scope as the session cookie."""
     return {
         "domain": settings.SESSION_COOKIE_DOMAIN,
         "path": settings.SESSION_COOKIE_PATH,
@@ -88,7 +88,7 @@ def has_locale_middleware() -> bool:
 
 def _raw() -> object:
     if is_being_imported(module := os.environ.get(ENVIRONMENT_VARIABLE, "")):
-        # Django would keep the half of the settings that it has read so far.
+        # Django would cache the partially imported settings.
         raise ConfigurationError(
             "RAFT_CONFIG",
             f"cannot be read while {module} is still being imported. Read `config` where its "
@@ -99,7 +99,7 @@ def _raw() -> object:
 
 
 def notice_tests() -> None:
-    """Forget what was read before the tests began, which Django announces with no signal."""
+    """Discard the configuration read before the tests began. Django sends no signal for that."""
     if is_under_test():
         _announce_tests()
 
@@ -128,7 +128,7 @@ def _database(value: object) -> str:
 
 
 def _targets(value: object) -> tuple[tuple[Target, ...], list[str]]:
-    from .targets import read_targets  # noqa: PLC0415 - only for a project that has some
+    from .targets import read_targets  # noqa: PLC0415 - only needed if NOTIFY is set
 
     return read_targets(value)
 
@@ -165,11 +165,11 @@ PARSERS: Final[Mapping[str, Callable[[object], object]]] = {
     "WRITE_TIMEOUT_SECONDS": parsers.seconds,
     "MAX_CLOCK_SKEW_SECONDS": parsers.seconds,
 }
-"""All keys but those of `RaftSettings`, which checks its values itself."""
+"""The parser for each key, except the keys of `RaftSettings`, which validates its own values."""
 
 
 def _build(raw: object) -> tuple[RaftConfig, list[ConfigurationError]]:
-    """The configuration, and everything that is wrong; a wrong value counts as not given."""
+    """Return the configuration and all errors. An invalid value is treated as not set."""
     if not isinstance(raw, Mapping):
         problem = f"must be a dict, not {parsers.short_repr(raw)}."
         return RaftConfig(), [ConfigurationError("RAFT_CONFIG", problem)]
@@ -203,7 +203,7 @@ def _build(raw: object) -> tuple[RaftConfig, list[ConfigurationError]]:
 
 
 def _timeouts_for(heartbeat: object) -> dict[str, Any]:
-    """The defaults that are too short for this heartbeat interval, in their usual proportion."""
+    """Scale up the default timeouts that are too short for this heartbeat interval."""
     if not isinstance(heartbeat, int | float) or not math.isfinite(heartbeat):
         return {}
     usual, derived = DEFAULT_TIMING, {}
@@ -216,7 +216,7 @@ def _timeouts_for(heartbeat: object) -> dict[str, Any]:
 
 
 def _unknown_key(key: object, value: object) -> ConfigurationError:
-    # The quotes reveal a trailing space, and their absence a key that is not a string.
+    # Quotes make a trailing space visible. A key that is not a string is shown without them.
     name = name_of(key) if isinstance(key, str) else f"RAFT_CONFIG[{key!r}]"
     is_declaration = isinstance(value, tuple) or hasattr(value, "default")
     hint = "" if is_declaration else parsers.close_match(str(key), KEYS, similarity=0.7)
@@ -229,7 +229,7 @@ def _unknown_key(key: object, value: object) -> ConfigurationError:
 
 
 def _contradictions(config: RaftConfig) -> Iterator[tuple[str, str]]:
-    """The keys whose values do not fit together, and why."""
+    """Yield (key, reason) for each value that conflicts with another."""
     if config.peers and not config.join and config.node_id not in config.peers:
         ids = ", ".join(sorted(config.peers))
         why = f"must be one of the ids in {name_of('PEERS')} ({ids}), not {config.node_id!r}. "

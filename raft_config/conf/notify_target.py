@@ -1,4 +1,4 @@
-"""Where notifications go. Only a project with NOTIFY loads this; `targets` reads the entries."""
+"""A notification target. Imported only if NOTIFY is set; `targets` parses the entries."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ class Target:
     """One entry of NOTIFY."""
 
     name: str
-    """Messages and the stored position use it, because a URL is a secret."""
+    """Identifies the target in messages and in its stored position, because a URL is a secret."""
     kind: str
     address: Any = field(repr=False)
     """The URL, the mail addresses, or the callable or its path."""
     digest: str = ""
-    """Of the address. It shows that the address has changed, without revealing it."""
+    """A digest of the address. It shows that the address has changed, without revealing it."""
     keys: tuple[bytes, ...] = field(default=(), repr=False)
     headers: tuple[tuple[str, str], ...] = field(default=(), repr=False)
     groups: tuple[str, ...] | None = None

@@ -28,7 +28,7 @@ class PeersProvider(Protocol):
 
 
 ETCD: Final = "etcd"
-"""The name of the engine, and the id of the one member that leads and votes with it."""
+"""The name of the etcd engine, and the id of the only voter and leader under that engine."""
 
 ENGINES: Final = ("raft", ETCD)
 
@@ -39,7 +39,7 @@ FieldSpec = tuple[Any, Mapping[str, Any]]
 NOTHING: Final[Mapping[Any, Any]] = MappingProxyType({})
 
 DEFAULT_TIMING: Final = RaftSettings(rest_interval_seconds=8.0)
-"""The core rests only if that is enabled, because its runtime then has to wake it."""
+"""Enables resting, which is off by default in the core because the runtime has to wake it."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -159,12 +159,12 @@ class RaftConfig:
 
     @property
     def has_peers(self) -> bool:
-        """Whether these settings name other nodes. The log may know others: see `NodeState`."""
+        """Whether RAFT_CONFIG names other nodes. The log may list more: see `NodeState`."""
         return bool(self.peers or self.join)
 
     @property
     def may_have_peers(self) -> bool:
-        """Whether it is one of several nodes, or can become one: others can join a node's URL."""
+        """Whether this node has peers, or has a URL through which other nodes could join it."""
         return self.has_peers or bool(self.url)
 
     @property
@@ -174,7 +174,7 @@ class RaftConfig:
 
     @property
     def queue(self) -> str:
-        """Celery's queue of this node's ticks: another node's worker must not take them."""
+        """The Celery queue for this node's ticks, which another node's worker must not consume."""
         return f"raft.{self.node_id}"
 
 
@@ -187,5 +187,5 @@ KEYS: Final = (
 
 
 def name_of(key: str) -> str:
-    """The key as the project wrote it."""
+    """Return the key as it appears in the project's settings, for error messages."""
     return f'RAFT_CONFIG["{key}"]'

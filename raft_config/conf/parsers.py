@@ -1,4 +1,4 @@
-"""One function for each kind of value. It returns the value, or raises WrongValueError.
+"""A parser for each kind of value. Each returns the parsed value, or raises WrongValueError.
 
 `loader` decides which function reads which key.
 """
@@ -27,12 +27,14 @@ MIN_SECRET_LENGTH: Final = 32
 MAX_URL_LENGTH: Final = 200
 MAX_SHOWN: Final = 80
 MAX_LISTED: Final = 50
-"""The most names that a message lists."""
+"""The maximum number of names that a message lists."""
 
-# The same as transport.http_signatures.ID_PATTERN, in a higher layer; a test compares them.
+# Duplicates transport.http_signatures.ID_PATTERN, which is in a higher layer. A test checks that
+# they match.
 ID: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
-# The host as Django's own get_host() takes it (no underscore, or the peer answers 400), and a path
-# that is the same before and after normalising, because it is signed (transport.http_signatures).
+# The host must be one that Django's get_host() accepts (no underscore, or the peer responds with
+# 400). The path must not change when it is normalised, because it is signed
+# (transport.http_signatures).
 _BASE_URL: Final = re.compile(
     r"https?://([A-Za-z0-9.-]+|\[[A-Fa-f0-9:.]+\])(:[0-9]{1,5})?"
     r"(/(?!\.{1,2}(/|$))[A-Za-z0-9._~-]+)*/?"
@@ -41,11 +43,11 @@ _DOTTED_PATH: Final = re.compile(r"[A-Za-z_]\w*(\.[A-Za-z_]\w*)+")
 
 
 class WrongValueError(Exception):
-    """What is wrong with a value. The caller adds the key that has it."""
+    """A value is invalid. The caller adds the name of the key to the message."""
 
 
 def close_match(name: str, known: Iterable[str], similarity: float = 0.8) -> str:
-    """A question that suggests the known name of which this one may be a typo, or ""."""
+    """Return "Did you mean ...?" if `name` looks like a typo of a known name, otherwise ""."""
     spellings = {candidate.upper(): candidate for candidate in known}
     found = difflib.get_close_matches(name.upper(), spellings, n=1, cutoff=similarity)
     return f"Did you mean {spellings[found[0]]!r}?" if found else ""
@@ -92,7 +94,7 @@ def base_url(value: object) -> str:
         and (match[2] is None or 0 < int(match[2][1:]) < 2**16)
     ):
         return value.rstrip("/")
-    # A user name and password in it are not repeated: messages end up in logs.
+    # Do not show a URL that may contain credentials, because messages end up in logs.
     shown = "" if isinstance(value, str) and "@" in value else f", not {short_repr(value)}"
     raise WrongValueError(
         "must be an address like 'http://10.0.0.2:8000/raft' (http or https, a host without "
@@ -141,7 +143,7 @@ def peers(value: object) -> Mapping[str, str]:
     seen: dict[str, str] = {}
     for node_id, url in taken.items():
         other = seen.setdefault(url.lower(), node_id)
-        if other != node_id:  # one node under two ids would be two of the majority
+        if other != node_id:  # one node with two ids would count twice towards a majority
             raise WrongValueError(
                 f"gives {other!r} and {node_id!r} the same URL; each node needs its own."
             )
@@ -162,7 +164,7 @@ MAKE_KEY: Final = (
 
 
 def secrets(value: object) -> tuple[str, ...]:
-    # No message repeats a secret.
+    # Error messages must never include a secret.
     if not isinstance(value, list | tuple) or not all(isinstance(entry, str) for entry in value):
         raise WrongValueError(
             "must be a list of strings: the first signs or encrypts, all of them verify or decrypt."
@@ -173,7 +175,8 @@ def secrets(value: object) -> tuple[str, ...]:
                 f"has a secret (number {number}) of {len(secret)} characters, fewer than "
                 f"{MIN_SECRET_LENGTH}. {MAKE_KEY}"
             )
-        # As when one node strips the line that it reads from a file, and another does not.
+        # This happens when one node strips the line that it reads from a file, and another does
+        # not.
         if secret != secret.strip():
             raise WrongValueError(
                 f"has a secret (number {number}) with leading or trailing white space; strip() it."
@@ -232,7 +235,7 @@ def fieldsets(value: object) -> tuple[tuple[str, tuple[str, ...]], ...]:
 
 
 class GroupTitle(str):
-    """A group's title that is a translation: pages show it in the reader's language.
+    """A translatable group title, which pages show in the reader's language.
 
     As a string it is the untranslated title, so permissions and filters are the same for everybody.
     """

@@ -1,4 +1,4 @@
-"""PEERS as it is in the settings now, compared with the members that the cluster has agreed on."""
+"""Compares the current PEERS setting with the members that the cluster has agreed on."""
 
 from __future__ import annotations
 

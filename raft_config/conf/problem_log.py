@@ -1,6 +1,6 @@
 """Logs a problem when it begins and when it ends, not each time that it occurs.
 
-Peers, clients and the driver try again each second, and would repeat the same line.
+Peers, clients and the driver retry every second, and would otherwise repeat the same log line.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ class OngoingProblems:
         self._monotonic = monotonic
         self._lock = threading.Lock()
         self._seen: dict[str, tuple[object, float]] = {}
-        """The cause of each, and when it occurred last."""
+        """The cause of each problem, and when it last occurred."""
 
     def __iter__(self) -> Iterator[str]:
         return iter(self._seen.copy())
@@ -39,7 +39,7 @@ class OngoingProblems:
         return self._seen.pop(problem, None) is not None
 
     def note_success(self) -> None:
-        """Note that an attempt succeeded, and log the problems that have been quiet since."""
+        """Record a success, and log the end of each problem not seen for `QUIET_SECONDS`."""
         limit = self._monotonic() - QUIET_SECONDS
         for problem, (_cause, at) in self._seen.copy().items():
             if at < limit and self.ends(problem):

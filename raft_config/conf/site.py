@@ -1,4 +1,4 @@
-"""What Django's own settings say about the site: where it is, and which one it is."""
+"""Derives the site's address and identity from Django's own settings."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from django.urls import NoReverseMatch, get_resolver, reverse
 from django.utils.crypto import salted_hmac
 
 _DOMAIN: Final = re.compile(r"\.?([a-z0-9-]+\.)+(?!(localhost|local|internal)$)[a-z][a-z0-9-]*")
-"""Not an IP address, a wildcard or the name of a container."""
+"""Matches a public domain name, but not an IP address, a wildcard or a container name."""
 
 
 def domains() -> list[str]:
-    """The entries of ALLOWED_HOSTS under which people can know the site."""
+    """Return the entries of ALLOWED_HOSTS that are public domain names."""
     hosts = (str(host).lower() for host in settings.ALLOWED_HOSTS)
     return [host for host in hosts if _DOMAIN.fullmatch(host)]
 
@@ -34,7 +34,7 @@ def digest(more: object) -> str:
 def key_digests() -> list[str]:
     """Digests of SECRET_KEY and its fallbacks. They reveal no more than a session's signature."""
     keys: list[str | bytes] = [""]
-    with suppress(ImproperlyConfigured):  # a worker can do without a key
+    with suppress(ImproperlyConfigured):  # a worker may run without a SECRET_KEY
         keys = [settings.SECRET_KEY, *settings.SECRET_KEY_FALLBACKS]
     return [
         salted_hmac("raft_config", "", key, algorithm="sha256").hexdigest()[:16] for key in keys

@@ -1,6 +1,6 @@
-"""Reads RAFT_CONFIG["NOTIFY"]. A URL or a header is a secret, so no message repeats one.
+"""Parses RAFT_CONFIG["NOTIFY"]. URLs and headers are secrets, so messages never include them.
 
-A wrong entry is left out, and the others work: a mistake here must not take the site down.
+An invalid entry is skipped, and the others still work: a mistake here must not take the site down.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ class Address(NamedTuple):
     identity: str
     """An identifying string that is the same in every process, and has no password."""
     authorization: str = ""
-    """The header for the user and password that the URL had."""
+    """The Authorization header for the credentials that were in the URL."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,13 +43,13 @@ class TargetKind:
     """A kind of target. `notify.channels` has the code that delivers to each kind."""
 
     read: Callable[[Any], Address]
-    """Raises WrongValueError, whose message follows the name of the kind."""
+    """Parses the address. Raises WrongValueError; the kind's name is prefixed to its message."""
     is_secret: bool
     """Whether Django's error pages must not show the address."""
     keys: tuple[str, ...] = ()
-    """What its entry may have besides NAME and GROUPS."""
+    """The keys that an entry of this kind may have besides NAME and GROUPS."""
     interval_seconds: float = 0.0
-    """The least time between two messages."""
+    """The minimum time between two messages."""
 
 
 class HiddenText(str):
@@ -81,7 +81,7 @@ def _mail_addresses(given: Any) -> Address:
 
 
 def _mail_address(given: str) -> tuple[str, str]:
-    """The name, which may be empty, and the address."""
+    """Return the display name, which may be empty, and the address."""
     is_named = re.fullmatch(r'("[^"]*" *|[^"<>@,;:]*)<[^<>]+>', given)
     name, address = parseaddr(given) if is_named else ("", given)
     with suppress(ValidationError, UnicodeError):
@@ -111,7 +111,7 @@ KINDS: Final[Mapping[str, TargetKind]] = {
 
 
 def read_targets(value: object) -> tuple[tuple[Target, ...], list[str]]:
-    """The targets that are right, and a sentence for each mistake."""
+    """Return the valid targets, and a message for each mistake."""
     entries = value if isinstance(value, list | tuple) else [value]
     for entry in entries:
         _hide_secrets(entry)

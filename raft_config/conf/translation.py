@@ -1,4 +1,4 @@
-"""Errors in the language of the reader. Logs and messages to other nodes are in English."""
+"""Translates errors for the user. Logs and messages to other nodes stay in English."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from ..exceptions import RaftConfigError
 def localized_message(error: BaseException, **reworded: str) -> str:
     """The error's message, translated if the error is one of this package.
 
-    `reworded` replaces some of its facts.
+    `reworded` overrides entries of `error.facts`, which fill the message's placeholders.
     """
     if isinstance(error, ValidationError):
         return " ".join(error.messages)
