@@ -1,4 +1,4 @@
-"""The commands, and their bytes in the log."""
+"""The commands, and how they are encoded in the log."""
 
 from __future__ import annotations
 
@@ -19,21 +19,21 @@ SKIP, SKIP_PREFIX = "skip", b'{"entry":'
 """Keys are sorted, so every `SkipCommand` has this prefix. The log is searched for it."""
 
 CONDITIONAL_UPDATE = "conditional update"
-"""An update with a value that has conditions: the first release would read its default instead."""
+"""An update whose value has conditions. The first release would read the default instead."""
 
 SALTED_UPDATE = "salted update"
-"""An update with a value that names the salt of its shares, which earlier releases cannot read."""
+"""An update whose value includes the salt of its shares, which earlier releases cannot read."""
 
 SWITCH = "switch"
 """An update that switches settings off, or resumes them."""
 
 REPLACE = "replace"
-"""An update that takes the place of scheduled changes."""
+"""An update that replaces scheduled changes."""
 
 REPLACE_VERSION = 4
 
 NEST = "nest"
-"""An update that lets a temporary value go on after another one, or brings one back."""
+"""An update that uses `nests`, `encloses`, `resumes` or `returns`; see `setting_values`."""
 
 NEST_VERSION = 5
 
@@ -65,16 +65,15 @@ class Command:
     """Set `values` (JSON strings) and reset the names in `reset`, if `expected` still holds.
 
     `expected` maps a name to the index that last set it, or to 0 if it is not set. With `apply_at`
-    (seconds since the epoch) the change is made then; `expected` is checked now. With `expires_at`
-    the previous values return at that time. Last, each name in `switch` is switched off for
-    everybody (True) or resumed (False); see `switching`.
+    (seconds since the epoch) the change is scheduled for that time, but `expected` is checked now.
+    With `expires_at` the previous values are restored at that time. Finally, each name in `switch`
+    is switched off for everybody (True) or resumed (False); see `switching`.
 
     The scheduled changes in `replaces` are removed by the same entry. If one of them is no longer
     pending, nothing is changed.
 
-    A change ends the running temporary values of its settings, unless it `nests`. A temporary one
-    then only interrupts those that last longer. If it replaces one that is interrupted, it takes
-    that one's place. A permanent one that replaces nothing becomes the value that returns last.
+    By default, a change ends the running temporary values of its settings. `nests`, `encloses`,
+    `resumes` and `returns` let temporary values overlap instead; `setting_values` explains them.
     """
 
     request_id: str
@@ -88,11 +87,11 @@ class Command:
     replaces: tuple[int, ...] = ()
     nests: bool = False
     encloses: tuple[int, ...] = ()
-    """Shorter temporary changes, planned or running, that are only to interrupt this one."""
+    """The ids of shorter temporary changes that should interrupt this one instead of ending it."""
     resumes: Mapping[str, int] = field(default_factory=dict)
-    """The values that were temporary before, each with the id of the end that applies again."""
+    """For each setting that gets a temporary value back, the id of the end that applies again."""
     returns: Mapping[str, tuple[str | None, int]] = field(default_factory=dict)
-    """What follows at `expires_at` in place of the present value, and the id of its end or 0."""
+    """For each setting, the value to restore at `expires_at`, and the id of its end or 0."""
 
     @property
     def has_nesting(self) -> bool:
@@ -100,7 +99,7 @@ class Command:
 
     @property
     def makes_schedule(self) -> bool:
-        """Whether a part of the change happens later."""
+        """Whether the change has a scheduled start or a scheduled end."""
         return self.apply_at is not None or self.expires_at is not None
 
     @property
@@ -110,7 +109,7 @@ class Command:
 
 @dataclass(frozen=True, slots=True)
 class FireSchedule:
-    """Make a scheduled change. The leader proposes this once its clock has passed `apply_at`."""
+    """Apply a scheduled change. The leader proposes this once its clock has passed `apply_at`."""
 
     request_id: str
     schedule_id: int
@@ -118,7 +117,7 @@ class FireSchedule:
 
     @classmethod
     def of(cls, schedule_id: int, fired_at: float) -> FireSchedule:
-        """The command with the one request id that every leader uses for this schedule."""
+        """Build the command. Every leader uses the same request id for one scheduled change."""
         return cls(f"{FIRE_PREFIX}{schedule_id}", schedule_id, fired_at)
 
 
@@ -130,15 +129,15 @@ class CancelSchedule:
     schedule_id: int
     note: Note = NO_NOTE
     keeps: bool = False
-    """In a request: it is about an expiry, and shows the values that stay. This has no effect."""
+    """For display only: the request cancels an expiry, and lists the values that would stay."""
 
 
 @dataclass(frozen=True, slots=True)
 class CombineParts:
-    """Make the scheduled changes `parts` now, as one change, if `expected` still holds.
+    """Apply the scheduled changes in `parts` now, as one change, if `expected` still holds.
 
-    So a change may be larger than one entry: its parts are stored first, scheduled for a time that
-    never comes. The parts are gone afterwards, even if there was a conflict.
+    This lets a change be larger than one entry: its parts are stored first, scheduled for a time
+    that never comes. This command removes the parts, even if there is a conflict.
     """
 
     request_id: str
@@ -156,7 +155,7 @@ class Rewrite:
     texts: Mapping[str, str] = field(default_factory=dict)
     """New encoded values, keyed by the `text_key` of the old ones. Each occurrence is replaced."""
     renamed: Mapping[str, Sequence[str]] = field(default_factory=dict)
-    """Present names, each with its former ones in the order in which they are read."""
+    """Maps current names to their former names, in the order in which a read tries them."""
     removed: Mapping[str, int] = field(default_factory=dict)
     """Unused names to remove from the values and the schedule, each with its expected index."""
     note: Note = NO_NOTE
@@ -164,7 +163,7 @@ class Rewrite:
 
 @dataclass(frozen=True, slots=True)
 class FileRequest:
-    """Keep a change until it is approved, if `expected` still holds; see `ChangeRequest`."""
+    """Store a change as a request for approval, if `expected` still holds; see `ChangeRequest`."""
 
     request_id: str
     texts: Mapping[str, str | None]
@@ -176,7 +175,7 @@ class FileRequest:
 
 @dataclass(frozen=True, slots=True)
 class CloseRequest:
-    """Close a request. An approval makes its change, with `comment`, if `expected` still holds."""
+    """Close a request. An approval applies the change, with `comment`, if `expected` holds."""
 
     request_id: str
     number: int
@@ -210,7 +209,7 @@ class MachineCommand:
 
 @dataclass(frozen=True, slots=True)
 class SkipCommand:
-    """Leave out the `MachineCommand` at `index`; `text` is its beginning, for the record."""
+    """Skip the `MachineCommand` at `index`. `text` is the start of its text, for the record."""
 
     request_id: str
     index: int
@@ -237,9 +236,9 @@ _VERSIONS: Final = {FireSchedule: 1, CancelSchedule: 1, CombineParts: 2, Machine
 
 
 def version_needed(command: AnyCommand) -> int:
-    """The protocol version that every member must speak before this command may be in the log."""
+    """The protocol version that all members must support before this command may enter the log."""
     if isinstance(command, FileRequest):
-        # An older node could not make the change when it is approved.
+        # An older node could not apply the change once it is approved.
         for version in (NEST_VERSION, REPLACE_VERSION):
             if f'"kind":"{_UPDATES[version]}"' in str(command.encoded_command):
                 return version
@@ -259,15 +258,15 @@ _ENCODER: Final = json.JSONEncoder(sort_keys=True, separators=(",", ":"), ensure
 
 
 def encode_command(command: AnyCommand, max_bytes: int | None = None) -> bytes:
-    """The bytes of its entry. If they would be more than `max_bytes`, they are packed."""
+    """Encode a command for the log. The result is packed if it would exceed `max_bytes`."""
     content = {"request_id": command.request_id, **_content_of(command)}
-    # Half a surrogate pair passes here, and is refused with a message by `check_command`.
+    # Let lone surrogates through: `check_command` rejects them with a helpful message.
     data = _ENCODER.encode(content).encode(errors="surrogatepass")
     return data if max_bytes is None or len(data) <= max_bytes else pack(data)
 
 
 def entry_version(command: AnyCommand, data: bytes) -> int:
-    """Like `version_needed`, for the command in these bytes."""
+    """Like `version_needed`, but also considers whether the encoded command `data` is packed."""
     return max(version_needed(command), PACKED_VERSION if is_packed(data) else 1)
 
 
@@ -329,7 +328,7 @@ def _content_of(command: AnyCommand) -> dict[str, Any]:  # noqa: PLR0911 - one f
 
 
 def decode_command(data: bytes) -> AnyCommand:
-    """The command in an entry. Raises UnknownCommandError, InvalidCommandError.
+    """Decode the command in a log entry. Raises UnknownCommandError, InvalidCommandError.
 
     This checks only that the fields are present, and that timestamps are numbers.
     `storage.check_command` checks the other types.

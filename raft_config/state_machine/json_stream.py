@@ -1,6 +1,7 @@
-"""JSON that is too large for memory, written and read in pieces.
+"""Writes and reads JSON in pieces, for documents that are too large for memory.
 
-The libraries for this pass each string on as a whole, and a snapshot has all files in one.
+Existing streaming libraries load each string as a whole, and a snapshot holds the contents of all
+files in a single string.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ _END_OF_VALUE: Final = re.compile(r"\s*[,:\]}]")
 
 
 def object_of(content: Mapping[str, object]) -> Iterator[str]:
-    """An object with sorted keys. A value that is an iterator gives its own JSON."""
+    """Yield a JSON object with sorted keys. A value that is an iterator must yield JSON itself."""
     yield "{"
     for place, (key, value) in enumerate(sorted(content.items())):
         yield f"{',' if place else ''}{_encode(key)}:"
@@ -35,51 +36,52 @@ def array_of(items: Iterable[object]) -> Iterator[str]:
 
 
 def base64_of(pieces: Iterable[bytes]) -> Iterator[str]:
-    """One string with all these bytes."""
+    """Yield one JSON string that holds all the pieces, encoded as base64."""
     yield '"'
     rest = b""
     for piece in pieces:
         data = rest + piece
-        end = len(data) - len(data) % 3  # without padding
+        end = len(data) - len(data) % 3  # a multiple of 3 bytes needs no padding
         yield b64encode(data[:end]).decode()
         rest = data[end:]
     yield f'{b64encode(rest).decode()}"'
 
 
 class JsonReader:
-    """Reads one object from its beginning to its end. Every method may raise ValueError."""
+    """Reads one JSON object sequentially. Every method may raise ValueError."""
 
     def __init__(self, pieces: Iterable[bytes]) -> None:
         self._pieces = codecs.iterdecode(pieces, "utf-8")
         self._text, self._at = "", 0
 
     def keys(self) -> Iterator[str]:
-        """The keys of the object that follows. The caller reads the value of each."""
+        """Yield the keys of the next object. The caller must read the value after each key."""
         for _ in self._members("{", "}"):
             key = self.value()
             self._expect(":")
             yield key
 
     def items(self) -> Iterator[Any]:
-        """The items of the array that follows."""
+        """Yield the items of the next array."""
         return (self.value() for _ in self._members("[", "]"))
 
     def value(self) -> Any:
-        """The value that follows, as a whole."""
+        """Read the next value as a whole."""
         self._peek()
         while True:
             try:
                 found, end = _decode(self._text, self._at)
             except json.JSONDecodeError:
-                pass  # it may continue in the next piece
+                pass  # the value may continue in the next piece
             else:
-                if _END_OF_VALUE.match(self._text, end):  # so may a number
+                # Without a delimiter after it, a number may also continue in the next piece.
+                if _END_OF_VALUE.match(self._text, end):
                     self._at = end
                     return found
             self._read_more()
 
     def base64(self) -> Iterator[bytes]:
-        """The bytes of the string that follows."""
+        """Yield the decoded bytes of the next string, in pieces."""
         self._expect('"')
         while (end := self._text.find('"', self._at)) < 0:
             end = len(self._text) - (len(self._text) - self._at) % 4
@@ -114,7 +116,7 @@ class JsonReader:
         return found[0]
 
     def _read_more(self) -> None:
-        """Read as much again as is unread, so that a long value is not parsed too often."""
+        """Double the unread part of the buffer, so that a long value is not parsed too often."""
         parts, size = [self._text[self._at :]], 0
         while size <= len(parts[0]) and (piece := next(self._pieces, "")):
             parts.append(piece)

@@ -1,10 +1,11 @@
-"""A shorter form of a command, so that the limit on an entry is also the limit on a value.
+"""A more compact encoding of commands, so that a value can use the full size limit of an entry.
 
 A command is JSON, and holds each value as JSON in a string. So a quotation mark in a value takes
-four bytes, and a line break three. In a packed command, each of these escapes is one control
-character. JSON has none of those, so unpacking gives the same bytes again.
+four bytes, and a line break three. A packed command replaces each of these escapes with one control
+character. JSON contains no raw control characters, so unpacking restores exactly the same bytes.
 
-Only a command that would be too large otherwise is packed: earlier releases cannot read it.
+A command is packed only if it would otherwise be too large, because earlier releases cannot read
+packed commands.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from __future__ import annotations
 from typing import Final
 
 PACKED_VERSION: Final = 4
-"""The protocol version that added it."""
+"""The protocol version that added packed commands."""
 
 _PREFIX: Final = b"packed:"
 _ESCAPES: Final = {

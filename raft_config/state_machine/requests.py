@@ -1,8 +1,9 @@
-"""A change that waits for a second person.
+"""A request for approval: a change that waits for a second person.
 
-An open request is kept as a scheduled change. So it is renamed and encrypted again with the values,
-keeps its files, and is in every snapshot. Its `apply_at` and `expires_at` are both the deadline, so
-firing it changes nothing, even in a release without requests. A request cannot be edited.
+An open request is stored as a scheduled change. So it is renamed and re-encrypted together with the
+values, its files are kept, and it is in every snapshot. Its `apply_at` and `expires_at` are both
+the deadline, so firing it changes nothing, even in a release without requests. A request cannot be
+edited.
 
 Filing a request, and closing it, each add a record with the name REQUEST to the history.
 """
@@ -47,14 +48,18 @@ class ChangeRequest:
 
     @classmethod
     def from_text(cls, text: str) -> ChangeRequest:
-        """The request in a record of the history."""
+        """Parse the request that is stored in a history record."""
         number, texts, command, deadline, note, status, answer = json.loads(text)
         outcome = RequestStatus(status), Note(*answer) if answer else None
         return cls(number, texts, command, deadline, Note(*note), *outcome)
 
     @property
     def command(self) -> Command | CancelSchedule:
-        """What an approval does. For a cancellation, `texts` show what is scheduled or kept."""
+        """The command that an approval applies.
+
+        For a cancellation, `texts` is only for display: the values that are scheduled, or that
+        would become permanent.
+        """
         command = decode_command(self.encoded_command.encode())
         if isinstance(command, CancelSchedule):
             return command
@@ -65,7 +70,7 @@ class ChangeRequest:
 
     @property
     def switch(self) -> Mapping[str, bool]:
-        """What it switches off (True) and resumes (False)."""
+        """The settings that the request switches off (True) or resumes (False)."""
         return getattr(self.command, "switch", {})
 
     @property

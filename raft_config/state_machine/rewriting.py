@@ -1,8 +1,8 @@
-"""Maintenance: a setting is stored differently afterwards, but means the same.
+"""Maintenance that changes how a setting is stored, but not what it means.
 
 A value keeps the index of the entry that set it. So a temporary value still ends, and a form that
-was opened before can still be saved. What is scheduled is rewritten together with the values. The
-history stays as it was.
+was opened earlier can still be saved. Scheduled changes are rewritten together with the values.
+Existing history records are not rewritten.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ def rewritten(state: State, command: Rewrite) -> State:
         if name not in command.removed:
             found.values[name] = Value(text_for(name, value.text), value.index)
     for schedule_id, planned in state.scheduled.items():
-        # A request is approved as a whole, so it keeps removed names. They make it out of date.
+        # A request is approved as a whole, so it keeps removed names, and becomes out of date.
         kept = _without(planned.values, () if planned.is_request else command.removed)
         if kept or not planned.values:
             texts = {name: text and text_for(name, text) for name, text in kept.items()}
@@ -52,7 +52,7 @@ def rewritten(state: State, command: Rewrite) -> State:
 def _merge_names(state: State, names: Sequence[str]) -> None:
     """Merge a renamed setting into `names[0]`. As in a read, the first name with a value wins."""
     stored = [name for name in names if name in state.values]
-    # A temporary value may hide that of a former name, which would come back at its end.
+    # A temporary value may hide a value under a former name, which is restored when it ends.
     lasting = _first(state.lasting_text(name) for name in stored)
     values = [state.values.pop(name) for name in stored]
     if values:
@@ -62,7 +62,8 @@ def _merge_names(state: State, names: Sequence[str]) -> None:
             is_end = bool(values) and planned.end_of == values[0].index
             known = next(name for name in names if name in planned.values)
             interrupts = _without(planned.interrupts, names)
-            if known in planned.interrupts:  # what returns need not be the lasting value
+            # With overlapping values, the end may restore a temporary value, not the permanent one.
+            if known in planned.interrupts:
                 interrupts[names[0]] = planned.interrupts[known]
                 is_end = is_end and not planned.interrupts[known]
             text = lasting if is_end else _first(map(planned.values.get, names))

@@ -1,7 +1,7 @@
-"""The four things that are stored as a scheduled change, each with a type of its own.
+"""A separate type for each of the four kinds of rows in the schedule.
 
-They share one form, `Scheduled`, so that snapshots, renames and new keys treat them all alike. Code
-outside the state machine calls `read_scheduled` to tell them apart.
+All four are stored as `Scheduled`, so that snapshots, renames and key rotation treat them alike.
+Code outside the state machine calls `read_scheduled` to tell them apart.
 """
 
 from __future__ import annotations
@@ -16,21 +16,21 @@ from .string_enum import Origin
 
 @dataclass(frozen=True, slots=True)
 class PlannedChange:
-    """A change that is made at `apply_at`. With `expires_at` it will be temporary."""
+    """A scheduled change, applied at `apply_at`. With `expires_at` it will be temporary."""
 
     schedule_id: int
     texts: Mapping[str, str | None]
-    """None resets a setting."""
+    """The encoded values by name; None resets a setting."""
     apply_at: float
     expires_at: float | None
     note: Note
     interrupts: Collection[str] = ()
-    """The settings whose longer temporary value goes on after this one."""
+    """The settings in which it interrupts a longer temporary value; see `setting_values`."""
 
 
 @dataclass(frozen=True, slots=True)
 class TemporaryEnd:
-    """The end of the temporary change that the entry at `schedule_id` has made."""
+    """The end of the temporary change that was made by the entry at index `schedule_id`."""
 
     schedule_id: int
     texts: Mapping[str, str | None]
@@ -38,7 +38,7 @@ class TemporaryEnd:
     apply_at: float
     note: Note
     interrupts: Mapping[str, int] = field(default_factory=dict)
-    """As for a planned change, each with the id of that value's end, or 0 if there is none."""
+    """For each setting, the id of the interrupted value's end, or 0; see `setting_values`."""
 
 
 @dataclass(frozen=True, slots=True)

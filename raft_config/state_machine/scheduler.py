@@ -1,7 +1,8 @@
-"""When scheduled changes are made: the leader proposes them once its clock has passed their time.
+"""When scheduled changes are applied: the leader proposes each once it is due by its own clock.
 
-The proposal is an ordinary log entry, so every node makes the change at the same index. It also
-ends the schedule, so the change is made once, even if several leaders propose it.
+The proposal is an ordinary log entry, so every node applies the change at the same index. That
+entry also removes the change from the schedule, so it is applied once, even if several leaders
+propose it.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ from collections.abc import Callable, Iterable, Sequence
 from . import AnyCommand, FireSchedule, encode_command
 
 MAX_PROPOSED_AT_ONCE = 64
-"""The most scheduled changes in one proposal. The others follow once these are made."""
+"""The maximum number of scheduled changes per proposal. The rest follow once those are applied."""
 
 
 class ScheduledChanges:
@@ -25,11 +26,11 @@ class ScheduledChanges:
         are_same: Callable[[int, int], bool] = int.__eq__,
         corrections: Callable[[Sequence[int], float], Iterable[AnyCommand]] = lambda *_: (),
     ) -> None:
-        """`pending(limit)` returns the next scheduled changes: when each is due, and its id.
+        """`pending(limit)` returns the next scheduled changes, as pairs of due time and id.
 
         `are_same(first, last)` says whether the schedule is known to be the same at both indexes.
-        `corrections(ids, now)` returns commands that have to come before these scheduled changes.
-        It is also called once per term, and when the cluster's protocol version changes.
+        `corrections(ids, now)` returns commands that must be applied before the scheduled changes
+        in `ids`. It is also called once per term, and when the cluster's protocol version changes.
         """
         self._corrections = corrections
         self._corrected = (-1, -1)
@@ -44,10 +45,10 @@ class ScheduledChanges:
     def due(
         self, now: float, *, last_applied: int, term: int, version: int = 1
     ) -> tuple[bytes, ...]:
-        """The commands to propose now.
+        """Return the encoded commands to propose now.
 
-        Empty while the last proposal is not applied yet: in the same term a leader never loses its
-        own entries.
+        There are none until the last proposal is applied. It need not be repeated, because a leader
+        never loses its own entries within a term.
         """
         proposed_term, index = self._under_way
         if proposed_term == term and last_applied < index:

@@ -1,18 +1,55 @@
-"""How a change stores its values, and the end of a temporary one.
+"""How a change stores its values, and how temporary values end and overlap.
 
-A temporary value is a stored value, plus a row of the schedule that holds what returns. The row
-applies as long as the value has the row's id as its index. So any other change cancels the end,
-and leaves the row behind until its time.
+A temporary value is a stored value plus an *end*: a row of the schedule that holds the value to
+restore. The end applies only while the stored value has the end's id as its index. So an ordinary
+change of the setting disables the end, which stays in the schedule until it is due.
 
-A temporary value that *interrupts* a longer one keeps that value in its row, with its index. When
-it ends, both are put back, and so the longer one's row applies again. The longer one never stops
-being one row, which can be replaced or cancelled meanwhile:
+A short temporary value can interrupt a longer one instead of ending it. Here entry 7 sets 20 until
+Monday, and entry 12 sets 50 until Saturday:
 
-    value 50, index 12
-    row 12: on Saturday back to 20, with index 7        the flash sale
-    row  7: on Monday back to 5                         the weekend sale, interrupted
+                  Thursday    Friday      Saturday    Monday
+    entry 12                  [--- 50 ----]
+    entry 7       [--- 20 ----. . . . . . .--- 20 ----]
+    permanent  5 -. . . . . . . . . . . . . . . . . . .--- 5 --->
 
-No row in such a chain ends sooner than the one before (`State.ends_of`).
+On Friday, the state is:
+
+    value   50, with index 12
+    end 12  on Saturday, restore 20 with index 7        interrupts = {name: 7}
+    end 7   on Monday, restore 5
+
+End 12 restores the index together with the value, so end 7 applies again from Saturday. Until then
+end 7 remains a single row, which can be replaced or cancelled. In such a chain of ends, none is due
+earlier than the one before it (`State.ends_of`).
+
+Six terms describe overlaps. The first four are fields of a `Command`, `interrupts` is stored in a
+`Scheduled` row, and `waits_for` exists only in `Nesting`, while a command is applied.
+
+nests       The change does not end the running temporary values of its settings. If it is
+            temporary, it interrupts those that last longer, as entry 12 does. If it replaces an
+            interrupted value, it takes that value's place in the chain. If it is permanent and
+            replaces nothing, it becomes the value that is restored last, in place of the 5.
+
+encloses    The opposite direction: the ids of shorter temporary changes, scheduled or running,
+            that should interrupt this change instead of ending it. Had the 50 been scheduled
+            first, the command that sets the 20 would enclose it. A running value is enclosed
+            only if the command also `nests`.
+
+resumes     For each setting, the id of an existing end that applies again. The value is stored
+            with that id as its index. On Saturday, the 20 resumes end 7. Undoing a change, or
+            ending the 50 early, brings back a temporary value in the same way.
+
+returns     For each setting, what the new end restores: an encoded value and the id of that
+            value's end (0 if it is permanent). Normally both come from the current state. If the
+            50 was made permanent, the undo needs `returns` to say "20, with end 7" again.
+
+interrupts  The settings in which a row interrupts a longer temporary value. An end maps each to
+            the id of the longer value's end, or to 0 if there is none. A scheduled change that
+            has not started maps each to 0.
+
+waits_for   For each setting that keeps its running temporary value, the end that the new value has
+            to wait for. The new value is written into that end instead of being stored. If the 20
+            is edited to 25 on Friday, the 25 waits for end 12, and takes effect on Saturday.
 """
 
 from __future__ import annotations
@@ -32,23 +69,30 @@ Texts = Mapping[str, str | None]
 
 @dataclass(frozen=True, slots=True)
 class Nesting:
-    """How a change treats running temporary values. By default it ends them."""
+    """How a change treats running temporary values. By default it ends them.
+
+    The module docstring explains `interrupts`, `resumes`, `waits_for` and `returns`.
+    """
 
     interrupts: Collection[str] = ()
-    """The settings whose longer temporary value goes on after this one."""
+    """The settings whose longer temporary value continues after this change has ended."""
     replaces: Collection[int] = ()
-    """The ends of the values that do not go on, however long they are."""
+    """The ids of the ends whose values do not continue, however long they would have lasted."""
     resumes: Mapping[str, int] = field(default_factory=dict)
-    """The settings that get an earlier temporary value again, with the id of its end."""
+    """For each setting that gets an earlier temporary value back, the id of that value's end."""
     waits_for: Mapping[str, Scheduled] = field(default_factory=dict)
-    """The settings that keep their temporary value, with the end that then brings the new one."""
+    """For each setting that keeps its temporary value, the end that will set the new value."""
     returns: Mapping[str, tuple[str | None, int]] = field(default_factory=dict)
-    """The settings whose value was kept for good, with what its end had; see `Command`."""
+    """For each setting, the value that the new end restores, and the id of its end or 0."""
     is_planned: bool = False
-    """A plan interrupts a value with the same end too. An immediate change corrects that value."""
+    """Whether a scheduled change is being applied.
+
+    A scheduled change also interrupts a value that ends at the same time. An immediate change
+    replaces such a value, as a correction.
+    """
 
     def goes_on(self, end: Scheduled, after: float) -> bool:
-        """Whether the value with this end comes back after one that ends then."""
+        """Whether the value that `end` belongs to continues after a value that ends at `after`."""
         is_longer = end.apply_at > after or (self.is_planned and end.apply_at == after)
         return is_longer and end.schedule_id not in self.replaces
 
@@ -66,7 +110,10 @@ def set_values(
     is_direct: bool = False,
     nesting: Nesting = NO_NESTING,
 ) -> Changes:
-    """Store the texts, with their records and their end. `is_direct`: see `changed_text`."""
+    """Return the changes that store `texts`, with history records and, if temporary, an end.
+
+    See `changed_text` for `is_direct`.
+    """
     stored = {
         name: changed_text(state.text_of(name), text, is_direct=is_direct)
         for name, text in texts.items()
@@ -86,7 +133,7 @@ def set_values(
         if expires_at is None or expires_at > end.apply_at:
             returning = texts[name], index if expires_at else nesting.resumes.get(name, 0)
             temporary.append(name)
-        else:  # it is over before its turn comes
+        else:  # The new value expires no later than the one it waits for, so it never takes effect.
             goes_on = partial(nesting.goes_on, after=end.apply_at)
             returning = nesting.returns.get(name) or state.returning(name, goes_on)
         ends[end.schedule_id] = _returning(ends.get(end.schedule_id, end), name, *returning)
@@ -110,7 +157,7 @@ def _end_of(state: State, names: Collection[str], nesting: Nesting, end: Schedul
 
 
 def _returning(end: Scheduled, name: str, text: str | None, index: int) -> Scheduled:
-    """The end with another value to return to. `index` is 0 if that value is permanent."""
+    """A copy of `end` that restores `text` for `name`. `index` is 0 if `text` is permanent."""
     values, interrupts = {**end.values, name: text}, {**end.interrupts, name: index}
     return replace(end, values=values, interrupts=interrupts)
 
@@ -118,10 +165,10 @@ def _returning(end: Scheduled, name: str, text: str | None, index: int) -> Sched
 def _resumption(
     state: State, texts: Texts, nesting: Nesting, index: int, note: Note
 ) -> tuple[Plan, ...]:
-    """The history's record of the ends that apply again, if any.
+    """The history record of the ends that apply again, if there are any.
 
-    An entry has only one record, which is about the first end. Any other end is listed in its
-    `replaced`, with only the settings that it applies to again.
+    An entry has only one `Plan`, which describes the first end. The other ends are listed in its
+    `replaced`, each with only the settings that it applies to again.
     """
     names_by_end: dict[int, list[str]] = {}
     for name in texts:

@@ -1,11 +1,12 @@
 """Snapshots of the state. Equal states give equal bytes, so nodes can compare digests.
 
-Earlier releases kept the history only as long as the answers, and no plans. So how much a node has
-of both depends on when it was upgraded. They are stored under the keys `older_history` and `plans`
-(and `replaced`), which those releases ignore, and which are left out when nodes are compared.
+Earlier releases kept the history only as long as the answers to requests, and kept no `Plan`
+records. So how much of either a node has depends on when it was upgraded. The extra records are
+stored under the keys `older_history`, `plans` and `replaced`, which those releases ignore, and
+which are left out when nodes are compared.
 
-The history, the plans and the files may be too large for memory. So they are written from an
-`Archive` and read into an `ArchiveSink`, piece by piece. The rest is the snapshot's *head*.
+The history, the `Plan` records and the files may be too large for memory. So they are written from
+an `Archive` and read into an `ArchiveSink`, piece by piece. The rest is the snapshot's *head*.
 """
 
 from __future__ import annotations
@@ -34,32 +35,35 @@ _fields_of = attrgetter(*(field.name for field in fields(Note)))
 
 
 NO_END: Final = 1 << 62
-"""An index beyond every log."""
+"""An index that is larger than any real one."""
 
 
 class Archive(NamedTuple):
-    """Where a snapshot gets what grows with the age of a site; each in the order of the log."""
+    """The sources of the parts of a snapshot that grow over time. Records come in log order."""
 
     history: Callable[[int, int], Iterable[Record]]
-    """Returns the records after the first index, through the second."""
+    """`history(after, through)` returns the records with `after < index <= through`."""
     plans: Callable[[], Iterable[Plan]]
     machines: Mapping[str, Iterable[bytes]]
-    """The snapshots of more state machines, in pieces."""
+    """The snapshots of the state machines that are not in the head, each in pieces."""
 
 
 class ArchiveSink:
-    """Receives the archive of a snapshot, and must read all that it is given. This one drops it."""
+    """Receives the archive of a snapshot. This base class discards it.
+
+    Each method must consume the whole iterable that it is given.
+    """
 
     def add_history(self, records: Iterable[Record]) -> None:
         """Called for each part of the history, in any order."""
         deque(records, maxlen=0)
 
     def add_plans(self, plans: Iterable[Plan]) -> None:
-        """A plan replaces an earlier one of the same index."""
+        """A `Plan` replaces any earlier one with the same index."""
         deque(plans, maxlen=0)
 
     def add_machine(self, name: str, pieces: Iterable[bytes]) -> bytes | None:  # noqa: ARG002
-        """Return the state machine's snapshot if it belongs into the head."""
+        """Return the state machine's snapshot to keep it in the head, or None to leave it out."""
         deque(pieces, maxlen=0)
         return None
 
@@ -83,10 +87,10 @@ class _InMemory(ArchiveSink):
 
 
 def dump_snapshot(state: State, history: Iterable[Record], *, only_settings: bool = False) -> bytes:
-    """The whole state and history as bytes. `history` must be in the order of the log.
+    """Encode the whole state and history as bytes. `history` must be in the order of the log.
 
-    `only_settings` gives what is the same on all nodes, of any release: neither the project's own
-    state machines, nor the older history and the plans.
+    `only_settings` keeps only what is identical on all nodes, whatever their release. It leaves out
+    the project's own state machines, the older history and the `Plan` records.
     """
     records = list(history)
 
@@ -125,7 +129,7 @@ def _uncompared_parts(archive: Archive, last_older: int) -> dict[str, object]:
         parts["older_history"] = _dump_history(archive.history(0, last_older))
         parts["plans"] = array_of(map(_dump_plan, archive.plans()))
     if any(plan.replaced for plan in archive.plans()):
-        # These plans again, with one more item, which 0.2.0 would refuse.
+        # Repeat these records under a separate key, because 0.2.0 would reject the extra item.
         parts["replaced"] = array_of(
             [*_dump_plan(plan), [*map(dump_scheduled, plan.replaced)]]
             for plan in archive.plans()
@@ -170,7 +174,10 @@ def load_snapshot(data: bytes) -> tuple[State, list[Record]]:
 
 
 def read_snapshot(pieces: Iterable[bytes], sink: ArchiveSink) -> State:
-    """Pass the archive to `sink`, and return the head. Raises as `load_snapshot`, at any point."""
+    """Pass the archive to `sink`, and return the head.
+
+    Raises the errors of `load_snapshot`, possibly after `sink` has received part of the archive.
+    """
     try:
         return _load_head(_read(JsonReader(pieces), sink))
     except (AttributeError, LookupError, RecursionError, TypeError, ValueError) as error:
@@ -227,7 +234,7 @@ def _load_plan(note: list[Any], *row: Any) -> Plan:
 
 
 def dump_scheduled(scheduled: Scheduled) -> list[Any]:
-    """A row of the schedule, for JSON."""
+    """Convert a row of the schedule to a list that can be encoded as JSON."""
     return [
         scheduled.schedule_id,
         scheduled.apply_at,

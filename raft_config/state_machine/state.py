@@ -21,19 +21,19 @@ REMEMBERED_ENTRIES = 10_000
 """A retry is recognised until this many entries were applied after the first attempt."""
 
 HISTORY_ENTRIES = 10_000
-"""The history keeps this many entries that changed settings, and as many that planned a change."""
+"""How many entries the history keeps: this many changes of values, and as many `Plan` records."""
 
 TRIMMED_EVERY = 250
-"""A command at a multiple of this index trims the history. Counting it each time would be slow."""
+"""The history is trimmed at each multiple of this index. Counting it every time would be slow."""
 
 NOT_PENDING = "schedule"
-"""The conflict that answers a `CancelSchedule` whose change was already made or cancelled."""
+"""The conflict that a `CancelSchedule` gets if its change was already applied or cancelled."""
 
 MACHINES = "raft_config:machines"
 """The value of this name lists the project's state machines that have applied a command."""
 
 AUDIT_NAME = "raft_config:cluster"
-"""The name under which the history shows a restore or a recovery. It never keeps a value."""
+"""The name under which the history shows a restore or a recovery. No value is stored under it."""
 
 SKIPPED = "raft_config:skipped"
 """The value of this name lists the latest KEPT_SKIPS commands that an operator has skipped."""
@@ -47,10 +47,10 @@ BOOKMARKS = "raft_config:notify:"
 """The prefix of the names that a `Bookmark` sets. The name of a notification target follows it."""
 
 MUTED = f"{BOOKMARKS}*"
-"""While this name is set, nothing is sent: the settings were copied from another database."""
+"""While this name is set, no notifications are sent: the settings came from another database."""
 
 MUTED_AS_COPY, MUTED_UNLESS_MOVED = "true", '"unless moved"'
-"""The values of MUTED. The second does not mute a site that has sent before and has only moved."""
+"""The values of MUTED. The second exempts a site that has only moved, and has notified before."""
 
 Key = TypeVar("Key")
 Content = TypeVar("Content")
@@ -86,11 +86,12 @@ class Answer:
 
 @dataclass(frozen=True, slots=True)
 class Scheduled:
-    """A change that is made at `apply_at`; `schedule_id` is the index of the entry that planned it.
+    """A row of the schedule, due at `apply_at`.
 
-    This is the stored form of four things, which `schedule.read_scheduled` tells apart. With
-    `expires_at` the change will be temporary. With `end_of` this is the end of the temporary change
-    at that index: each value that is still the temporary one returns to what it was before.
+    `schedule_id` is the index of the entry that created the row. There are four kinds of rows,
+    which `schedule.read_scheduled` tells apart. With `expires_at` the change will be temporary.
+    With `end_of` the row is the end of the temporary change at that index: it restores the earlier
+    value of each setting that still has the temporary one.
     """
 
     schedule_id: int
@@ -100,9 +101,10 @@ class Scheduled:
     expires_at: float | None = None
     end_of: int = 0
     interrupts: Mapping[str, int] = field(default_factory=dict)
-    """The settings whose longer temporary value goes on after this one; see `setting_values`.
+    """The settings in which this row interrupts a longer temporary value; see `setting_values`.
 
-    For an end, each has the id of that value's end. It is 0 before the start, or if there is none.
+    An end maps each to the id of the longer value's end, or to 0 if there is none. A change that
+    has not started maps each to 0.
     """
 
     @property
@@ -175,9 +177,9 @@ class Plan:
     is_cancelled: bool
     note: Note
     replaced: tuple[Scheduled, ...] = field(default=(), repr=False)
-    """For an undo: the rows that the entry removed, and the ends that it changed, as they were.
+    """For an undo: the original rows that the entry removed, and the ends that it changed.
 
-    If it made several ends apply again, all except the first are here too.
+    If the entry resumed several ends, all except the first are listed here too.
     """
 
 
@@ -205,7 +207,7 @@ class State:
     machines: dict[str, bytes] = field(default_factory=dict)
     """The snapshots of the project's own state machines; only in a snapshot."""
     plans: list[Plan] = field(default_factory=list)
-    """What was planned and cancelled, in the order of the log. No command reads it."""
+    """The history of what was scheduled and cancelled, in log order. No command reads it."""
 
     @property
     def used_machines(self) -> list[str]:
@@ -221,7 +223,10 @@ class State:
         return self.values[name].text if name in self.values else None
 
     def ends_of(self, name: str) -> list[Scheduled]:
-        """The end of the value if that is temporary, then those of the values it interrupts."""
+        """The chain of ends: the current value's, then those of the values that it interrupts.
+
+        The list is empty if the current value is permanent.
+        """
         ends: list[Scheduled] = []
         end = self.scheduled.get(self.index_of(name))
         while end and end.end_of and name in end.values and end not in ends:
@@ -230,12 +235,18 @@ class State:
         return ends
 
     def end_before(self, name: str, schedule_ids: Collection[int]) -> Scheduled | None:
-        """The end that brings back the value of one of these ends, if that is interrupted."""
+        """The end that precedes one of `schedule_ids` in the chain, and so restores its value.
+
+        Return None if none of `schedule_ids` belongs to an interrupted value.
+        """
         pairs = pairwise(self.ends_of(name))
         return next((end for end, later in pairs if later.schedule_id in schedule_ids), None)
 
     def returning(self, name: str, goes_on: Callable[[Scheduled], bool]) -> tuple[str | None, int]:
-        """The first running value that goes on, and the id of its end; or the lasting one and 0."""
+        """The first temporary value in the chain whose end satisfies `goes_on`, and that end's id.
+
+        If there is none, return the permanent value and 0.
+        """
         text = kept_text(self.text_of(name))
         for end in self.ends_of(name):
             if goes_on(end):
@@ -244,15 +255,15 @@ class State:
         return text, 0
 
     def lasting_text(self, name: str) -> str | None:
-        """The value to which this name returns after a temporary change.
+        """The permanent value: the one that the setting has once all temporary values have ended.
 
-        If the current value is itself temporary, this is the value before that one. So nothing
-        temporary remains, no matter which of the two changes ends first.
+        A new temporary change restores this value, even if the current value is itself temporary.
+        So nothing temporary remains, no matter which of the two changes ends first.
         """
         return self.returning(name, lambda _end: False)[0]
 
     def temporary_text(self, end: Scheduled, name: str) -> str | None:
-        """The value that has this end: the stored one, unless it is interrupted."""
+        """The temporary value that `end` belongs to: the stored one, unless it is interrupted."""
         before = self.end_before(name, [end.schedule_id])
         return before.values[name] if before else kept_text(self.text_of(name))
 
@@ -273,14 +284,14 @@ class State:
         }
 
     def texts(self) -> Iterator[tuple[str, str]]:
-        """Each encoded value in force, kept while switched off, or scheduled, with its name."""
+        """Yield (name, encoded value) for each value in force, kept while off, or scheduled."""
         for name, value in self.values.items():
             yield from ((name, text) for text in dict.fromkeys(inner_texts(value.text)) if text)
         for planned in self.scheduled.values():
             yield from ((name, text) for name, text in self.still_wanted(planned).items() if text)
 
     def apply_changes(self, request_id: str, index: int, changes: Changes) -> None:
-        """Make the changes of the entry at `index`, and remember the answer to its request."""
+        """Apply the changes of the entry at `index`, and remember the answer to its request."""
         _merge(self.values, changes.values)
         _merge(self.scheduled, changes.scheduled)
         self.plans.extend(changes.plans)

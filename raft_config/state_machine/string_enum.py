@@ -25,17 +25,17 @@ class Origin(StrEnum):
     EXPIRY = "expiry"
     """A temporary value has ended, or a request has expired."""
     ROLLOUT = "rollout"
-    """A roll-out has taken a step that was planned."""
+    """A roll-out advanced to its next step, as configured."""
     GUARD = "guard"
-    """The guard of a roll-out has taken it back."""
+    """The guard of a roll-out took the roll-out back."""
     MAINTENANCE = "maintenance"
-    """A `Rewrite`: it is in the history, but nobody has changed the setting."""
+    """A `Rewrite`. It appears in the history, although the setting means the same as before."""
     PART = "part"
     """A part of a large change; see `CombineParts`."""
 
 
 class RequestStatus(StrEnum):
-    """What has become of a request for approval."""
+    """The status of a request for approval."""
 
     OPEN = "open"
     APPROVED = "approved"
@@ -45,4 +45,4 @@ class RequestStatus(StrEnum):
     WITHDRAWN = "withdrawn"
     """Withdrawn by its author."""
     EXPIRED = "expired"
-    """Nobody has closed it before its deadline."""
+    """Nobody closed the request before its deadline."""

@@ -1,4 +1,4 @@
-"""A setting that is switched off for everybody, and what it keeps for later.
+"""How a setting is stored while it is switched off for everybody.
 
 Its encoded value then wraps two ordinary encoded values. In both, null means the default:
 
@@ -41,7 +41,7 @@ def kept_text(text: str | None) -> str | None:
 
 
 def changed_text(before: str | None, new: str | None, *, is_direct: bool) -> str | None:
-    """The string to store after a change to `new`. `is_direct`: it is immediate and permanent."""
+    """The string to store after a change to `new`. `is_direct` means immediate and permanent."""
     return off_text(new, new if is_direct else inner_texts(before)[1]) if is_off(before) else new
 
 

@@ -46,7 +46,7 @@ from .values import ROLLOUTS, SEAL, Value
 
 
 def apply(state: State, command: AnyCommand, index: int) -> Changes:
-    """The changes that the command makes, if its entry is at `index`."""
+    """Return the changes that `command` makes when it is applied as the entry at `index`."""
     first_answer = state.answered.get(command.request_id)
     if first_answer is not None and _still_holds(first_answer, index):
         return Changes(first_answer)
@@ -56,18 +56,22 @@ def apply(state: State, command: AnyCommand, index: int) -> Changes:
 
 
 def _still_holds(answer: Answer, index: int) -> bool:
-    """Whether a retry gets this answer again. A command that the seal refused is run again."""
+    """Whether a retry gets this answer again. A command refused because of SEAL is run again."""
     return index - answer.index < REMEMBERED_ENTRIES and answer.conflicts != (SEAL,)
 
 
 def _passes_seal(command: AnyCommand) -> bool:
-    """The seal admits the command that lifts it, and skips, which took effect before it."""
+    """Whether the command is allowed while SEAL is set.
+
+    The command that resets SEAL is allowed. So is a `SkipCommand`, because the skip itself took
+    effect at an earlier index.
+    """
     lifts_it = isinstance(command, Command) and SEAL in command.reset
     return lifts_it or isinstance(command, SkipCommand)
 
 
 def _change(state: State, command: Command, index: int) -> Changes:
-    """Make an update, and remove the scheduled changes that it replaces: both, or neither."""
+    """Apply an update and remove the scheduled changes that it replaces: both, or neither."""
     if conflicts := _conflicts_of(state, command):
         return Changes(Answer(index, conflicts))
     texts: Texts = {**dict.fromkeys(command.reset), **command.values}
@@ -84,7 +88,8 @@ def _change(state: State, command: Command, index: int) -> Changes:
             state, texts, index, command.note, end, is_direct=end is None, nesting=nesting
         )
         changes = _switch(state, changes, command) if command.switch else changes
-        if not changes.values:  # nothing changes before a running value has ended
+        # The new values take effect only when a running temporary value ends.
+        if not changes.values:
             start = min((row.apply_at for row in nesting.waits_for.values()), default=None)
     else:
         planned = Scheduled(index, start, texts, command.note, end, interrupts=interrupts)
@@ -105,18 +110,20 @@ def _conflicts_of(state: State, command: Command) -> tuple[str, ...]:
     if any(planned is None or planned.is_request for planned in replaced):
         return (NOT_PENDING,)
     conflicts = _conflicts(state, command.expected)
-    if ROLLOUTS in command.values:  # A switch-off keeps the index, so `expected` does not see it.
+    # A switch-off keeps the value's index, so `expected` cannot detect it.
+    if ROLLOUTS in command.values:
         conflicts += tuple(name for name in sorted(command.values) if is_off(state.text_of(name)))
     for name, schedule_id in sorted(command.resumes.items()):
         end = state.scheduled.get(schedule_id)
-        if not (end and end.end_of and name in end.values):  # the value would stay for good
+        # Without its end, the resumed value would become permanent.
+        if not (end and end.end_of and name in end.values):
             conflicts += (name,)
-    # A request keeps these names when its settings are renamed.
+    # Renaming a setting updates the values of a request, but not the names in its `returns`.
     return conflicts + tuple(sorted(command.returns.keys() - command.values.keys()))
 
 
 def _running_ends(state: State, command: Command, names: Collection[str]) -> dict[str, Scheduled]:
-    """For a command that `nests`: the end that each value has to wait for, if any."""
+    """Compute `Nesting.waits_for` for a command that `nests`; see `setting_values`."""
     found = {}
     for name in names:
         ends = state.ends_of(name)
@@ -131,7 +138,10 @@ def _running_ends(state: State, command: Command, names: Collection[str]) -> dic
 
 
 def _enclosed(state: State, command: Command, names: Collection[str]) -> dict[int, Scheduled]:
-    """The shorter plans that from now on only interrupt these settings. Some may have begun."""
+    """The scheduled changes in `encloses`, updated so that they interrupt the settings `names`.
+
+    A change that has started in the meantime is skipped.
+    """
     found = {}
     for planned in map(state.scheduled.get, command.encloses):
         if planned and not (planned.end_of or planned.is_request):
@@ -158,7 +168,7 @@ def _switch(state: State, changes: Changes, command: Command) -> Changes:
 
 
 def _fire(state: State, command: FireSchedule, index: int) -> Changes:
-    """Make a scheduled change, and remove it from the schedule, so that it is made only once."""
+    """Apply a scheduled change and remove it from the schedule, so that it is applied only once."""
     planned = state.scheduled.get(command.schedule_id)
     if planned is None:
         return Changes(Answer(index))
@@ -166,11 +176,11 @@ def _fire(state: State, command: FireSchedule, index: int) -> Changes:
         end = Note(command.fired_at, origin=Origin.EXPIRY)
         return ChangeRequest.of(planned).closed(RequestStatus.EXPIRED, end, index)
     origin = Origin.EXPIRY if planned.end_of else Origin.SCHEDULE
-    # There was no leader at `apply_at`, and the temporary change would be over by now.
+    # If there was no leader at `apply_at`, a temporary change may have expired before it starts.
     is_over = planned.expires_at is not None and planned.expires_at <= command.fired_at
     texts = {} if is_over else state.still_wanted(planned)
     nesting = _nesting_of(state, planned, texts)
-    # If all of it is one longer value that goes on, the change has that one's author and reason.
+    # If all the settings resume the same longer value, use that value's author and comment.
     resumed = {nesting.resumes.get(name, 0) for name in texts}
     source = state.scheduled.get(min(resumed), planned) if len(resumed) == 1 else planned
     note = replace(source.note, changed_at=command.fired_at, origin=origin)
@@ -184,14 +194,15 @@ def _fire(state: State, command: FireSchedule, index: int) -> Changes:
 
 
 def _nesting_of(state: State, planned: Scheduled, names: Collection[str]) -> Nesting:
-    """What a scheduled change interrupts, what its end resumes, and what they wait for."""
+    """The `Nesting` for a row of the schedule that is due; see `setting_values`."""
     if planned.end_of:
         resumes = {name: id_ for name, id_ in planned.interrupts.items() if id_ in state.scheduled}
         ends = {name: state.end_before(name, [planned.end_of]) for name in names}
         return Nesting(resumes=resumes, waits_for={name: end for name, end in ends.items() if end})
     waits_for, until = {}, planned.expires_at or 0
     for name in names:
-        # A shorter value that was due at the same time has merely come first.
+        # A shorter value that was due at the same time may have been applied first. Wait for it to
+        # end.
         for end in state.ends_of(name):
             is_within = planned.apply_at <= end.note.changed_at and end.apply_at < until
             if not (is_within and name in end.interrupts):
@@ -257,7 +268,7 @@ def _file(state: State, command: FileRequest, index: int) -> Changes:
 
 
 def _close(state: State, command: CloseRequest, index: int) -> Changes:
-    """Close a request. An approval makes its change in the same entry, in its author's name."""
+    """Close a request. An approval applies the change in the same entry, in its author's name."""
     planned, now = state.scheduled.get(command.number), command.note.changed_at
     if planned is None or not planned.is_request or planned.apply_at <= now:
         return Changes(Answer(index, (NOT_PENDING,)))

@@ -11,9 +11,10 @@ INTERNAL = "raft_config:"
 they are never shown, and users cannot change them."""
 
 SEAL = "raft_config:engine"
-"""While this name is set, all other commands are refused: the settings move to another engine.
+"""While this name is set, other commands are refused: the settings are moving to another engine.
 
-It is also the conflict that answers those commands."""
+It is also the conflict that those commands get.
+"""
 
 ROLLOUTS = "raft_config:rollouts"
 """Set by each step of a roll-out, and reset when no roll-out is left.
@@ -25,7 +26,7 @@ Its value is `true`. The guard sets it to `{"waits": NAME}`, which triggers a no
 """
 
 SALTED = '{"hash_salt":'
-"""How an encoded value begins if its shares have a salt of their own."""
+"""The prefix of an encoded value whose shares have their own salt."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +38,7 @@ class Value:
 
 
 def is_internal(name: str) -> bool:
-    """Whether the name is that of one of the package's own records."""
+    """Whether the name belongs to one of the package's own records, and not to a setting."""
     return name.startswith(INTERNAL)
 
 
