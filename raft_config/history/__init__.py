@@ -1,8 +1,9 @@
-"""What was changed, by whom and when, and what is planned.
+"""What was changed, by whom and when, and what is scheduled.
 
 The history is part of the replicated state, so any node can say what a past entry changed
-(`records`), in a sentence (`change_summary`). Going back is a new write. The future is played by
-the state machine that will make it happen (`forecast`). `watcher` calls the listeners of changes.
+(`records`) and describe that in a sentence (`change_summary`). Reverting a change is a new write.
+Future values are predicted by running the real state machine on a copy of the state (`forecast`).
+`watcher` calls the listeners when a setting changes.
 """
 
 from typing import TYPE_CHECKING

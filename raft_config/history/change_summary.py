@@ -1,10 +1,10 @@
-"""What happened to a setting, in a sentence: the history, notifications and commands all use it.
+"""Summarizes a change of a setting in one sentence, for the history, notifications and commands.
 
     Switched off
     4.90 (default) → 0.00
     Share 25 % → 50 %; removed Wholesale
 
-`summarize` finds the clauses. A `Style` writes them as plain text or as HTML. Every value passes
+`summarize` builds the clauses. A `Style` formats them as plain text or as HTML. Every value passes
 through `written_text` and the style's `write`, which mask what must not be shown.
 """
 
@@ -33,11 +33,11 @@ from ..schema.formatting import written_text
 MAX_SHORT: Final = 60
 """Two values up to this many characters are shown in full. Longer ones show only what differs."""
 MAX_COMPARED_BY_WORD: Final = 100
-"""Of a rule with more operands than this, the added and removed ones are named instead."""
+"""If a rule has more operands than this, only the added and removed operands are listed."""
 NAMED_OPERANDS: Final = 3
 """How many operands of such a rule are enough to recognise it."""
 SAME_BEGINNING_CHARACTERS: Final = 10
-"""What is kept of the beginning that two long values share."""
+"""How many characters of their common prefix are shown when two long values are truncated."""
 
 
 @dataclass(frozen=True)
@@ -49,7 +49,7 @@ class Style:
 
     write: Callable[[Setting[Any], Any], str] = display
     width: int = 300
-    """The most characters of one value."""
+    """The maximum length of one value, in characters."""
     max_clauses: int = 10
     arrow: str = "→"
     marks_defaults: bool = True
@@ -58,11 +58,11 @@ class Style:
         return template % facts
 
     def value(self, text: str, kind: str = SAME) -> str:  # noqa: ARG002 - HTML marks each kind
-        """A value or a condition within the sentence."""
+        """Format a value or a condition for use within the sentence."""
         return shorten(text, self.width)
 
     def pair(self, old: str, new: str) -> tuple[str, str]:
-        """Both values, cut so that their first difference stays visible."""
+        """Format both values, truncated so that their first difference stays visible."""
         differing = (i for i, (a, b) in enumerate(zip(old, new, strict=False)) if a != b)
         shared = next(differing, min(len(old), len(new)))
         is_cut = max(len(old), len(new)) > self.width and not isinstance(old, SafeString)
@@ -72,11 +72,11 @@ class Style:
         return self.value(old, OLD), self.value(new, NEW)
 
     def between(self, old: str, new: str) -> str:
-        """Two values that are written already, with the arrow between them."""
+        """Join two formatted values with the arrow."""
         return f"{old} {self.arrow} {new}"
 
     def by_word(self, parts: list[Part]) -> str:
-        """Each difference in brackets, between a few of the words that have stayed."""
+        """Show each difference in brackets, with a few unchanged words as context."""
         short = zip(parts, shortened(parts), strict=True)
         parts = [cut if cut.kind == SAME else part for part, cut in short]
         pieces = []
@@ -99,7 +99,7 @@ PLAIN: Final = Style()
 def summarize(
     name: str, old: str | None, new: str | None, style: Style = PLAIN, *, is_temporary: bool = False
 ) -> str:
-    """What happened between two stored strings of a setting. None stands for the default."""
+    """Describe the change between two encoded values of a setting. None stands for the default."""
     before, after = state_in(name, old), state_in(name, new)
     clauses = list(_Change(before, after, style, is_temporary).clauses())
     if more := len(clauses[style.max_clauses :]):
@@ -120,17 +120,17 @@ class _Clause(NamedTuple):
 
 @dataclass(frozen=True)
 class _Shown:
-    """A value. `key` tells whether two are the same, because `text` may be masked."""
+    """A value for display. Values are compared by `key`, because `text` may be masked."""
 
     write: Callable[[], str]
     key: str
     is_default: bool = False
     items: Sequence[Any] | None = None
-    """Those of a list that is not masked."""
+    """The items, if the value is a list that is not masked."""
 
     @cached_property
     def text(self) -> str:
-        """Written on first use, because two long lists are compared by their items."""
+        """Formatted lazily, because two long lists are compared by their items instead."""
         return self.write()
 
     @property
@@ -155,14 +155,16 @@ class _Change:
     """Whether the new value is known to have an end."""
 
     def clauses(self) -> Iterator[_Clause]:
-        """At least one clause."""
+        """Yield the clauses of the summary. There is always at least one."""
         before, after = self.before, self.after
         old, new = self._side(before.value_text), self._side(after.value_text)
         if before.is_off and after.is_off and before.value_text == after.value_text:
-            # A temporary value has ended. What applies while the setting is off has no rules.
+            # A temporary value has ended while the setting is off. Compare the values that apply
+            # while it is off, which have no rules.
             old, new = (_Side(self._side(s.meanwhile_text).base, {}) for s in (before, after))
         found = [*self._switch(), *self._rollout(), *self._rules(old, new), *self._base(old, new)]
-        # A preview has only the mask of a secret, so two secrets may differ in spite of their keys.
+        # A preview contains only the mask of a secret, so two secrets with the same `key` may
+        # differ.
         if not found and (old.base.is_default != new.base.is_default or new.base.text == MASK):
             found = list(self._replaced(old.base, new.base))
         elif new.base.is_default and old.rules and old.base.key == new.base.key:
@@ -181,7 +183,7 @@ class _Change:
         setting = self.after.setting
         if text is not None:
             found = written_text(self.after.name, text, self._decoded)
-            # A string is the mask, or a value that no declaration can read.
+            # If `found` is a string, it is the mask, or a value that no declaration can decode.
             return _Side(_Shown(lambda: found, text), {}) if isinstance(found, str) else found
         if setting is None or setting.is_secret:
             return _Side(_Shown(lambda: _("default"), ""), {})
@@ -210,7 +212,8 @@ class _Change:
         if new and new.is_paused and not (old and old.is_paused):
             yield _Clause(_("roll-out paused"))
         elif new and not old:
-            # A start remembers the value that it finds. After a sale, that is another one.
+            # A new roll-out stores the value it started from in `before`. If that is not the
+            # previous value, the roll-out is continuing after a temporary value.
             is_back = new.step or state_in(self.after.name, new.before).value != self.before.value
             yield _Clause(_("roll-out continued") if is_back else _("roll-out started"))
         elif new and old and old.is_paused and not new.is_paused:
@@ -224,7 +227,7 @@ class _Change:
             yield _Clause(_("roll-out finished") if finished else _("roll-out stopped"))
 
     def _rules(self, old: _Side, new: _Side) -> Iterator[_Clause]:
-        """The rules from top to bottom, then those that were removed."""
+        """Describe the new rules from top to bottom, and then the rules that were removed."""
         removed = {rule: value for rule, value in old.rules.items() if rule not in new.rules}
         edited: dict[tuple[object, str], list[Condition]] = {}
         for rule, value in removed.items():
@@ -252,7 +255,7 @@ class _Change:
             yield _Clause(_("other visitors are in the shares"))
 
     def _edited_list(self, old: Condition, new: Condition) -> list[_Clause]:
-        """What was added to and removed from a rule's long list; nothing for any other edit."""
+        """Describe the items added to or removed from a rule's long list; [] for any other edit."""
         edits = [pair for pair in zip(old.clauses, new.clauses, strict=True) if pair[0] != pair[1]]
         if len(edits) != 1:
             return []
@@ -273,7 +276,7 @@ class _Change:
         ]
 
     def _edited(self, old: Condition, new: Condition) -> _Clause:
-        """A rule that keeps its value, and has another share or compares with something else."""
+        """Describe a rule that has the same value, but a different share or different operands."""
         if old.comparisons != new.comparisons or old.share_of != new.share_of:
             return _Clause(
                 _("rule %(change)s"), {"change": self._compared(phrase(old), phrase(new))}
@@ -301,7 +304,7 @@ class _Change:
         return [self.style.fill(template, **facts) for template, facts in self._replaced(old, new)]
 
     def _replaced(self, old: _Shown, new: _Shown) -> Iterator[_Clause]:
-        """One value in place of another: both in full if they are short, or else what differs."""
+        """Describe a replaced value: both values in full if they are short, else the difference."""
         if (old.is_long or new.is_long) and (by_item := list(self._items(old, new))):
             yield from by_item
         elif parts := _long_difference(old.text, new.text):
@@ -315,7 +318,10 @@ class _Change:
             yield from self._back_to_default()
 
     def _items(self, old: _Shown, new: _Shown) -> Iterator[_Clause]:
-        """What two lists do not share; nothing for other values, or if only the order differs."""
+        """Describe the items added to or removed from a list.
+
+        Yield nothing if the values are not lists, or if only the order differs.
+        """
         setting = self.after.setting
         if setting is None or old.items is None or new.items is None:
             return
@@ -329,7 +335,8 @@ class _Change:
             (_("removed %(what)s"), OLD, _without(old, new)),
         ):
             if items:
-                written = write(items[: self.style.width])  # the others would be cut off
+                # Further items would be truncated anyway.
+                written = write(items[: self.style.width])
                 yield _Clause(text, {"what": self.style.value(written, kind)})
 
     def _compared(self, old: str, new: str) -> str:
@@ -362,18 +369,18 @@ def _abridged(rule: Condition, length: int) -> Condition:
 
 
 def _shape(rule: Condition) -> Sequence[tuple[str, str]]:
-    """What stays of a rule when only its share, or what it compares with, is edited."""
+    """The attributes and operators of a rule, which survive an edit of its share or operands."""
     return tuple((part.attribute, part.operator.removesuffix(" one of")) for part in rule.clauses)
 
 
 def _long_difference(old: str, new: str) -> list[Part]:
-    """The parts of two long values that have much in common; otherwise none."""
+    """The difference between two values if they are long and similar; otherwise an empty list."""
     parts = difference(old, new) if max(len(old), len(new)) > MAX_SHORT else []
     return parts if any(part.kind == SAME for part in parts) else []
 
 
 def _without(items: Sequence[Any], others: Sequence[Any]) -> list[Any]:
-    """The items that remain when each of the others has taken away one that is the same."""
+    """Return `items` minus `others`. Each of `others` removes at most one equal item."""
     counts = dict(Counter(map(repr, others)))  # because True == 1
     found = []
     for item, key in zip(items, map(repr, items), strict=True):

@@ -1,8 +1,8 @@
-"""The comments that the app writes itself, in the reader's language.
+"""Translates the comments that the app generates into the reader's language.
 
-The steps of a roll-out, its guard and a restore store their comments in English, and no person can
-add to them. Those are translated sentence by sentence, with the list below. Any other comment may
-have been typed, so it is shown as it is stored.
+The steps of a roll-out, its guard and a restore store their comments in English, and no user can
+add text to them. Those comments are translated sentence by sentence, using SENTENCES. Any other
+comment may have been typed by a user, so it is shown as it is stored.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ SENTENCES: Final = (
     noop("The step before had too few requests to judge, and no sign of harm."),
     noop("Roll-out finished."),
     noop("Taken back: %s"),
-    # why the guard takes one back, or lets it wait
+    # why the guard takes a roll-out back, or makes it wait
     noop(
         "%(failed)s of %(requests)s requests failed with the new value, %(old_failed)s of "
         "%(old_requests)s with the old one."
@@ -73,7 +73,7 @@ SENTENCES: Final = (
     noop("Let it wait for more requests, or take it back."),
     noop("If that is intended, take the next step. If not, take it back."),
 )
-"""Each is spelt as where it is written; a test checks that."""
+"""Each sentence must match the code that generates it exactly. A test checks that."""
 
 _PLACE: Final = r"%(?:\((\w+)\))?([sd])"
 _WITHIN_SENTENCE: Final = r"(?:(?!\. ).)+?"
@@ -83,7 +83,7 @@ _NAMES: Final = ("node", "condition")
 
 
 def comment_in_words(note: Note, name: str = "") -> str:
-    """The comment of a change, translated if the app wrote all of it. `name` is what it changed."""
+    """The comment of a change to `name`, translated if the app generated all of it."""
     is_generated = note.origin in (Origin.ROLLOUT, Origin.GUARD) or name == AUDIT_NAME
     if is_generated:
         return translate_generated(note.comment)
@@ -116,7 +116,7 @@ def _translate_sentence(sentence: str, found: re.Match[str]) -> str:
 
 
 def without_undo(comment: str) -> str:
-    """Remove the sentence that calls a change an undo, in English or in the reader's language."""
+    """Remove a leading UNDOES sentence, in English or in the reader's language."""
     for sentence in (UNDOES, gettext(UNDOES)):
         pattern = re.escape(sentence).replace("%s", r"[\d-]{10} [\d:]{5} [\w+-]+")
         comment = re.sub(f"^{pattern} ?", "", comment)
@@ -125,7 +125,7 @@ def without_undo(comment: str) -> str:
 
 @cache
 def _pattern(sentence: str) -> re.Pattern[str]:
-    """It has a group for each place, and then one for what separates it from the next sentence."""
+    """A regex for `sentence`, with a group per placeholder and one for the separator after it."""
     words = re.split(_PLACE, sentence)
     pattern = "".join(
         re.escape(text) + {"d": r"(\d{1,19})", "s": f"({_WITHIN_SENTENCE})", "": ""}[kind]

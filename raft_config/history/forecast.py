@@ -1,12 +1,14 @@
-"""What the scheduled changes will do, as far as it can be known now.
+"""Predicts what the scheduled changes will do.
 
-Values may differ by the time of a scheduled change: an earlier one may come first, and the end of
-a temporary change does not touch a setting that was changed since. So the state machine itself
-applies them, one after the other, to a copy of the current values.
+The values may be different by the time a scheduled change is due: another change may come first,
+and the end of a temporary value skips settings that were changed since. So the state machine itself
+applies the scheduled changes, in order, to a copy of the current values.
 
-`timeline_of` turns that into a `Timeline` of one setting. Every sentence about the future is made
-from a timeline (`timeline_text`). A roll-out is one span of it: its guard decides when the steps
-are taken, so their times are not known.
+`timeline_of` turns the result into the `Timeline` of one setting. Every sentence about the future
+is built from a timeline (`timeline_text`). A roll-out is a single span, because its guard decides
+when each step is taken, so the times of the steps are not known.
+
+`state_machine.setting_values` explains how temporary values interrupt each other.
 """
 
 from __future__ import annotations
@@ -35,26 +37,26 @@ from ..state_machine import (
 )
 
 Texts = tuple[str | None, str | None]
-"""Stored texts before and after, None for what is not set."""
+"""The encoded values before and after a change. None means that the setting is not set."""
 
 
 @dataclass(frozen=True, slots=True)
 class Forecast:
-    """What will happen when a scheduled change is made."""
+    """What will happen when a scheduled change is applied."""
 
     scheduled: Scheduled
     texts: Mapping[str, Texts]
-    """Old and new text for each name. They are equal if the setting will not change."""
+    """The old and new encoded value for each name. They are equal if the setting won't change."""
     is_pending: bool
-    """False for the end of a temporary change that has not begun: it cannot be cancelled yet."""
+    """False for the end of a temporary change that has not started: it cannot be cancelled yet."""
     decided: frozenset[str]
-    """The names that it will set. An expiry skips the settings that are changed before it."""
+    """The names that the change will set. An expiry skips settings that are changed before it."""
     waiting: frozenset[str] = frozenset()
-    """Those of them that get their value only when a shorter temporary one has ended."""
+    """The names in `decided` that get their value only when a shorter temporary value ends."""
     interrupts: frozenset[str] = frozenset()
-    """Those that then have a temporary value which lets a longer one go on."""
+    """The names in `decided` whose value afterwards interrupts a longer temporary value."""
     temporary: frozenset[str] = frozenset()
-    """Those that then have any temporary value."""
+    """The names in `decided` whose value afterwards is temporary."""
 
     @property
     def change(self) -> Pending:
@@ -96,34 +98,34 @@ def forecast(
 
 @dataclass(frozen=True, slots=True)
 class Span:
-    """A time during which a setting has one state. Times are seconds since 1970."""
+    """A period during which a setting has one state. Times are seconds since the epoch."""
 
     start: float | None
-    """None if it is in force now."""
+    """None if the state is in force now."""
     end: float | None
     """None if nothing is scheduled to end it."""
     state: SettingState
     schedule_id: int = 0
-    """The scheduled change that sets it or, for a running temporary value, its end; else 0."""
+    """The id of the scheduled change that starts the span, or of a running value's end; else 0."""
     until: float | None = None
-    """The requested end. Another change may come first."""
+    """The requested end time. `end` is earlier if another change comes first."""
     interrupts: bool = False
-    """Whether it is meant to interrupt a longer temporary value."""
+    """Whether the value is meant to interrupt a longer temporary value."""
     is_resumed: bool = False
-    """Whether it is a temporary value that goes on after an interruption."""
+    """Whether this is a temporary value that continues after an interruption."""
 
     @property
     def is_return(self) -> bool:
-        """Whether it begins because a temporary value ends."""
+        """Whether the span starts because a temporary value ends."""
         return self.start is not None and not self.schedule_id
 
     @property
     def is_empty(self) -> bool:
-        """Whether another change replaces it at the instant of its start."""
+        """Whether the span has no duration, because another change replaces it as it starts."""
         return self.start is not None and self.start == self.end
 
     def during(self, start: float | None, end: float | None) -> Span | None:
-        """The part of it between these times, if there is one."""
+        """The part of the span between `start` and `end`; None if they do not overlap."""
         if self.start and self.end and (start or 0) <= self.start < self.end <= (end or math.inf):
             return self
         first = max(filter(None, (self.start, start)), default=None)
@@ -134,17 +136,17 @@ class Span:
 
 @dataclass(frozen=True)
 class Timeline:
-    """From when until when one setting has which state, if nobody changes anything."""
+    """The states of one setting from now on, assuming that nobody makes further changes."""
 
     name: str
     changes: tuple[Span, ...]
     """The present state, and then a span for each scheduled change and each end."""
     waiting: tuple[Span, ...] = ()
-    """The temporary values that are interrupted now, or from their start on."""
+    """The temporary values that are interrupted now, or will be as soon as they start."""
 
     @cached_property
     def spans(self) -> list[Span]:
-        """What visitors get. A change that none of them would notice begins no new span."""
+        """The spans as visitors see them: a change that no visitor would notice starts no span."""
         spans: list[Span] = []
         for span in self.changes:
             if spans and _is_same_for_visitors(spans[-1].state, span.state):
@@ -160,24 +162,29 @@ class Timeline:
         return sorted([*plans, *self.waiting], key=lambda span: span.start or 0)
 
     def after(self, span: Span) -> list[Span]:
-        """What follows one of `changes`; nothing for another span."""
+        """The non-empty spans that follow `span` in `changes`; none if it is not in `changes`."""
         later = dropwhile(lambda other: other is not span, self.changes)
         return [other for other in later if not (other is span or other.is_empty)]
 
     def has_spans_of(self, other: Timeline) -> bool:
-        """Whether visitors get the same values at the same times. A roll-out may be paused."""
+        """Whether both timelines give visitors the same values at the same times.
+
+        It makes no difference whether a roll-out is paused.
+        """
         return len(self.spans) == len(other.spans) and all(
             own.end == theirs.end and _has_same_values(own.state, theirs.state)
             for own, theirs in zip(self.spans, other.spans, strict=True)
         )
 
     def gaps(self, plan: Span) -> list[Span]:
-        """The parts of a plan's time in which the setting has another value.
+        """The parts of the period requested for `plan` in which the setting has another value.
 
-        An interruption that is meant as one is no gap, if the plan goes on after it or is over.
-        For a permanent value only the start counts. `plan` may be from another timeline.
+        An intended interruption is not a gap, provided that the value of `plan` continues
+        afterwards or its period is over by then. For a permanent value, only the start is checked.
+        `plan` may be a span of another timeline.
         """
-        # A setting may have a thousand plans, and a page asks for the gaps of each.
+        # Use a binary search: a setting may have a thousand scheduled changes, and a page asks for
+        # the gaps of each.
         first = bisect_right(self.changes, plan.start or 0, key=lambda span: span.end or math.inf)
         last = first + 1
         if plan.until:
@@ -195,12 +202,12 @@ class Timeline:
 
 
 def timeline_of(state: SettingState, now: float) -> Timeline:
-    """The timeline of a setting. It takes no query: the state has the setting's schedule."""
+    """The timeline of a setting. This needs no query, because `state` includes the schedule."""
     return timeline_in(machine_state_of(state), state.name, now)
 
 
 def machine_state_of(state: SettingState) -> State:
-    """One setting and its schedule as the state machine has them, under its present name."""
+    """Convert one setting and its schedule to a `State`, under the setting's current name."""
     name, scheduled = state.name, []
     for plan in state.planned:
         row = Scheduled(plan.schedule_id, plan.at, {name: plan.sets.text}, plan.note, plan.until)
@@ -250,6 +257,7 @@ def _is_same_for_visitors(first: SettingState, second: SettingState) -> bool:
 def _has_same_values(first: SettingState, second: SettingState) -> bool:
     if first.is_off and second.is_off:
         return repr(first.in_force) == repr(second.in_force)
-    if first.is_default != second.is_default and first.setting:  # a plan may set the default
+    # A scheduled change may set a value that equals the default.
+    if first.is_default != second.is_default and first.setting:
         return not (first.problem or second.problem) and is_same_given(first.given, second.given)
     return first.has_value_of(second)

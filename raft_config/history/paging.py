@@ -1,7 +1,8 @@
-"""Pages of the history that are limited in size, because each change holds two whole values.
+"""Pages of the history, limited by their size, because each change holds two complete values.
 
-The database measures the rows first, so only those of the page are loaded. The changes of one entry
-stay together: a page ends with the entry that fills it, and the next one continues from its index.
+The database computes the sizes of the rows first, so only the rows of the page are loaded. The
+changes of one entry stay together: a page ends with the entry that fills it, and the next page
+continues from that entry's index.
 """
 
 from __future__ import annotations
@@ -19,11 +20,15 @@ PAGE_CHARACTERS: Final = 2_000_000
 """A page is full when its old and new values and its comments have this many characters."""
 
 FIRST_MEASURED_ROWS: Final = 64
-"""Measuring a row reads it, so few are measured at first, and more while they are small."""
+"""The size of the first batch of rows to measure.
+
+The database has to read a row to measure it, so batches start small and grow until the page is
+full.
+"""
 
 
 class Page(NamedTuple):
-    """Changes, and where the next page continues."""
+    """One page of changes, and the index from which the next page continues."""
 
     changes: list[Change]
     last_index: int | None
@@ -31,7 +36,7 @@ class Page(NamedTuple):
 
 
 def newest_page(limit: int, **filters: Any) -> Page:
-    """Like `changes`, but fewer than `limit` if they are large."""
+    """Like `changes`, but returns fewer than `limit` changes if they are large."""
     rows = matching_rows(**filters)
     last_index = _index_that_fills_page(rows.order_by("-index"), limit)
     if last_index is not None:
@@ -53,7 +58,7 @@ def oldest_page(**filters: Any) -> Page:
 
 
 def _index_that_fills_page(rows: QuerySet[ChangeRow], limit: int | None = None) -> int | None:
-    """The index of the row with which a page is full; None if the first `limit` rows fit."""
+    """The index of the row that fills the page; None if the first `limit` rows all fit."""
     size = Coalesce(Length("old_text"), 0) + Coalesce(Length("new_text"), 0) + Length("comment")
     sizes = rows.values_list("index", size)[:limit]
     total = 0

@@ -1,9 +1,11 @@
-"""The history: what was changed, by whom and when, what is scheduled, and how to go back.
+"""Queries on the history: what was changed, by whom and when, what is scheduled, how to revert.
 
-It is part of the replicated state, so all nodes have the same one, also after the log is compacted.
-It has the last `HISTORY_ENTRIES` changes of settings, and as many that were planned or cancelled.
+The history is part of the replicated state, so it is the same on all nodes, even after the log is
+compacted. It has the last `HISTORY_ENTRIES` changes of settings, and as many records of changes
+that were scheduled or cancelled.
+
 Values are encoded, as they are stored: `declared()[name].decode_given(text)` gives the value. Each
-function takes a few queries, which use an index.
+function makes only a few queries, all of which use a database index.
 """
 
 from __future__ import annotations
@@ -51,10 +53,10 @@ Change = Record
 
 Texts = dict[str, str]
 Reversal = tuple[Texts, tuple[str, ...], dict[str, int]]
-"""Texts to set, names to reset, and the indexes that set them last: what `propose` expects."""
+"""The arguments for `propose`: encoded values to set, names to reset, and expected indexes."""
 
 NameState = tuple[str | None, str | None, int]
-"""A setting's text at some index, its current text, and the index that set the current one."""
+"""A setting's encoded value at some index, its current one, and the index that set the latter."""
 NameStates = Mapping[str, NameState]
 
 
@@ -142,12 +144,12 @@ def matching_rows(
 
 
 def _contains(column: str | Concat, text: str) -> Q:
-    """In MySQL, `icontains` alone would follow our collation, which does not ignore case."""
+    """A case-insensitive match. On MySQL, `icontains` alone uses our case-sensitive collation."""
     return Q(IContains(Lower(column), Lower(Value(text))))
 
 
 def _without_type(column: str) -> Concat:
-    """A stored text without `"type":"text","value":`, which a search would find in every one."""
+    """The column without `"type":"text","value":`, which a search would match in every row."""
     begin, end = (StrIndex(column, Value(marker)) for marker in ('"type":', '"value":'))
     return Concat(
         Substr(column, 1, begin), Substr(column, end + len('"value":')), output_field=TextField()
@@ -155,7 +157,7 @@ def _without_type(column: str) -> Concat:
 
 
 def request_events(limit: int = 1, **filters: Any) -> Iterator[tuple[int, ChangeRequest]]:
-    """The filings and closings of requests as they are stored, newest first, with their indexes."""
+    """Yield (index, request as stored) each time a request was filed or closed, newest first."""
     rows = ChangeRow.objects.using(database()).filter(name=REQUEST, **filters)
     for index, text in rows.values_list("index", "new_text")[:limit]:
         yield index, ChangeRequest.from_text(str(text))
@@ -202,7 +204,7 @@ def plans(
 
 
 def under_present_names(texts: Mapping[str, str | None]) -> dict[str, str | None]:
-    """The texts of one change, by current name. A value wins over the reset of a former name."""
+    """Key one change's `texts` by current names. A value wins over the reset of a former name."""
     present = present_names()
     found: dict[str, str | None] = {}
     for stored_name, text in texts.items():
@@ -212,20 +214,20 @@ def under_present_names(texts: Mapping[str, str | None]) -> dict[str, str | None
 
 
 def index_at(moment: datetime) -> int:
-    """The index of the last change up to that time; 0 before the first one that is known."""
+    """The index of the last change at or before `moment`; 0 if the history has none."""
     found = _rows().filter(changed_at__lte=moment.timestamp()).aggregate(last=Max("index"))
     return found["last"] or 0
 
 
 def oldest_index() -> int:
-    """The first index for which the history knows what was set."""
+    """The oldest index for which the history can reconstruct the values."""
     return _known_indexes()[0]
 
 
 def _known_indexes() -> tuple[int, int]:
-    """`oldest_index`, and the last index that is applied."""
+    """Return `oldest_index()` and the last applied index."""
     latest = stored_version(database())
-    # Only the oldest changes are ever forgotten, and none of the last HISTORY_ENTRIES entries.
+    # Trimming removes only the oldest changes, and none of the last HISTORY_ENTRIES entries.
     certain = latest - HISTORY_ENTRIES
     if certain <= 0:
         return 0, latest
@@ -234,7 +236,7 @@ def _known_indexes() -> tuple[int, int]:
 
 
 def texts_at(index: int) -> Texts:
-    """What was set after the entry at `index`. Raises HistoryUnavailableError."""
+    """The encoded values just after the entry at `index`. Raises HistoryUnavailableError."""
     return {name: text for name, (text, _, _) in _states_at(index).items() if text is not None}
 
 
@@ -249,10 +251,10 @@ def difference(from_index: int, to_index: int) -> dict[str, tuple[str | None, st
 
 
 def undoing(index: int, made: Iterable[Change] | None = None) -> Reversal:
-    """What undoes the changes of the entry at `index`.
+    """Return the `Reversal` that undoes the changes of the entry at `index`.
 
-    If the expected index of a name is not `index`, this would override a later change. `made`
-    saves a query if these changes are loaded already.
+    If the expected index of a name is not `index`, the reversal would override a later change. Pass
+    the entry's changes as `made` to save a query if they are already loaded.
     """
     oldest, latest = _known_indexes()
     if not oldest < index <= latest:
@@ -267,7 +269,7 @@ def undoing(index: int, made: Iterable[Change] | None = None) -> Reversal:
 
 
 def restoring(index: int) -> Reversal:
-    """What brings everything back to how it was after the entry at `index`."""
+    """Return the `Reversal` that restores all values to those just after the entry at `index`."""
     return _reversal(_states_at(index), index)
 
 
@@ -280,7 +282,7 @@ def scheduled() -> list[Scheduled]:
 
 
 def schedule_of(stored: Mapping[str, ValueRecord] | None) -> list[Scheduled]:
-    """Like `scheduled`. It saves a query if the stored values are loaded already."""
+    """Like `scheduled`. Pass the values as `stored` to save a query if they are already loaded."""
     rows = [(row, read_scheduled(row)) for row in whole_schedule(database())]
     pending = [row for row, kind in rows if not isinstance(kind, ChangeRequest)]
     has_ends = any(isinstance(kind, TemporaryEnd) for _each, kind in rows)
@@ -298,7 +300,7 @@ def schedule_of(stored: Mapping[str, ValueRecord] | None) -> list[Scheduled]:
 
 
 def whole_state() -> State:
-    """The values and the schedule by present names, with the ends that no longer apply."""
+    """The values and the schedule by current names, including ends that no longer apply."""
     stored = whole_schedule(database())
     rows = [row for row in stored if not isinstance(read_scheduled(row), ChangeRequest)]
     return _renamed(cache.latest().stored, rows)
@@ -311,23 +313,24 @@ def _renamed(stored: Mapping[str, ValueRecord], rows: Iterable[Scheduled]) -> St
 
 
 def plan_at(index: int) -> Plan | None:
-    """What the entry at `index` has planned or cancelled, by present names."""
+    """What the entry at `index` scheduled or cancelled, under the settings' current names."""
     plan = next(plans(after_index=index - 1, before_index=index + 1), None)
     return plan and replace(plan, replaced=(*_renamed({}, plan.replaced).scheduled.values(),))
 
 
 def plans_at(indexes: Collection[int]) -> list[Plan]:
-    """What the entries at these indexes have planned or cancelled, by stored names."""
+    """What the entries at `indexes` scheduled or cancelled, under the names as they were stored."""
     return list(plans_of(PlanRecord.objects.using(database()).filter(index__in=list(indexes))))
 
 
 def _reversal(states: NameStates, index: int) -> Reversal:
-    """The changes that give each name the text that it had at `index`."""
+    """The changes that give each name the encoded value that it had at `index`."""
     found = sorted(_by_present_name(states).items())
     differing = [(name, text, at) for name, (text, present, at) in found if text != present]
     if older := [name for name, _, at in differing if 0 < at <= index]:
-        # These were last set before `index`, so only maintenance has changed their text. Leave them
-        # alone, unless the history shows a later change: a temporary value may have hidden them.
+        # These settings were last set at or before `index`, so only maintenance has changed their
+        # encoding. Leave them alone, unless the history shows a later change: the end of a
+        # temporary value may have restored a value together with its old index.
         changed = {name for name, change in latest(older).items() if change.index > index}
         differing = [
             difference
@@ -340,7 +343,7 @@ def _reversal(states: NameStates, index: int) -> Reversal:
 
 
 def _by_present_name(states: NameStates) -> NameStates:
-    """The states by current name. For a renamed setting, the name with a value counts."""
+    """Key the states by current name. For a renamed setting, use the name that has a value."""
     found = dict(states)
     for name, setting in declared().items():
         known = [
@@ -375,7 +378,7 @@ def _states_at(index: int) -> NameStates:
             then[name] = text
         else:
             present[name] = (text, at)
-    # Checked last: entries that are applied meanwhile can only remove history.
+    # Check this last: entries that were applied in the meantime may have trimmed the history.
     oldest, latest = _known_indexes()
     if not oldest <= index <= latest:
         raise _unavailable(index)

@@ -23,7 +23,7 @@ from .forecast import Timeline, timeline_of
 def current_states(
     names: Iterable[str] | None = None, stored: Mapping[str, Value] | None = None
 ) -> dict[str, SettingState]:
-    """The states of `names`, or of all settings. `stored` replaces the current values."""
+    """The states of `names`, or of all settings. `stored` is used instead of the current values."""
     stored = latest().stored if stored is None else stored
     present, about = present_names(), defaultdict(list)
     for scheduled in pending():
@@ -65,7 +65,7 @@ def may_be_scheduled(names: Collection[str]) -> bool:
 
 
 def pending() -> list[Pending]:
-    """The schedule, the next one first. A request expires on time, even if no driver runs."""
+    """The schedule, soonest first. Expired requests are left out, even if no driver is running."""
     found: list[Pending] = []
     for scheduled in map(read_scheduled, whole_schedule(records.database())):
         if not isinstance(scheduled, ChangeRequest):

@@ -1,7 +1,7 @@
-"""Which changes in the history were temporary, and when they were to end.
+"""Which changes in the history were temporary, and when they were due to end.
 
-The entry that sets a temporary value also writes a `Plan` with its end. Releases up to 0.3.0 wrote
-none when a scheduled temporary value started; see `_started_schedule_ids`.
+The entry that sets a temporary value also writes a `Plan` with its end time. Releases up to 0.3.0
+wrote no `Plan` when a scheduled temporary value started; see `_started_schedule_ids`.
 """
 
 from __future__ import annotations
@@ -17,10 +17,10 @@ from ..storage.rows import plans_of
 from .records import Change, database, plan_at, recent, under_present_names
 
 SEARCHED_PLANS: Final = 200
-"""How many temporary values `were_temporary` looks back, among all settings."""
+"""How many recent temporary values `were_temporary` considers, across all settings."""
 
 SEARCHED_CHANGES: Final = 100
-"""How many changes of one setting it looks back."""
+"""How many recent changes of one setting `were_temporary` searches."""
 
 
 def scheduled_end_times(changes: Iterable[Change]) -> dict[int, float]:
@@ -58,9 +58,9 @@ def _started_schedule_ids(indexes: Collection[int]) -> dict[int, int]:
 
 
 def find_end_id(change: Change) -> int:
-    """The schedule id of the end that this change gave its value; 0 if it was permanent.
+    """The schedule id of the end of the value that `change` set; 0 if the value was permanent.
 
-    That is the index of the change, unless it brought back an earlier temporary value.
+    The id is the index of the change, unless the change resumed an earlier temporary value.
     """
     plan = plan_at(change.index)
     if plan is None:
@@ -83,10 +83,10 @@ def temporary_changes() -> list[Plan]:
 
 
 def were_temporary(texts: Mapping[str, str], plans: Iterable[Plan]) -> set[str]:
-    """The settings whose given value was temporary the last time that they had it.
+    """The settings whose value in `texts` was temporary the last time that they had it.
 
-    `plans` is the result of `temporary_changes`. Settings that have no such value in it need no
-    further query.
+    `plans` is the result of `temporary_changes`. A setting is queried only if `plans` contains its
+    value.
     """
     made_permanent = set()
     candidates = set()

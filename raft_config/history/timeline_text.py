@@ -1,4 +1,4 @@
-"""A timeline in sentences, and as JSON. All interfaces use these, each in its own `Wording`."""
+"""Renders a timeline as sentences or as JSON. Each interface passes its own `Wording`."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from .forecast import Span, Timeline
 
 MAX_QUOTED: Final = 120
 MAX_SPANS: Final = 12
-"""The most spans in a sentence; a thousand changes may be scheduled."""
+"""The maximum number of spans in a sentence. A thousand changes may be scheduled."""
 
 
 def _local_time(at: float) -> str:
@@ -29,15 +29,15 @@ def _local_time(at: float) -> str:
 
 
 class Wording(NamedTuple):
-    """How an interface writes a time, a setting's name and a value within a sentence."""
+    """How an interface formats a time, a setting's name and a value within a sentence."""
 
     time: Callable[[float], str] = _local_time
     name: Callable[[str], str] = str
-    """`label_of` for editors. Programs and the command line keep the name that they were given."""
+    """Editors get `label_of`. Programs and the command line get the name unchanged."""
     length: int = MAX_QUOTED
-    """The most characters of one value."""
+    """The maximum length of one value, in characters."""
     lists_conditions: bool = True
-    """False for a short line, which says only who gets another value."""
+    """False for the short form, which says only who gets a different value."""
     isolates: bool = False
     """Whether right-to-left text is marked for a browser. A terminal would show the marks."""
 
@@ -55,7 +55,7 @@ class Wording(NamedTuple):
         return quoted(isolated(text) if self.isolates else text)
 
     def served(self, state: SettingState) -> str:
-        """What visitors get in this state."""
+        """Describe the value that visitors get in this state."""
         if state.setting and (state.is_off or state.setting.is_from_environment):
             value = self.value(state.setting, state.in_force)
             return _("%s (switched off)") % value if state.is_off else value
@@ -64,7 +64,7 @@ class Wording(NamedTuple):
         return self.quoted(state)
 
     def period(self, start: float | None, end: float | None) -> dict[str, str]:
-        """Both times, for a sentence with `start` and `end`."""
+        """Format both times, for the `start` and `end` placeholders of a sentence."""
         return {"start": self.time(start) if start else "", "end": self.time(end) if end else ""}
 
 
@@ -104,9 +104,9 @@ def _excerpt(timeline: Timeline, focus: float | None) -> list[Span | _Omission]:
 def timeline_in_words(
     timeline: Timeline, wording: Wording = PLAIN, focus: float | None = None
 ) -> str:
-    """Such as "FEE is 5 until Friday, then 0 until Monday, then 5.".
+    """Describe a timeline, such as "FEE is 5 until Friday, then 0 until Monday, then 5.".
 
-    Of a long timeline, it has the part around the time `focus`.
+    A long timeline is shortened to the part around the time `focus`.
     """
     parts = []
     for part in _excerpt(timeline, focus):
@@ -141,17 +141,20 @@ def changes_in_words(timeline: Timeline, wording: Wording, limit: int = 3) -> st
 
 
 class Segment(NamedTuple):
-    """A span, as a bar draws it."""
+    """One span, as it is drawn in the timeline bar."""
 
     value: str
     start: str
     width: int
-    """From 1 to 3: a flash sale must stay readable beside a month."""
+    """From 1 to 3, not to scale: a short span must stay readable next to one of a month."""
     is_planned: bool
 
 
 def bar_of(timeline: Timeline, wording: Wording, focus: float | None = None) -> list[Segment]:
-    """The segments of a bar; none if visitors get the same all the time. `focus` is as above."""
+    """The segments of the timeline bar; none if the value never changes for visitors.
+
+    A long timeline is shortened to the part around the time `focus`.
+    """
     if len(timeline.spans) == 1:
         return []
     parts = _excerpt(timeline, focus)
@@ -180,11 +183,11 @@ def _seconds_of(span: Span) -> float:
 
 
 def gaps_in_words(plan: Span, gaps: Sequence[Span], wording: Wording) -> str:
-    """Why a value does not hold for the whole time that was asked for; "" if it does."""
+    """Explain why a value is not in force for its whole requested period; "" if it is."""
     if not gaps:
         return ""
     lost_from = gaps[-1].start
-    for gap in reversed(gaps):  # the beginning of the last run of gaps
+    for gap in reversed(gaps):  # find the start of the last run of adjacent gaps
         lost_from = gap.start if gap.end == lost_from else lost_from
     facts = {"name": wording.name(plan.state.name), "value": wording.quoted(plan.state)}
     if plan.until and gaps[-1].end != plan.until:
@@ -203,7 +206,7 @@ def gaps_in_words(plan: Span, gaps: Sequence[Span], wording: Wording) -> str:
 
 
 def asked_period_in_words(start: float | None, end: float | None, wording: Wording) -> str:
-    """The times of a change. This does not promise that its value holds."""
+    """Describe a change's requested period, without promising that its value stays in force."""
     if not end:
         text = _("Planned from %(start)s.")
     else:

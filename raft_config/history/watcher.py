@@ -2,7 +2,8 @@
 
 In the process that makes a change, they are called before the write returns. In every other
 process, the refresher's worker calls them. Watching starts with the first request or read, and
-earlier changes are not reported. A forked child goes on from what its parent has announced.
+earlier changes are not reported. A forked child continues from the values that its parent last
+announced.
 """
 
 from __future__ import annotations
@@ -32,11 +33,11 @@ from ..signals import config_changed
 logger = logging.getLogger("raft_config")
 
 MAX_RECORDS: Final = 10_000
-"""How many changes of the history are searched for who made them."""
+"""The maximum number of history records that are searched for the authors of changes."""
 
 
 class Watcher:
-    """One per process."""
+    """Detects changed values and calls their listeners. There is one instance per process."""
 
     def __init__(self) -> None:
         self._lock = threading.RLock()
@@ -47,7 +48,7 @@ class Watcher:
         self._failures = 0
 
     def listen(self, **_: Any) -> None:
-        """Watch from now on, if there are listeners. Calling it again does nothing."""
+        """Start watching, if there are listeners. Calling this again does nothing."""
         try:
             if self._refresher or not (has_on_change() or has_receivers(config_changed)):
                 return
@@ -61,7 +62,7 @@ class Watcher:
         refresher.worker.add(self._announce_if_changed, TURN_SECONDS)
 
     def forget_parent(self) -> None:
-        """After a fork: the thread that held the lock may not exist in this process."""
+        """Replace the lock after a fork: the thread that held it may not exist in this process."""
         self._lock = threading.RLock()
 
     def stop(self) -> None:
@@ -71,9 +72,10 @@ class Watcher:
         self._refresher = None
 
     def announce(self) -> None:
-        """Call the listeners for every change since the last call, if this process listens.
+        """Call the listeners for every change since the last call, if this process is watching.
 
-        It raises nothing: the change is made, and a listener's failure must not affect the writer.
+        This never raises: the change is already applied, and a listener's failure must not affect
+        the writer.
         """
         if not (refresher := self._refresher):
             return
@@ -83,7 +85,7 @@ class Watcher:
             return  # the checks report it
         except Exception:
             self._failures += 1
-            refresher.expire()  # if the database has failed, the next poll says so
+            refresher.expire()  # if the database has failed, the next poll detects it
             if self._failures == 2:  # noqa: PLR2004 - the first may be a connection that was cut
                 logger.exception(
                     "Listeners of changed settings could not be called; this is tried again"
@@ -93,7 +95,9 @@ class Watcher:
 
     @hides_secrets
     def _announce_all(self) -> None:
-        with self._lock, visiting(None):  # in the order of the log, and alike in each process
+        # The lock keeps the calls in log order. Without a visitor, listeners see the same values in
+        # every process.
+        with self._lock, visiting(None):
             before, now = self._announced, latest()
             if now is before or not now.is_complete:
                 return
@@ -110,7 +114,7 @@ class Watcher:
 
 
 def _changes(before: Loaded, now: Loaded) -> list[dict[str, Any]]:
-    """The arguments for listeners, for each setting with another value or other conditions.
+    """The keyword arguments for the listeners of each setting whose value or conditions changed.
 
     Changes are found by comparing values, because a restored backup or a loaded dump replaces the
     history too. The history is used only to say who made each change.
