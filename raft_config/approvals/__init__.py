@@ -1,7 +1,7 @@
 """Requests for the approval of a change: listing them, and approving, declining or withdrawing one.
 
-A request is filed by `writing.gate`, which every change passes. `requests` reads and answers it,
-and `requested_change` is the plan that an approval carries out.
+Every change passes through `writing.gate`, which files a request if one is needed. `requests` reads
+and closes requests, and `requested_change` builds the plan that an approval carries out.
 """
 
 from ..state_machine import ChangeRequest

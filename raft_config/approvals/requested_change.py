@@ -24,11 +24,11 @@ from ..writing.trial import Present
 
 @dataclass(frozen=True)
 class RequestedChange(Replacement):
-    """The change in a request. Its values are encoded already; `replaces` may be empty."""
+    """The change in a request. Its values are already encoded; `replaces` may be empty."""
 
     @hides_secrets
     def validate(self) -> None:
-        """The declarations, the keys or other settings may have changed since it was filed."""
+        """Validate again: declarations, keys or other settings may have changed since filing."""
         period(self.apply_at, self.expires_at, is_retry=True)
         self.encoded()
         values = {name: _requested_value(name, text) for name, text in self.texts.items()}
@@ -41,16 +41,17 @@ class RequestedChange(Replacement):
         require_known_keys(get_node(), [*self.texts.values(), *returning])
 
     def _names_that_keep_conditions(self, _made: Encoded, present: Present) -> Collection[str]:
-        # A request does not say whether its author has typed the conditions, or has kept them.
+        # A request does not record whether its author typed the conditions or kept the existing
+        # ones.
         return [name for name, text in self.texts.items() if present.has_conditions_of(name, text)]
 
 
 def plan_request(request: ChangeRequest) -> ChangePlan | Cancellation:
-    """What an approval of this request does now."""
+    """Return the plan that approving this request now would carry out."""
     command = request.command
     if isinstance(command, CancelSchedule):
         return Cancellation(command.schedule_id, request.texts)
-    # A schedule that is approved after its start begins at once.
+    # A scheduled change that is approved after its start time takes effect at once.
     start = command.apply_at if (command.apply_at or 0) > time.time() else None
     plan = replace(
         plan_of_texts(request.texts),

@@ -1,7 +1,7 @@
-"""Requests for approval: reading them, who may answer one, and the answers.
+"""Reads requests for approval, decides who may answer them, and closes them.
 
-`gate` files a request, and `state_machine.requests` keeps it. `authors` says who has filed it.
-A person has the permissions of the node where they answer.
+`writing.gate` files a request, `state_machine.requests` stores it, and `writing.authors` identifies
+its author. Permissions are checked on the node where the user answers the request.
 """
 
 from __future__ import annotations
@@ -75,14 +75,14 @@ def find_request(number: int) -> ChangeRequest | None:
         if request.number == number:
             return request
     for _index, request in events(new_text__startswith=f"[{number},"):
-        # It expires on time, even if no driver is there to record that.
+        # A request expires at its deadline, even if no driver is running to record that.
         is_over = request.status == RequestStatus.OPEN and request.deadline <= time.time()
         return replace(request, status=RequestStatus.EXPIRED) if is_over else request
     return None
 
 
 def events(limit: int = 1, **filters: Any) -> Iterator[tuple[int, ChangeRequest]]:
-    """The filings and closings of requests in the history, newest first, with their indexes."""
+    """Yield (index, request) each time a request was filed or closed, newest first."""
     for index, request in records.request_events(limit, **filters):
         yield index, _renamed(request)
 
@@ -100,7 +100,7 @@ def why_outdated(request: ChangeRequest, reader: Any = None) -> str:
 
 
 def outdated_reasons(among: Sequence[ChangeRequest], reader: Any = None) -> dict[int, str]:
-    """`why_outdated` by number, for a list: more requests take no more queries."""
+    """Map each request's number to `why_outdated`, with a constant number of queries."""
     reasons = outdated_among(among)
     for request in among if reader is not None else ():
         if reasons[request.number] and visible_names(reader, request) != request.names:
@@ -114,9 +114,10 @@ def effects_of_request(
     wording: Wording = PLAIN,
     present: Present | None = None,
 ) -> Effects:
-    """What an approval would do now, as far as the user `reader` may see it; None sees all.
+    """The effects of approving the request now, limited to what the user `reader` may see.
 
-    These are the consequences that the author was shown, and those that have come up since.
+    With `reader=None`, nothing is hidden. The effects include the consequences that the author was
+    shown, and any that have arisen since.
     """
     names = request.names if reader is None else visible_names(reader, request)
     return plan_request(request).only(names).effects(reader, wording, present)
@@ -131,7 +132,7 @@ def consequences_of(number: int, reader: Any = None, wording: Wording = PLAIN) -
 
 
 def status_in_words(request: ChangeRequest) -> str:
-    """What became of a request, with both people."""
+    """Describe the status of a request, naming its author and the user who answered it."""
     text = {
         RequestStatus.OPEN: _("Request %(number)d of %(author)s"),
         RequestStatus.APPROVED: _("Request %(number)d of %(author)s was approved by %(user)s."),
@@ -165,7 +166,7 @@ def effect_in_words(
 
 
 def may_approve(user: Any, request: ChangeRequest) -> bool:
-    """Whether the user is not the author, sees all the settings, and may approve them."""
+    """Whether the user is not the author, may view all the settings, and may approve them."""
     settings = declared()
     # If none of them needs approval on this node, require the permission for all of them.
     names = needing_approval(request.names) or request.names
@@ -220,7 +221,7 @@ def _close(number: int, status: RequestStatus, author: Author) -> int:
 
 
 def plan_answer(number: int, status: RequestStatus, author: Author) -> Closing:
-    """Close a request with this status. Raises StaleRequestError, ApprovalRefusedError."""
+    """Return the plan that closes a request. Raises StaleRequestError, ApprovalRefusedError."""
     delivery.catch_up(author.timeout_seconds)
     request = _require_open(number, find_request(number))
     return Closing(request, status, _require_allowed(author.user, request, status))
@@ -228,7 +229,7 @@ def plan_answer(number: int, status: RequestStatus, author: Author) -> Closing:
 
 @dataclass(frozen=True, slots=True)
 class Closing:
-    """The answer to a request. Of two people at once, the first in the log counts."""
+    """The plan that closes a request. If two users answer at once, the first in the log wins."""
 
     request: ChangeRequest
     status: RequestStatus
@@ -240,7 +241,7 @@ class Closing:
         return Effects([], consequences_of(self.request.number, reader, wording))
 
     def contradicts(self, _stored: StoredChange) -> bool:
-        """Whether the request lacks this answer, which a first attempt would have given."""
+        """Whether the request has another status than a first attempt would have given it."""
         found = find_request(self.request.number)
         return found is not None and found.status != self.status
 
@@ -297,11 +298,12 @@ def _require_current(request: ChangeRequest) -> None:
 
 
 def _validate(request: ChangeRequest, user: object, seconds: float | None) -> dict[str, int]:
-    """Raise unless the change could be made now. Return the indexes for its compare-and-set."""
+    """Raise unless the change is valid now. Return the expected indexes for its compare-and-set."""
     names = [name for name in request.names if name in declared()]
     if move := move_needed(names, user, request.switch.keys() & names):
         delivery.submit(move, seconds)
-    # Read first: a change in between is then found below, or refused by the log.
+    # Read the indexes first, so that a concurrent change is either detected below or causes a
+    # conflict when the command is applied.
     expected = expectations({name: latest().index_of(name) for name in names})
     _require_current(request)
     plan_request(request).validate()
