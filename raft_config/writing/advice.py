@@ -50,7 +50,7 @@ class Attribute:
     choices: Mapping[str, str] = field(default_factory=dict)
     """The values that it can have, with their labels; empty if they are not known."""
     can_share: bool = False
-    """Whether "10 % of" it makes sense."""
+    """Whether a share of it, such as "10 % of" the attribute, makes sense."""
 
 
 def attributes() -> list[Attribute]:
@@ -85,13 +85,13 @@ def _choices(name: str) -> dict[str, str]:
         names = apps.get_model("sites", "Site").objects.values_list("domain", flat=True)
     elif name == NODE and is_node_built_in():
         with suppress(RaftConfigError):  # etcd does not answer
-            # This lists all members, because none speaks the next protocol version.
+            # This lists all members, because none supports the next protocol version yet.
             names = {get_node().node_id, *get_node().older_members(PROTOCOL_VERSION + 1)}
     return {known_name: known_name for known_name in sorted(names)}
 
 
 def warnings_about(value: Any, reader: Any = None) -> list[str]:
-    """A sentence for each part of a condition that probably means something else than intended.
+    """Return a warning for each part of a condition that is probably a mistake.
 
     A warning that a user does not exist is given only if `reader` may see users, or is None.
     """
@@ -121,7 +121,7 @@ def warnings_about_steps(steps: Iterable[tuple[str, str]], reader: Any = None) -
 
 
 def users_among(names: Iterable[str]) -> dict[str, str]:
-    """Those of the names that a user has."""
+    """The names in `names` that belong to an existing user, each mapped to itself."""
     users: Any = get_user_model()
     asked = sorted(set(names))
     stored = users._default_manager.values_list(users.USERNAME_FIELD, flat=True)  # noqa: SLF001

@@ -1,7 +1,7 @@
-"""Who has filed a request, and whether a user is that person.
+"""Identifies the author of a request for approval.
 
-Each node has its own users, so between nodes only the user name counts. On the node where a request
-was filed, the account counts too: its name may change while the request waits.
+Each node has its own users, so across nodes only the user name is compared. On the node where a
+request was filed, the account is compared too, because it may be renamed while the request is open.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from .command_builder import username_of
 
 
 def find_account(user: object) -> Any:
-    """The user of this node who has this name, or None. A user object is returned as it is."""
+    """The user on this node who is named `user`, or None. A user object is returned unchanged."""
     if hasattr(user, "has_perm"):
         return user
     if apps.is_installed("django.contrib.auth"):

@@ -1,7 +1,7 @@
 """Computes the `consequences` of a change, or of cancelling one.
 
-A `trial` gives each setting's timeline, once with the change and once without it. The consequences
-say how the two differ.
+A `trial` computes each setting's timeline twice, with and without the change. The consequences
+describe how the two timelines differ.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ def effects_of(
     reader: Any = None,
     wording: Wording = PLAIN,
 ) -> Effects:
-    """What this command would do. It must use the current names of the settings.
+    """Return the effects of `command`, which must use the current names of the settings.
 
     `kept_conditions` names the settings that get a plain value and keep their conditions.
     `typed_conditions` names those whose conditions are checked for likely mistakes. A warning that
@@ -81,7 +81,7 @@ def effects_of(
         found += change.doubts(reader) if name in typed_conditions else ()
         found += change.what_follows()
         about_others = chain(change.cut_short(), change.dropped_end(), change.overwritten())
-        found += islice(about_others, 1)  # they are several views of one matter
+        found += islice(about_others, 1)  # all three describe the same overlap
         if name in was_temporary and not any(change.dropped_end()):
             found += change.was_temporary()
         found += change.ends_hidden_rollout()
@@ -95,9 +95,10 @@ def effects_of(
 def effects_of_cancelling(
     schedule_id: int, texts: Mapping[str, str | None], present: Present, wording: Wording = PLAIN
 ) -> Effects:
-    """What cancelling the scheduled change that has these texts would do.
+    """Return the effects of cancelling the scheduled change `schedule_id`, which would set `texts`.
 
-    The differences are those that it would have made. Cancelling an end changes no value.
+    The differences are those that the scheduled change would have made. Cancelling the end of a
+    temporary value changes no value.
     """
     found: list[Consequence] = []
     differences, is_end = [], False
@@ -160,7 +161,7 @@ def _period(command: Command, wording: Wording, *, holds: bool) -> Consequence:
 
 @dataclass(frozen=True, slots=True)
 class _Change:
-    """One setting of a change: as the change finds it, as it leaves it, and its future."""
+    """The effect of a change on one setting: its state before and after, and its timeline."""
 
     command: Command
     trial: Trial
@@ -176,7 +177,7 @@ class _Change:
 
     @property
     def replaced(self) -> SettingState:
-        """What the author sees it in place of: for the edit of a plan, that plan's value."""
+        """The old value to show the author. When a scheduled change is edited, its value."""
         plans = self.trial.without.plans if self.command.apply_at else ()
         edited = (
             plan for plan in plans if plan.start and plan.schedule_id in self.command.replaces
@@ -189,12 +190,12 @@ class _Change:
 
     @property
     def sets_value(self) -> bool:
-        """False if it only switches the setting off, or resumes it."""
+        """False if the change only switches the setting off, or resumes it."""
         return self.name in self.command.values or self.name in self.command.reset
 
     @property
     def holds(self) -> bool:
-        """Whether visitors get the value for the whole time that was asked for."""
+        """Whether visitors get the value for the whole requested period."""
         return not (self.after.is_off or self.trial.timeline.gaps(self.trial.own))
 
     def _consequence(self, kind: ConsequenceKind, text: str, **facts: object) -> Consequence:
@@ -258,7 +259,7 @@ class _Change:
             yield Consequence(ConsequenceKind.UNGUARDED, self.name, gap)
 
     def of_visitors(self, *, keeps_conditions: bool) -> Iterator[Consequence]:
-        """Why not every visitor gets the value that is set."""
+        """Warn about the new value's rules and items, and about visitors who won't get it."""
         if not self.sets_value or (self.after.rollout and not self.after.is_off):
             return
         for text in item_warnings(self.after, self.wording):
@@ -298,7 +299,7 @@ class _Change:
             yield Consequence(ConsequenceKind.DOUBTFUL_CONDITION, self.name, doubt)
 
     def what_follows(self) -> Iterator[Consequence]:
-        """The value that returns, or a scheduled one that visitors will not get."""
+        """Report the value that is restored next, or a scheduled value hidden by a switch-off."""
         span = next(iter(self.trial.timeline.after(self.trial.own)), None)
         if span is None:
             return
@@ -317,7 +318,11 @@ class _Change:
             yield self._at(ConsequenceKind.RETURNS, text, span)
 
     def overwritten(self) -> Iterator[Consequence]:
-        """A scheduled change that takes the value's place. A sale only interrupts a lasting one."""
+        """Warn of scheduled changes that will replace the new value.
+
+        A temporary value that only interrupts a permanent one does not count, unless it interrupts
+        a roll-out.
+        """
         own, rollout = self.trial.own, self.after.rollout
         later = [] if self.after.is_off else self.trial.timeline.after(own)
         for span in (span for span in later if span.schedule_id):
@@ -335,7 +340,7 @@ class _Change:
 
     @property
     def _dropped_ends(self) -> list[Span]:
-        """The ends of temporary values that would happen without a permanent change."""
+        """The ends of temporary values that no longer happen because this change is permanent."""
         if self.command.expires_at or self.name in self.command.resumes:
             return []
         remaining = {span.start for span in self.trial.timeline.changes if span.is_return}
@@ -353,14 +358,14 @@ class _Change:
                 yield self._at(ConsequenceKind.END_DROPPED, text, end)
 
     def ends_hidden_rollout(self) -> Iterator[Consequence]:
-        """A roll-out that a temporary value has interrupted, and that now does not return."""
+        """Warn if a roll-out that a temporary value has interrupted will no longer continue."""
         would_return = any(span.state.rollout for span in self.trial.without.changes)
         returns = any(span.state.rollout for span in self.trial.timeline.changes)
         if would_return and not (returns or self.before.rollout):
             yield self._ends_rollout()
 
     def cut_short(self) -> Iterator[Consequence]:
-        """The values, its own among them, that it keeps from holding for the time asked for."""
+        """Warn if the change shortens the requested period of a value, including its own value."""
         if not (self.sets_value and (clashes := [*self.trial.clashes(self.command.replaces)])):
             return
         text = gaps_in_words(clashes[0].plan, clashes[0].gaps, self.wording)
@@ -372,7 +377,7 @@ class _Change:
         yield Consequence(ConsequenceKind.CUT_SHORT, self.name, text, clashes=clashes)
 
     def scheduled_already(self) -> Iterator[Consequence]:
-        """A scheduled change with the same value and times, which nothing has overridden."""
+        """Warn if an equal change is already scheduled for the same times, and not overridden."""
         times = self.command.apply_at, self.command.expires_at
         if self.command.apply_at is None or self.after.rollout:
             return
@@ -388,7 +393,7 @@ class _Change:
             yield self._consequence(ConsequenceKind.STILL_SCHEDULED, text)
 
     def not_resumed(self, kept_id: int) -> Iterator[Consequence]:
-        """The interrupted values that do not go on, because another one is kept for good."""
+        """Warn of interrupted values that won't continue because another becomes permanent."""
         for plan in self.trial.without.waiting:
             if plan.schedule_id != kept_id and (gaps := self.trial.timeline.gaps(plan)):
                 text = gaps_in_words(plan, gaps, self.wording)

@@ -31,7 +31,7 @@ from ..state_machine import REWRITE_VERSION, Note, Origin, Rewrite
 from ..storage.rows import whole_schedule
 
 COMPARISONS_VERSION = 5
-"""The protocol version of the nodes that know every comparison."""
+"""The first protocol version that supports all comparison operators."""
 
 MAX_TIMESTAMP = datetime.fromisoformat("9999-01-01T00:00:00+00:00").timestamp()
 """A later time could overflow `datetime` in some time zones."""
@@ -91,7 +91,7 @@ def changeable_setting(name: str) -> Setting:
 
 
 def involves_conditions(values: Mapping[str, Any], reset: Sequence[str]) -> bool:
-    """False if neither the new nor the stored values have conditions, so none must be loaded."""
+    """False if neither the new nor the stored values have conditions, so none need be loaded."""
     is_given = any(isinstance(value, Conditional) for value in values.values())
     return is_given or may_have_conditions([*values, *reset], get_node().storage.recent)
 
@@ -100,7 +100,7 @@ def _kept_conditions(loaded: Loaded, name: str, starts_at: float | None) -> Cond
     """The conditions that a setting keeps when it gets a plain value.
 
     A scheduled change does not keep the conditions of a roll-out, which may be taken back before
-    the change is due. Nor does it keep those of a temporary value that has ended by then.
+    the change is due. Nor does it keep those of a temporary value that will have ended by then.
     """
     if starts_at is None or name not in declared():
         return loaded.conditions_of(name)
@@ -114,10 +114,11 @@ def _kept_conditions(loaded: Loaded, name: str, starts_at: float | None) -> Cond
 def with_conditions(
     values: Mapping[str, Any], starts_at: float | None = None
 ) -> tuple[dict[str, Any], dict[str, int]]:
-    """The values with their current conditions, and the indexes that last set these.
+    """Return the values with their current conditions added, and the indexes that set those.
 
-    A plain value replaces the one for everybody, and keeps the values for some visitors. Shares
-    keep their visitors. Raises ValidationError for a condition on an unknown attribute.
+    A plain value replaces only the value for everybody else; the values for particular visitors are
+    kept. Shares keep their salt, so the same visitors stay in them. Raises ValidationError for a
+    condition on an unknown attribute.
     """
     check_attributes(values)
     found, kept, loaded = dict(values), {}, latest()
@@ -131,9 +132,9 @@ def with_conditions(
 
 
 def _salt(name: str, value: Conditional, loaded: Loaded) -> str:
-    """The salt to store with the value; "" where the declaration says the same."""
+    """The salt to store with the value; "" if the salt from the declaration is enough."""
     salt = loaded.salt_for(name, value)
-    with suppress(SchemaError):  # it is reported when the value is cleaned
+    with suppress(SchemaError):  # the error is reported when the value is cleaned
         # Members on an earlier release cannot read a salt, so a change with one is refused until
         # they are upgraded. That is what we want for conditions that they cannot read either.
         # Otherwise leave the default salt out for now: the leader adds it where needed after the
@@ -147,24 +148,28 @@ def _salt(name: str, value: Conditional, loaded: Loaded) -> str:
 
 
 def _require_same_meaning(values: Mapping[str, Any]) -> None:
-    """Refuse to add a comparison that a member on an earlier release would decide differently."""
+    """Refuse to add a comparison that a member on an earlier release would evaluate differently."""
     for name, value in values.items():
         newest = _newest_clauses(value)
         if newest and not newest <= _newest_clauses(latest().conditions_of(name)):
             node = get_node()
-            if not node.all_speak(COMPARISONS_VERSION):  # its own version may not be stored yet
+            # This node's own version may not be recorded in the cluster's configuration yet.
+            if not node.all_speak(COMPARISONS_VERSION):
                 node.require_version(COMPARISONS_VERSION)
 
 
 def _newest_clauses(value: Any) -> set[Clause]:
-    with suppress(SchemaError):  # a later release has written it
+    with suppress(SchemaError):  # the value was written by a later release
         rules = value.rules if isinstance(value, Conditional) else ()
         return {clause for rule in rules for clause in rule[1].comparisons if clause.is_newest}
     return set()
 
 
 def require_room(values: Mapping[str, Any]) -> None:
-    """Refuse at once what is far too large, or too deep, with the usual type of error."""
+    """Reject values that are far too large or too deeply nested, before any further work.
+
+    The errors have the same types as those that the later checks would raise.
+    """
     for name in values.keys() & declared().keys():
         try:
             declared()[name].require_room(values[name])
@@ -181,7 +186,10 @@ def require_room(values: Mapping[str, Any]) -> None:
 def encoded(
     values: Mapping[str, Any], reset: Sequence[str] = (), switch: Mapping[str, bool] | None = None
 ) -> dict[str, str]:
-    """The texts of values. Raises InvalidCommandError, or ValidationError with all problems."""
+    """Validate and encode `values`.
+
+    Raises InvalidCommandError, or a ValidationError that lists all problems.
+    """
     settings = {name: changeable_setting(name) for name in (*values, *reset)}
     if both := sorted(values.keys() & set(reset)):
         raise InvalidCommandError(
@@ -196,11 +204,11 @@ def encoded(
 def check_together(
     values: Mapping[str, Any], reset: Sequence[str], switch: Mapping[str, bool]
 ) -> None:
-    """Raise ValidationError if the project's checks refuse what a change brings into force."""
+    """Raise ValidationError if the project's checks reject the values after this change."""
     off = latest().off if switch else {}
     resumed = {name: kept for name, kept in off.items() if switch.get(name) is False}
     changed = {**resumed, **{name: declared()[name].default for name in reset}, **values}
-    if changed:  # an emergency stop sets nothing, and no check may refuse it
+    if changed:  # an emergency stop sets no value, and no check may reject it
         clean_together(changed, _in_force, _rolled_out)
 
 
@@ -210,7 +218,7 @@ def _in_force() -> dict[str, Any]:
 
 
 def _rolled_out() -> dict[str, Any]:
-    """The values that everybody has once the running roll-outs are finished."""
+    """The values that everybody will get once the running roll-outs are finished."""
     loaded = latest()
     rollouts = {name: setting_state_of(name, loaded.stored).rollout for name in loaded.conditional}
     return {name: state_in(name, change.value).value for name, change in rollouts.items() if change}
@@ -219,7 +227,7 @@ def _rolled_out() -> dict[str, Any]:
 def _sealed(name: str, setting: Setting, text: str) -> str:
     try:
         return setting.seal(text)
-    except SchemaError as error:  # a secret, and no key to encrypt it with
+    except SchemaError as error:  # the setting is a secret, and there is no encryption key
         raise InvalidCommandError(
             noop("%(name)s cannot be stored: the value %(problem)s."), name=name, problem=error
         ) from error
@@ -231,7 +239,7 @@ def expectations(expected: Mapping[str, Any]) -> dict[str, int]:
     for name, given in expected.items():
         # A value is stored under a former name until it is changed.
         stored_name = stored_name_of(name, latest().stored) if name in declared() else None
-        try:  # a hidden field of a form has the index as text
+        try:  # a hidden form field gives the index as a string
             index = int(given) if isinstance(given, str) else operator.index(given)
         except (TypeError, ValueError) as error:
             problem = noop("The expected index of %(name)s must be a whole number.")
@@ -241,7 +249,7 @@ def expectations(expected: Mapping[str, Any]) -> dict[str, int]:
 
 
 def with_former_names(replaced: Collection[str], reset: Sequence[str]) -> tuple[str, ...]:
-    """The names to reset, with former ones: a value under a former name must not come back."""
+    """The names to reset, plus any stored former names, whose old values must not reappear."""
     names = {*replaced, *reset} & declared().keys()
     former = {old_name for name in names for old_name in declared()[name].renamed_from}
     if former:  # otherwise no value has to be loaded
@@ -257,7 +265,8 @@ def move_needed(
     Without it, the change would hide a scheduled change or a switch-off under a former name. A
     temporary change must not hide a value either: after another rename, readers would find both.
     """
-    names = {*names, *switched} & declared().keys()  # the end of a sale may have a removed one
+    # The end of a temporary value may name a setting that is no longer declared.
+    names = {*names, *switched} & declared().keys()
     if not any(declared()[name].renamed_from for name in names):
         return None
     found = scheduled_under_former_names(whole_schedule(get_config().database))
@@ -280,14 +289,14 @@ def username_of(user: object) -> str:
 
 
 def note_of(user: object, comment: object, origin: str) -> Note:
-    text = "" if comment is None else str(comment)  # it may be a translation
+    text = "" if comment is None else str(comment)  # the comment may be a lazy translation
     return Note(time.time(), username_of(user), origin, get_config().node_id, text)
 
 
 def period(
     apply_at: datetime | None, expires_at: datetime | None, *, is_retry: bool
 ) -> tuple[float | None, float | None]:
-    """Both times as seconds since the epoch. Raises InvalidCommandError.
+    """Validate both times, and return them as seconds since the epoch. Raises InvalidCommandError.
 
     A retry may give times in the past, because it has to get the answer to its first attempt.
     """

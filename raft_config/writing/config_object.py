@@ -133,7 +133,7 @@ class DeclaredConfig(Reader):
         begun_at = time.monotonic()
         if consistency not in CONSISTENCIES:
             raise ValueError(f"consistency is one of {CONSISTENCIES}, not {consistency!r}")
-        index = None if at_least is None else int(at_least)  # a header has it as text
+        index = None if at_least is None else int(at_least)  # an HTTP header gives a string
         if self.is_overlaid(name) or name not in self:  # `self[name]` raises KeyError
             return self[name]
         if consistency == "linearizable":
@@ -243,7 +243,7 @@ def wait_until_applied(
 ) -> None:
     """Wait until this node has applied `index`. Raises StaleReadError.
 
-    The timeout counts from `begun_at`, by the monotonic clock; by default from now.
+    The timeout starts at `begun_at`, a `time.monotonic()` value, or now if that is not given.
     """
     from ..node.node import get_node  # noqa: PLC0415 - pages that only read need no peers
 

@@ -28,22 +28,22 @@ from .trial import Clash, Present, is_node_muted
 
 
 class ConsequenceKind(StrEnum):
-    """What a consequence is about. The API and --json name it."""
+    """What a consequence is about. These values appear in the API and in --json output."""
 
     PERIOD = "period"
     """The change begins later, or is temporary."""
     CANCELS = "cancels"
     """A scheduled change is cancelled, or replaced."""
     ROLLOUT = "rollout"
-    """A roll-out begins or goes on: its steps, and the value that everybody ends with."""
+    """A roll-out starts or continues: its steps, and the value that everybody gets in the end."""
     RETURNS = "returns"
     """The value is temporary, and the earlier one returns."""
     OVERWRITTEN = "overwritten"
     """A scheduled change will replace the value."""
     CUT_SHORT = "cut_short"
-    """A value does not hold for the whole time that was asked for."""
+    """A value is not in force for its whole requested period."""
     TIMELINE = "timeline"
-    """From when until when visitors get what, for a setting that has a plan."""
+    """Which value visitors get when, for a setting with a scheduled change or a temporary value."""
     STILL_SCHEDULED = "still_scheduled"
     """A restore leaves a later change in the schedule; or the same change is scheduled twice."""
     NEEDS_APPROVAL = "needs_approval"
@@ -51,20 +51,20 @@ class ConsequenceKind(StrEnum):
     HIDDEN = "hidden"
     """Visitors do not get a value, because the setting is switched off."""
     END_DROPPED = "end_dropped"
-    """The end of a temporary value does not happen as it was set."""
+    """The end of a temporary value no longer happens as scheduled."""
     WAS_TEMPORARY = "was_temporary"
-    """A value that was temporary comes back, and has no end."""
+    """A value that used to be temporary is set again, this time permanently."""
     NOT_RESTORED = "not_restored"
     """An undo does not bring back the timeline from before the change."""
     ROLLOUT_ENDED = "rollout_ended"
     UNGUARDED = "unguarded"
-    """Nothing would take the roll-out back, or some of its steps."""
+    """No guard would take the roll-out back, during some or all of its steps."""
     CONDITIONS_KEPT = "conditions_kept"
     DOUBTFUL_CONDITION = "doubtful_condition"
     REDUNDANT_RULE = "redundant_rule"
     """A rule makes no difference to any visitor."""
     DOUBTFUL_ITEM = "doubtful_item"
-    """An item of a list has another type than those of the default."""
+    """An item of a list has a different type from the items of the default."""
     NOT_ON_TIME = "not_on_time"
     """No driver runs on this node, so a scheduled change would be late."""
     MUTED = "muted"
@@ -74,7 +74,7 @@ class ConsequenceKind(StrEnum):
 OF_OVERLAPS: Final = frozenset(
     {ConsequenceKind.CUT_SHORT, ConsequenceKind.END_DROPPED, ConsequenceKind.OVERWRITTEN}
 )
-"""The warnings about other plans. A setting has at most one of them."""
+"""The warnings about overlaps with other changes. A setting gets at most one of them."""
 
 _INTENDED: Final = frozenset(
     {
@@ -89,15 +89,15 @@ _INTENDED: Final = frozenset(
 
 @dataclass(frozen=True, slots=True)
 class Consequence:
-    """One thing that follows from a change."""
+    """One consequence of a change."""
 
     kind: ConsequenceKind
     name: str
-    """The setting; "" if it is about the whole change."""
+    """The name of the setting; "" if the consequence is about the whole change."""
     text: str
-    """For people, in the active language."""
+    """A description for people, in the active language."""
     at: float | None = None
-    """When it happens, or would have happened."""
+    """When the event happens, or would have happened."""
     then: SettingState | None = None
     """The state of the setting after `at`, if the event does happen."""
     timeline: Timeline | None = field(default=None, compare=False)
@@ -106,7 +106,7 @@ class Consequence:
 
     @property
     def is_warning(self) -> bool:
-        """Whether it may surprise the author, who has not asked for it."""
+        """Whether the author did not ask for this consequence, and may be surprised by it."""
         return self.kind not in _INTENDED
 
     def as_data(self) -> dict[str, Any]:
@@ -117,7 +117,7 @@ class Consequence:
 
 
 class Effects(NamedTuple):
-    """All that a change will do."""
+    """Everything that a change will do."""
 
     differences: list[Difference]
     """Each setting just before and just after the change."""
@@ -125,7 +125,7 @@ class Effects(NamedTuple):
 
     @property
     def warnings(self) -> dict[str, str]:
-        """The consequences that may surprise, as one text for each setting."""
+        """The consequences that are warnings, joined into one string per setting."""
         found: dict[str, list[str]] = {}
         for consequence in self.consequences:
             if consequence.is_warning:
@@ -133,7 +133,7 @@ class Effects(NamedTuple):
         return {name: " ".join(texts) for name, texts in found.items()}
 
     def as_data(self) -> dict[str, Any]:
-        """The consequences in an answer of the API, or of --json. What is empty is left out."""
+        """The consequences for an API response or --json output. Empty keys are left out."""
         data = {
             "consequences": [consequence.as_data() for consequence in self.consequences],
             "warnings": {name: [text] for name, text in self.warnings.items()},
@@ -167,7 +167,10 @@ def cancellation_in_words(*, keeps: bool) -> str:
 
 
 def of_timeline(timeline: Timeline, wording: Wording, focus: float | None = None) -> Consequence:
-    """`focus` is the start of the change in question, which a long timeline must not leave out."""
+    """The consequence that shows a timeline.
+
+    `focus` is the start time of the change. A long timeline is shortened to the part around it.
+    """
     text = timeline_in_words(timeline, wording, focus)
     bar = bar_of(timeline, wording, focus)
     return Consequence(ConsequenceKind.TIMELINE, timeline.name, text, timeline=timeline, bar=bar)

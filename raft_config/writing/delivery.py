@@ -1,7 +1,7 @@
 """Delivers a command to the leader, and waits until this node has applied it.
 
-    submit      pass the `gate`, where a change that needs an approval becomes a request
-    send        have the leader store it, here or by one signed POST (`leader_client`);
+    submit      pass it through the `gate`, where a change that needs an approval becomes a request
+    send        ask the leader to store it, locally or by one signed POST (`leader_client`);
                 wait until this node has applied it; return the answer, or raise an error
 
 Linearizable reads are here too, because they wait for the leader in the same way.
@@ -62,11 +62,11 @@ logger = logging.getLogger("raft_config")
 _begin_notifications: Callable[[Node, float | None], None] = hook("begin_notifications")
 
 LONGEST_SECONDS = 24 * 3600.0
-"""The longest timeout, because locks and sockets accept no infinite one."""
+"""The maximum timeout. Locks and sockets do not accept an infinite one."""
 
 
 class Write(NamedTuple):
-    """A change or a request that is stored, or may be."""
+    """A change or a request that was stored, or may have been."""
 
     request_id: str
     is_repeat: bool = False
@@ -78,10 +78,10 @@ _writes: ContextVar[list[Write]] = ContextVar("raft_config_writes")
 
 @contextmanager
 def recording_writes() -> Iterator[list[Write]]:
-    """Collect the writes of the block. An inner block hides its own from an outer one.
+    """Collect the writes made in the block. Writes in a nested block are not reported to this one.
 
-    An interface reads its answer from the database. If that fails after a write, it has to report
-    an unknown outcome with the first id, and not that nothing was changed.
+    An interface reads its response from the database. If that fails after a write, it has to report
+    an unknown outcome with the first write's request id, and not that nothing was changed.
     """
     token = _writes.set([])
     try:
@@ -105,7 +105,7 @@ def submit(
     if not isinstance(sent, FileRequest):
         return send(sent, timeout_seconds)
     if equal_request(sent):
-        catch_up(timeout_seconds)  # it may have been answered on another node
+        catch_up(timeout_seconds)  # the equal request may have been answered on another node
         if number := equal_request(sent):
             raise AwaitingApprovalError(number, is_repeated=True)
     try:
@@ -116,7 +116,7 @@ def submit(
 
 
 def send(command: AnyCommand, timeout_seconds: float | None = None) -> Answer:
-    """Like `submit`, but skips the approval gate: for what is approved, or must never wait."""
+    """Like `submit`, but skips the approval gate: for approved commands, and exempt ones."""
     node = get_node()
     refuse_within_atomic(node)
     if isinstance(command, Command):
@@ -127,7 +127,7 @@ def send(command: AnyCommand, timeout_seconds: float | None = None) -> Answer:
         parts := parts_of(command, node.config.timing.max_command_bytes)
     ):
         return submit_in_parts(command, parts, partial(send, timeout_seconds=timeout_seconds))
-    watcher.listen()  # before the first change, so that its listeners are called too
+    watcher.listen()  # before the first change, so that listeners are called for it too
     with (
         advising_migrate(node.config.database),
         node.journal.timed_write(),
@@ -154,7 +154,7 @@ def send(command: AnyCommand, timeout_seconds: float | None = None) -> Answer:
                     ),
                     problem=error,
                 ) from error
-            # It may be stored all the same: a database can fail after the commit.
+            # The command may be stored anyway: a database can fail after the commit.
             logger.warning("The database failed during a change: %s", error)
             raise OutcomeUnknownError(command.request_id) from error
         if answer.conflicts == (SEAL,):
@@ -183,13 +183,14 @@ def _answer_when_applied(node: Node, request_id: str, index: int, deadline: floa
         return node.storage.answer(request_id, index)
 
     try:
-        # If the caller iterates over a query, SQLite shows this thread older rows.
+        # If the caller is iterating over a query, SQLite shows this thread older rows, so fall back
+        # to another thread.
         answer = find() or query_in_thread(node.config.database, find)
     except TimeoutError as error:
         raise OutcomeUnknownError(request_id) from error
     if answer is None:
         # Answers are saved without a flush, so a crash of the database can lose one until the entry
-        # is applied again. It may have been a conflict.
+        # is applied again. The lost answer may have been a conflict, so do not report success.
         raise OutcomeUnknownError(request_id)
     return answer
 
@@ -211,16 +212,16 @@ def earlier_answer(request_id: object) -> Answer | None:
     node = get_node()
     with advising_migrate(node.config.database):
         answer = node.storage.answer(str(request_id))
-    if answer and answer.conflicts:  # some writes then try again by themselves
+    if answer and answer.conflicts:  # some writes retry automatically after a conflict
         return earlier_answer(id_after_conflict(str(request_id)))
     return answer
 
 
 def read_index(timeout_seconds: float | None = None) -> int:
-    """The index that a node has to have applied for a linearizable read that begins now.
+    """The index that a node must have applied for a linearizable read that starts now.
 
-    Raises NotLeaderError, UnavailableError, PeerUnavailableError, InvalidCommandError within
-    `atomic`; every attempt is a fresh round.
+    Every attempt asks the leader afresh. Raises NotLeaderError, UnavailableError or
+    PeerUnavailableError, and InvalidCommandError within `atomic`.
     """
     node = get_node()
     if connections[node.config.database].in_atomic_block:
@@ -246,10 +247,11 @@ def catch_up(timeout_seconds: float | None = None) -> None:
 
 
 def catch_up_to_plan(request_id: object = None, timeout_seconds: float | None = None) -> None:
-    """Call this before making a plan that leaves out what is so already. Raises as `catch_up`.
+    """Catch up before building a plan that omits unchanged settings. Raises as `catch_up`.
 
-    Expected indexes protect only what a plan changes. On a node that is behind, "nothing to do"
-    would be said of old values. A retry needs no leader, and a single site cannot be behind.
+    Expected indexes protect only the settings that a plan changes. A node that is behind could
+    compare with old values, and wrongly report "nothing to do". This does nothing for a retry,
+    which needs no leader, or on a single site, which cannot be behind.
     """
     config = get_config()
     may_be_behind = config.may_have_peers or config.engine == ETCD
@@ -260,7 +262,7 @@ def catch_up_to_plan(request_id: object = None, timeout_seconds: float | None = 
 
 
 def read_latest(name: str, timeout_seconds: float | None = None) -> tuple[Any, int]:
-    """A setting's value as of now in the whole cluster, and the index that set it (0: not set)."""
+    """A linearizable read: a setting's value, and the index that set it (0 if it is not set)."""
     known_setting(name)
     refuse_within_atomic(get_node())
     catch_up(timeout_seconds)
@@ -268,7 +270,7 @@ def read_latest(name: str, timeout_seconds: float | None = None) -> tuple[Any, i
     return loaded.values[name], loaded.index_of(name)
 
 
-# -- what is refused before it becomes a command
+# -- checks before a command is sent
 
 
 def refuse_within_atomic(node: Node) -> None:

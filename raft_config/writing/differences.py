@@ -1,4 +1,4 @@
-"""A setting before and after a change, as strings that may be shown."""
+"""A setting's value before and after a change, as strings that are safe to display."""
 
 from __future__ import annotations
 
@@ -23,9 +23,10 @@ class Difference(NamedTuple):
 
 
 def text_to_show(name: str, value: Any) -> str:
-    """The text that would be stored, with a secret's value masked.
+    """The encoded value that would be stored, masked if the setting is a secret.
 
-    Its conditions stay, each with a number for its value: the guard needs to know which are equal.
+    A secret's conditions are kept, but each of their values is replaced by a number. Equal values
+    get the same number, because the roll-out guard needs to know which are equal.
     """
     setting = declared()[name]
     cases = value.cases if isinstance(value, Conditional) else ()

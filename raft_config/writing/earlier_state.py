@@ -1,7 +1,7 @@
-"""The settings and the schedule as they were just before an entry: what an undo has to bring back.
+"""Reconstructs the settings and the schedule just before an entry, which an undo has to restore.
 
-A change leaves the end of a temporary value in the schedule until its time, and the history of
-plans has the rows that an entry removed. So nothing else is stored for this.
+Nothing extra is stored for this. A change leaves the end of a temporary value in the schedule until
+that end is due, and an entry's `Plan` record contains the rows that the entry removed.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from .trial import state_about
 
 
 class Earlier:
-    """The time just before the entry at `index`. Each part is read once, when it is needed."""
+    """The state just before the entry at `index`. Each part is loaded on first use, and cached."""
 
     def __init__(self, index: int) -> None:
         self.index, self.now = index, get_node().clock()
@@ -32,22 +32,22 @@ class Earlier:
 
     @cached_property
     def made(self) -> list[records.Change]:
-        """What the entry has changed."""
+        """The changes of values that the entry made."""
         return records.changes(after_index=self.index - 1, before_index=self.index + 1)
 
     @cached_property
     def planned(self) -> Plan | None:
-        """What the entry has planned or cancelled."""
+        """The record of what the entry scheduled or cancelled."""
         return records.plan_at(self.index)
 
     @property
     def entry(self) -> records.Change | Plan | None:
-        """A record of the entry, which has its note."""
+        """Any history record of the entry. All of them have the same note."""
         return self.made[0] if self.made else self.planned
 
     @cached_property
     def state(self) -> State:
-        """The present state without the entry."""
+        """The current state as it would be without the entry."""
         state = State(dict(self.present.values), {}, dict(self.present.scheduled))
         state.scheduled.pop(self.index, None)
         for row in self.planned.replaced if self.planned else ():
@@ -63,7 +63,7 @@ class Earlier:
         return state
 
     def timelines(self, names: Collection[str]) -> dict[str, Timeline]:
-        """Those that these settings would have without the entry, if they had a plan."""
+        """The timelines without the entry, for those of `names` that had rows in the schedule."""
         planned = {name for row in self.state.scheduled.values() for name in row.values}
         return {
             name: timeline_in(state_about(name, self.state), name, self.now)
@@ -72,18 +72,19 @@ class Earlier:
         }
 
     def ends_of(self, name: str) -> list[Scheduled]:
-        """The ends that the setting's value had, as far as they are still in the schedule."""
+        """The chain of ends that the setting had before the entry, if they are still scheduled."""
         if name not in self._temporary:
             return []
         then = State({name: Value("", self._index_of(name))}, {}, self.present.scheduled)
         return then.ends_of(name)
 
     def resumable_end(self, name: str) -> int:
-        """The id of the value's end if it can apply again, with all that follows it; else 0."""
+        """The id of the earlier value's end, if its whole chain of ends can apply again; else 0."""
         ends = self.ends_of(name)
         if not ends or ends[0].apply_at <= self.now or ends[-1].interrupts.get(name):
             return 0
-        # A new key or a new type does not reach an end that has no effect.
+        # An end that no longer applies is not updated for a new encryption key or a new type, so
+        # its value may be unreadable.
         is_readable = not any(state_in(name, end.values[name]).problem for end in ends)
         return ends[0].schedule_id if is_readable else 0
 
@@ -92,7 +93,7 @@ class Earlier:
         return _with_an_end(self.present)
 
     def _index_of(self, name: str) -> int:
-        """The index that the setting's value had; 0 if it is not known."""
+        """The index that the setting's value had before the entry; 0 if it is not known."""
         if name not in self._indexes:
             self._indexes[name] = self._find_index(name)
         return self._indexes[name]
@@ -100,7 +101,7 @@ class Earlier:
     def _find_index(self, name: str) -> int:
         """Search the history backwards for the change that set the value.
 
-        A temporary value has the id of its end as its index, also after it has come back.
+        The index of a temporary value is the id of its end, even after the value has been resumed.
         """
         before = self.index
         while changes := records.changes(names=[name], before_index=before):
@@ -115,7 +116,7 @@ class Earlier:
 
 
 def compared_with(earlier: Mapping[str, Timeline], effects: Effects, wording: Wording) -> Effects:
-    """The effects of an undo. It warns only if it does not bring back these timelines."""
+    """Adapt `effects` for an undo: warn only where the `earlier` timelines are not restored."""
     coming = {one.name: one.timeline for one in effects.consequences if one.timeline}
     differing = [name for name, line in earlier.items() if not _is_like(line, coming.get(name))]
     found = [
@@ -132,7 +133,7 @@ def compared_with(earlier: Mapping[str, Timeline], effects: Effects, wording: Wo
 
 
 def _is_like(earlier: Timeline, coming: Timeline | None) -> bool:
-    """A setting without any plan has no timeline among the consequences."""
+    """Whether both timelines match. `coming` is None if nothing is scheduled for the setting."""
     return earlier.has_spans_of(coming) if coming else not earlier.spans[1:]
 
 
@@ -141,7 +142,7 @@ def _with_an_end(state: State) -> set[str]:
 
 
 def _gives_index(change: records.Change) -> bool:
-    """A switch and maintenance leave the value its index."""
+    """Whether the change gave the value a new index. Switching and maintenance keep the old one."""
     old, new = before_and_after(change)
     is_switch = old.is_off != new.is_off and old.value_text == new.value_text
     return not (is_switch or change.note.origin == Origin.MAINTENANCE)

@@ -1,6 +1,6 @@
 """Whether secrets can be decrypted, here and on the other nodes.
 
-Each node has its ENCRYPTION_KEYS from its own settings, so the cluster does not keep them equal.
+Each node reads ENCRYPTION_KEYS from its own Django settings, so the keys may differ between nodes.
 Nodes compare fingerprints, and a node without the key of a secret serves the setting's default.
 """
 
@@ -19,13 +19,14 @@ from ..state_machine import Scheduled, State, Value
 
 
 def require_known_keys(node: Node, texts: Iterable[str]) -> None:
-    """Raise InvalidCommandError if another node says that it lacks the key of one of these texts.
+    """Raise InvalidCommandError if another node reports that it lacks a key needed for `texts`.
 
-    A node that does not answer stops no change. Its doctor reports the secret once it arrives.
+    A node that does not answer does not block the change. If it lacks the key, `raft_doctor` on
+    that node reports the secret once it arrives.
     """
     needed = set()
     for text in filter(token_of, texts):
-        with suppress(SchemaError):  # not encrypted here, so its key is unknown
+        with suppress(SchemaError):  # this node cannot decrypt it, so its key is unknown
             needed.add(key_id_of(text))
     others = node.keys_of_others() if needed else {}
     if lacking := sorted(node_id for node_id, keys in others.items() if not needed <= {*keys}):
@@ -39,7 +40,7 @@ def require_known_keys(node: Node, texts: Iterable[str]) -> None:
 
 
 def lacks_key(*, scheduled: bool = False) -> bool:
-    """Whether this process cannot decrypt a present value; with `scheduled`, or a future one."""
+    """Whether this process lacks the key of a current value or, with `scheduled`, a future one."""
     try:
         loaded = latest()
     except ConfigurationError:  # the checks report it
@@ -66,5 +67,5 @@ def undecryptable(values: Mapping[str, Value], scheduled: Iterable[Scheduled]) -
         except DecryptionError:
             found.add(name)
         except SchemaError:
-            continue  # no key would help: `Loaded.unreadable` has it
+            continue  # no key would help; `Loaded.unreadable` reports this value
     return sorted(found)

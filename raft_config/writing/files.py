@@ -24,20 +24,20 @@ from ..state_machine import MachineCommand
 from ..storage.machines.file_contents import MACHINE
 
 _FILE: Final = re.compile(r'"digest":"([0-9a-f]{64})","name":"((?:[^"\\]|\\.)*)","size":(\d+)')
-"""A file in a stored text, also where it is one of several values."""
+"""Matches a file in an encoded value, even if the file is one of several values there."""
 
 _WHOLE_FILE: Final = re.compile(r'\{"content_type":"[^"]*",' + _FILE.pattern + r"\}")
 
 _DIGEST: Final = re.compile(r"\b[0-9a-f]{64}\b")
 
 MAX_DROPPED: Final = 50
-"""The most files in one command, whose transaction must be short."""
+"""The maximum number of files that one command drops, to keep its transaction short."""
 
 UNUSED_SECONDS: Final = 24 * 3600.0
 """An unused file is kept this long, because the change that refers to it may still come."""
 
 _OVERHEAD_BYTES: Final = 1000
-"""Bytes of a command that are not content."""
+"""The bytes to reserve in a command for everything except the file's content."""
 
 
 def store_contents(texts: Iterable[str], submit: Callable[[MachineCommand], Any]) -> None:
@@ -69,14 +69,14 @@ def store_contents(texts: Iterable[str], submit: Callable[[MachineCommand], Any]
 
 
 def _renew(digests: Iterable[str], submit: Callable[[MachineCommand], Any]) -> None:
-    """Renew old files, so that no node drops them before the change that uses them again."""
+    """Refresh the timestamps of old files, so that no node drops them before they are reused."""
     old = _contents().filter(pk__in=[*digests], stored_at__lt=time.time() - UNUSED_SECONDS / 2)
     for digest in list(old.values_list("pk", flat=True)):
         submit(_part(digest, 0, b""))
 
 
 def with_contents(text: str) -> str:
-    """A stored text for another cluster: it contains the content of each file."""
+    """The encoded value with each file's content inlined, for export to another cluster."""
     if not _is_file(text):
         return text
     return _WHOLE_FILE.sub(lambda found: json.dumps(load_file(json.loads(found[0])).data_url), text)
@@ -110,7 +110,7 @@ def drop_unused(submit: Callable[[MachineCommand], Any]) -> None:
     for rows, columns in _places_of_files():
         if not unused:
             return
-        # The schedule escapes the quotes around this key, so they are not searched for.
+        # Search for the key without its quotes, because they are escaped in the schedule.
         with_files = reduce(or_, (Q(**{f"{name}__contains": "content_type"}) for name in columns))
         found = rows.using(get_config().database).filter(with_files).order_by()
         for texts in found.values_list(*columns).iterator(100):
@@ -121,9 +121,10 @@ def drop_unused(submit: Callable[[MachineCommand], Any]) -> None:
 
 
 def _places_of_files() -> list[tuple[QuerySet[Any], tuple[str, ...]]]:
-    """In the order in which a value passes through them, so that none is missed on its way.
+    """The tables and columns that can refer to a file.
 
-    The whole history may be large. It comes last, and is rarely needed.
+    They are in the order in which a value moves through them, so that a value that moves during the
+    search is not missed. The full history may be large, so it comes last, and is rarely needed.
     """
     names = [name for name, setting in declared().items() if setting.kind.stored == "file"]
     return [

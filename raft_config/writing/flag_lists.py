@@ -25,13 +25,13 @@ from .proposals import propose
 logger = logging.getLogger("raft_config")
 
 MAX_ATTEMPTS: Final = 100
-"""Each conflict means that another edit has succeeded."""
+"""This can be high, because each conflict means that another edit has succeeded."""
 
 
 def edit_list(
     name: str, attribute: str, values: Sequence[Any], *, adds: bool, **author: Any
 ) -> bool:
-    """Return whether the flag was changed. After a concurrent edit, it starts again from that."""
+    """Add or remove `values`, and return whether the flag changed. Retries after a conflict."""
     if not known_setting(name).is_flag:
         raise InvalidCommandError(noop("%(name)s is not a flag."), name=name)
     if not (str(attribute).isidentifier() and values):
@@ -86,14 +86,14 @@ def _conditional_of(state: SettingState) -> Conditional:
 
 
 def _later_values(state: SettingState) -> list[Conditional]:
-    """The values that return after temporary ones, and those of the scheduled changes."""
+    """The values that temporary values will restore, and those that scheduled changes will set."""
     returning = [end.returns for _temporary, end in state.running]
     scheduled = [change.sets for change in state.planned]
     return [_conditional_of(later) for later in (*returning, *scheduled)]
 
 
 def _undoes(later: Conditional, attribute: str, values: Sequence[Any], *, adds: bool) -> bool:
-    """Whether this later value lacks the edit."""
+    """Whether the future value `later` lacks this edit, and so would undo it."""
     if not adds:
         return bool(_listed(later, attribute, values))
     is_on_for_everybody = later.value and all(value for _text, value in later.cases)
@@ -101,7 +101,8 @@ def _undoes(later: Conditional, attribute: str, values: Sequence[Any], *, adds: 
 
 
 def _refuse_if_not_lasting(state: SettingState, *, is_undone: bool) -> None:
-    if state.rollout or state.end:  # a change would end the one, and make the other permanent
+    # A change would end the roll-out, or make the temporary value permanent.
+    if state.rollout or state.end:
         problem = noop(
             "%(name)s is in a roll-out or has a temporary value. Change its list after that has "
             "ended."
@@ -118,7 +119,7 @@ def _refuse_if_not_lasting(state: SettingState, *, is_undone: bool) -> None:
 def _refuse_if_still_listed(
     name: str, edited: Conditional, attribute: str, values: Sequence[Any]
 ) -> None:
-    """A range such as 10.0.0.0/8 cannot be removed for one value: others would lose the flag."""
+    """Refuse to remove a value within a range like 10.0.0.0/8: others would lose the flag too."""
     if listed := _listed(edited, attribute, values):
         problem = noop(
             "%(value)s is part of a range in the list of %(name)s, so it cannot be removed by "
@@ -141,14 +142,14 @@ def _log_earlier_exceptions(
 
 
 def _list_in(condition: Condition, attribute: str) -> Clause | None:
-    """Its only clause, if that lists values of the attribute."""
+    """The condition's clause, if it is the only one and lists values of `attribute`; else None."""
     clause, *others = condition.clauses
     is_list = clause.attribute == attribute and clause.operator in {"is", "is one of"}
     return clause if is_list and not others else None
 
 
 def _lists_that_turn_on(conditional: Conditional, attribute: str) -> dict[int, Clause]:
-    """Each such list, by the position of its rule."""
+    """Map the position of each rule that turns the flag on for a list of values to its clause."""
     lists = {}
     for position, (_text, condition, value) in enumerate(conditional.rules):
         clause = _list_in(condition, attribute)
@@ -158,7 +159,7 @@ def _lists_that_turn_on(conditional: Conditional, attribute: str) -> dict[int, C
 
 
 def _listed(conditional: Conditional, attribute: str, values: Sequence[Any]) -> list[Any]:
-    """Those of the values for which a list turns the flag on."""
+    """The items of `values` for which a list turns the flag on."""
     lists = _lists_that_turn_on(conditional, attribute).values()
     return [value for value in values if _is_in_any(lists, value)]
 
@@ -170,7 +171,7 @@ def _is_in_any(lists: Iterable[Clause], value: Any) -> bool:
 def _without(
     present: Conditional, attribute: str, values: Sequence[Any], *, gives: bool = True
 ) -> Conditional:
-    """Remove them from the lists that give this value, and remove a rule that is left empty."""
+    """Remove `values` from the lists whose rule sets the flag to `gives`. Drop emptied rules."""
     cases = []
     for text, condition, value in present.rules:
         clause = _list_in(condition, attribute)
@@ -188,7 +189,7 @@ def _without(
 def _with(present: Conditional, attribute: str, values: Sequence[Any]) -> Conditional:
     present = _without(present, attribute, values, gives=False)
     lists = _lists_that_turn_on(present, attribute)
-    new: dict[str, str] = {}  # by the text that is compared, so that each is added once
+    new: dict[str, str] = {}  # keyed by the form that is compared, to avoid duplicates
     for value in values:
         if not _is_in_any(lists.values(), value):
             new[text_of(value, is_exact=attribute in EXACT)] = text_of(value, is_exact=True)
@@ -200,7 +201,8 @@ def _with(present: Conditional, attribute: str, values: Sequence[Any]) -> Condit
         clause = Clause(attribute, "is one of", (*lists[position].operands, *new.values()))
         cases[position] = (str(clause), True)
     else:
-        # After the editors' own exceptions, but before the rules that leave it to chance.
+        # Insert the rule after the editors' own exceptions, but before the first rule that picks
+        # visitors at random.
         by_chance = [bool(rule[1].attributes & {SHARE, WAFFLE_COOKIE}) for rule in present.rules]
         position = [*by_chance, True].index(True)
         clause = Clause(attribute, "is one of", tuple(new.values()))

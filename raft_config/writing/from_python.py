@@ -1,4 +1,4 @@
-"""How Python presents the outcome of a write: an answer or an error, and lines in the log."""
+"""How the Python interface reports a write: it returns an answer or raises, and logs messages."""
 
 from __future__ import annotations
 
@@ -31,13 +31,13 @@ class _Common(TypedDict, total=False):
 
 
 class AnswerOptions(_Common, total=False):
-    """The options of an answer to a request, which must have a user."""
+    """The options for answering a request for approval. `user` is a separate, required argument."""
 
     origin: str
 
 
 class Options(AnswerOptions, total=False):
-    """The options of a write that has no times. `DeclaredConfig` explains them."""
+    """The options of a write without `apply_at` or `expires_at`; see `DeclaredConfig`."""
 
     user: object
 
@@ -79,13 +79,14 @@ def answer_of(
 def _in_english(plan: Writable | Replay) -> Effects:
     refuse_within_atomic(get_node())
     try:
-        # A `ChangePlan` from a program has unchecked values, and most are too plain for a trial.
+        # The values of a program's `ChangePlan` are not validated yet, and most such plans are too
+        # simple to need a trial. `trial_to_log` handles both.
         find = plan.trial_to_log() if hasattr(plan, "trial_to_log") else plan.effects
         if find or is_node_muted():
             with translation.override(None):
                 return find() if find else Effects([], if_muted())
     except (ValidationError, CommandError):
-        pass  # the write itself raises it, in the caller's language
+        pass  # the write itself raises the same error, in the caller's language
     except Exception as error:  # noqa: BLE001 - a line of the log must never stop a change
         # Log only the type: the message may contain a secret. If the database is down, the write
         # itself reports that.

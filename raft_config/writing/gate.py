@@ -1,8 +1,8 @@
 """The approval gate: a change to a setting with `approval=True` becomes a request.
 
-`delivery.submit` calls the gate, so the admin, the API and the commands do not have to. A change
-that includes other settings too becomes one request as a whole. The only way past the gate is
-`without_approval`, which is recorded in the history.
+`delivery.submit` calls the gate, so the admin, the API and the commands do not have to. If the
+change also includes other settings, the whole change becomes one request. The only way to bypass
+the gate is `without_approval`, which is recorded in the history.
 """
 
 from __future__ import annotations
@@ -53,13 +53,13 @@ from .command_builder import id_after_conflict
 logger = logging.getLogger("raft_config")
 
 REQUEST_SECONDS: Final = 7 * 24 * 3600.0
-"""How long a request waits for its answer."""
+"""How long a request stays open before it expires."""
 
 WITHOUT_APPROVAL: Final = "Without approval: "
 """The prefix of an emergency's comment. It is not translated, so that one search finds them all."""
 
 _LOGGED_IN: Final = (Origin.ADMIN, Origin.API)
-"""The origins at which the project has authenticated the user."""
+"""The origins for which the project has already authenticated the user."""
 
 _emergency: Final[ContextVar[str]] = ContextVar("raft_config_emergency", default="")
 
@@ -82,14 +82,14 @@ def is_in_use() -> bool:
 
 
 def needing_approval(names: Iterable[str]) -> list[str]:
-    """Those of these present or former names whose setting needs an approval."""
+    """The items of `names` whose setting needs an approval. Former names are recognised too."""
     return sorted(names_needing_approval().intersection(names))
 
 
 def names_that_wait(changed: Iterable[str], switch: Mapping[str, bool]) -> list[str]:
-    """The settings for whose sake a change needs an approval."""
+    """The settings that cause this change to need an approval."""
     # An emergency stop needs no approval. That applies only to a flag or a setting with conditions:
-    # switching off any other would just block approved schedules and expiries.
+    # switching off any other setting would just block approved scheduled changes and expiries.
     switched = [name for name, off in switch.items() if not (off and latest().has_switch(name))]
     return needing_approval({*changed, *switched})
 
@@ -107,7 +107,7 @@ def approval_hash() -> int | None:
 
 
 def account_of(user: object) -> Any:
-    """The active user of this node who has this name. Raises ApprovalRefusedError.
+    """Return the active account on this node for `user`. Raises ApprovalRefusedError.
 
     A system login such as "root" is not enough: the same person could then approve their own
     request under another name.
@@ -125,9 +125,10 @@ def account_of(user: object) -> Any:
 
 
 def admitted(command: AnyCommand, summary: str = "") -> AnyCommand:
-    """What to send for this command: itself, itself marked as an emergency, or a request.
+    """Return what to send: the command, the command marked as an emergency, or a request for it.
 
-    `summary` begins the comment. It is our own text, so it does not count as the author's reason.
+    `summary` is put before the comment. It is generated, so it does not count as the author's
+    reason.
     """
     has_reason = isinstance(command, Command | CancelSchedule) and command.note.comment.strip()
     if summary and isinstance(command, Command):
@@ -166,14 +167,18 @@ def with_summary(command: Command, summary: str) -> Command:
 
 
 def filing_id(request_id: str) -> str:
-    """The request id for filing a change. An answer under its own id would mean it was made."""
+    """The request id of the `FileRequest` for a change.
+
+    It differs from the change's own id, because an answer under that id means "applied".
+    """
     return uuid.uuid5(uuid.NAMESPACE_OID, ascii(request_id)).hex
 
 
 def filed_as(request_id: str) -> int | None:
-    """The number of the request that an earlier attempt has filed.
+    """The number of the request that an earlier attempt filed, or None.
 
-    Raises StaleRequestError if it is closed: the first answer would say that it still waits.
+    Raises StaleRequestError if that request is closed, because repeating the first answer would
+    wrongly say that it is still open.
     """
     first = get_node().storage.answer(filing_id(request_id))
     if first is None:
@@ -216,7 +221,7 @@ def _request_for(command: Command | CancelSchedule, texts: Mapping[str, str | No
 
 
 def _kept_by(command: CancelSchedule) -> dict[str, str | None]:
-    """The temporary values that it makes permanent; none if it cancels a planned change."""
+    """The temporary values that `command` makes permanent; empty unless it cancels an end."""
     state = records.whole_state()
     end = state.scheduled.get(command.schedule_id)
     if not (end and is_end(end)):
@@ -225,15 +230,16 @@ def _kept_by(command: CancelSchedule) -> dict[str, str | None]:
 
 
 def _texts_of(command: AnyCommand) -> Mapping[str, str | None]:
-    """The texts that a command would store, by setting. Raises for kinds that are not listed."""
+    """The encoded values that a command affects, by name. Raises for any other kind of command."""
     if isinstance(command, Command):
         texts = {**dict.fromkeys(command.reset), **command.values}
         for schedule_id in command.replaces:
-            # Its other settings would lose their change, and no approver would be asked for them.
+            # The command must cover every setting of a scheduled change that it replaces. Otherwise
+            # the other settings would lose their change without anybody approving that.
             if _scheduled_texts(schedule_id, command.request_id).keys() - texts.keys():
                 raise _not_a_change()
         return {name: text for name, text in texts.items() if not is_internal(name)}
-    if isinstance(command, Rewrite):  # its other parts change no meaning
+    if isinstance(command, Rewrite):  # only a removal changes what a setting means
         return dict.fromkeys(command.removed)
     if isinstance(command, MachineCommand | SkipCommand):
         return {}
@@ -246,8 +252,8 @@ def _scheduled_texts(schedule_id: int, request_id: str) -> Mapping[str, str | No
     for planned in history.scheduled():
         if planned.schedule_id == schedule_id:
             return planned.values
-    # The schedule is unknown here. Refuse unless this is a retry: this node may be behind, and the
-    # leader would cancel a change that the gate has not seen.
+    # This node does not know the scheduled change. Refuse unless this is a retry: the node may be
+    # behind, and the leader would cancel a change that the gate has not checked.
     if get_node().storage.answer(request_id) is None:
         raise ConflictError((NOT_PENDING,))
     return {}

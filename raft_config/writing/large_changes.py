@@ -41,7 +41,7 @@ from ..state_machine import (
 from ..state_machine.packing import pack
 
 NEVER: Final = 253_370_678_400.0
-"""When the parts are scheduled for: almost the last day that a datetime can hold."""
+"""The time for which the parts are scheduled: almost the last day that a datetime can hold."""
 
 PART_SECONDS: Final = 24 * 3600.0
 """A part that is older than this is a leftover, and is cancelled."""
@@ -51,16 +51,16 @@ _MAX_BYTES_PER_CHARACTER: Final = 4
 
 
 def parts_of(command: Command, max_bytes: int) -> list[Command]:
-    """Commands that fit into an entry each; none if the whole command fits.
+    """Split `command` into parts that each fit into an entry; return [] if it fits as a whole.
 
     Raises InvalidCommandError for a value, or a scheduled change, that no entry can hold.
     """
     names = (*command.values, *command.reset, *command.expected, *command.switch)
     characters = sum(map(len, (*names, *command.values.values())))
     if _MAX_BYTES_PER_CHARACTER * (characters + 30 * len(names) + 3000) < max_bytes:
-        return []  # Most changes are small, and need not be encoded twice to know it.
+        return []  # Most changes are clearly small enough, so avoid encoding them twice.
     changes_schedule = command.makes_schedule or command.replaces or command.has_nesting
-    # What can be split is split rather than packed, because earlier releases can read the parts.
+    # Prefer splitting to packing, because earlier releases can read parts but not packed commands.
     is_one_entry = command.switch or changes_schedule
     size = len(encode_command(command, max_bytes if is_one_entry else None))
     if size <= max_bytes:
@@ -142,7 +142,7 @@ def _drop_parts(stored: Sequence[int], submit: Callable[[AnyCommand], Answer]) -
 
 
 def _grouped(values: Mapping[str, str], room: int) -> list[dict[str, str]]:
-    """The values for each entry. One that fits only if it is packed has an entry to itself."""
+    """Group the values by entry. A value that fits only when packed gets an entry to itself."""
     groups: list[dict[str, str]] = []
     left = 0
     for name, text in values.items():

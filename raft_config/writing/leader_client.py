@@ -42,9 +42,9 @@ Found = TypeVar("Found")
 
 
 def store_at_leader(node: Node, command: AnyCommand, deadline: float) -> int:
-    """Return the index of the command's entry, once that is committed.
+    """Ask the leader to store `command`, and return the index of its entry once it is committed.
 
-    `deadline` is by the monotonic clock; there is always one attempt. Raises as `propose`.
+    `deadline` is a `time.monotonic()` value. At least one attempt is made. Raises as `propose`.
     """
     attempts = Attempts(node, deadline)
     try:
@@ -58,23 +58,23 @@ def store_at_leader(node: Node, command: AnyCommand, deadline: float) -> int:
 
 
 def read_index_at_leader(node: Node, deadline: float) -> int:
-    """Return the index for a linearizable read that begins now. Each attempt is a fresh round."""
+    """Return the index for a linearizable read that starts now. Each attempt asks afresh."""
     node.copies.require_original(node.latest.seen)
     return Attempts(node, deadline).run(node.latest_index)
 
 
 class Attempts:
-    """Repeats a request to the leader until a deadline, by the monotonic clock."""
+    """Retries a request to the leader until `deadline`, a `time.monotonic()` value."""
 
     def __init__(self, node: Node, deadline: float) -> None:
         self._node = node
         self._deadline = deadline
         self.may_be_done = False
-        """An attempt that failed may have taken effect all the same."""
+        """Whether an attempt that failed may have taken effect anyway."""
         self._upgrade_known_at = math.inf
 
     def run(self, attempt: Callable[[float], Found]) -> Found:
-        """Call `attempt` with the seconds that it may take, at least once; raise its last error."""
+        """Call `attempt(timeout)` until it succeeds, at least once. Raise its last error."""
         while True:
             try:
                 return attempt(max(MIN_ATTEMPT_SECONDS, self._deadline - time.monotonic()))
@@ -94,7 +94,11 @@ class Attempts:
             time.sleep(RETRY_SECONDS)
 
     def _may_be_upgraded(self, node_ids: tuple[str, ...]) -> bool:
-        """A member that has never answered may still do so; an upgrade shows with a heartbeat."""
+        """Whether to retry, because the nodes `node_ids` may yet report a newer protocol version.
+
+        Members that have never answered may still do so at any time. Other members report an
+        upgrade with their next heartbeat, so wait one election timeout for them.
+        """
         members = self._node.state.configuration.members
         silent = {member.node_id for member in members if _may_never_have_answered(member)}
         if node_ids and silent.issuperset(node_ids):
@@ -105,5 +109,9 @@ class Attempts:
 
 
 def _may_never_have_answered(member: Member) -> bool:
-    """A node that joins is added with its incarnation, perhaps before its web server listens."""
+    """Whether the member may not have answered a leader yet.
+
+    Having an incarnation proves nothing for a new learner: a node that joins is added with its
+    incarnation, possibly before its web server is listening.
+    """
     return not member.incarnation or (not member.voter and member.version == FIRST_VERSION)

@@ -1,7 +1,7 @@
-"""Cleaning up after a deployment or a new key, without changing what any setting means.
+"""Cleans up after a deployment or a new encryption key, without changing what any setting means.
 
-Each function finds the `Rewrite` that is needed; `submit` it. The state machine carries scheduled
-changes and the ends of temporary values along.
+The `find_` functions compute what a `Rewrite` has to contain, and `Rewriting` submits it. The state
+machine rewrites scheduled changes and the ends of temporary values too.
 """
 
 from __future__ import annotations
@@ -46,9 +46,9 @@ class Stale:
     removed: dict[str, int]
     """The names that no setting reads, each with the index that set it; 0 if only scheduled."""
     renamed: dict[str, str]
-    """The former names that are in use, each with the present one."""
+    """Maps each former name that is still in use to the current name."""
     unsalted: list[str]
-    """The settings whose shares depend on a former name in the code."""
+    """The settings whose shares have no stored salt, and so depend on a declared former name."""
     texts: dict[str, str]
     """The `Rewrite.texts` that add the salt to the `unsalted` settings."""
 
@@ -76,11 +76,11 @@ def find_stale() -> Stale:
 
 @dataclass(frozen=True, slots=True)
 class Reencryption:
-    """The values and scheduled changes that are not stored as the declarations and keys say."""
+    """The values and scheduled changes that are not encrypted as the declarations and keys say."""
 
     names: list[str]
     texts: dict[str, str]
-    """The new texts, in the form of `Rewrite.texts`."""
+    """The new encoded values, in the form of `Rewrite.texts`."""
     problems: dict[str, SchemaError]
     """By name, why a value cannot be decrypted, or cannot be encrypted."""
 
@@ -99,17 +99,17 @@ def find_reencryption() -> Reencryption:
 
 
 def _reencrypted(name: str, text: str) -> str:
-    """The text to store instead. The value is not decoded: its type may be another release's."""
+    """The string to store instead. The value is not decoded: its type may be another release's."""
     setting, token = setting_of(name), token_of(text)
     if not (setting.needs_rewriting(text) if setting else needs_reencryption(text)):
         return text
-    # Without conditions, which a secret does not have.
+    # Conditions are dropped, because a secret cannot have any.
     plain = typed_text(*parse_typed(text)) if token is None else decrypt(token)
     return setting.seal(plain) if setting else sealed(plain)
 
 
 def history_with_older_keys() -> list[str]:
-    """The names with a secret in the history that only a key other than the first decrypts."""
+    """The names that have a secret in the history which is encrypted with an older key."""
     marker = f'"type":"{ENCRYPTED}"'
     rows = Change.objects.using(get_config().database).filter(
         Q(old_text__contains=marker) | Q(new_text__contains=marker)
@@ -117,7 +117,7 @@ def history_with_older_keys() -> list[str]:
     names: set[str] = set()
     for name, *texts in rows.values_list("name", "old_text", "new_text"):
         for text in filter(None, texts):
-            with suppress(SchemaError):  # its key is gone already
+            with suppress(SchemaError):  # its key has already been removed
                 if name not in names and needs_reencryption(text):
                     names.add(name)
     return sorted(names)
@@ -129,7 +129,7 @@ def _settings() -> State:
 
 @dataclass(frozen=True, slots=True)
 class Rewriting:
-    """The plan of a `Rewrite`. Visitors notice nothing of it."""
+    """The plan that submits a `Rewrite`. It has no effect that visitors could notice."""
 
     command: Rewrite
 
@@ -137,7 +137,7 @@ class Rewriting:
         return Effects([], [])
 
     def contradicts(self, stored: StoredChange) -> bool:
-        """Whether that change was made by something other than maintenance."""
+        """Whether the stored change was something other than maintenance."""
         made = records.changes(after_index=stored.index - 1, before_index=stored.index + 1)
         return any(change.note.origin != Origin.MAINTENANCE for change in made)
 

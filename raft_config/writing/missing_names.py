@@ -1,7 +1,7 @@
 """Finds stored rules that name a group, a user or an attribute that does not exist (any more).
 
-Rules use names, because each node numbers its users itself. So renaming a group takes a flag from
-its members, and nothing else would tell.
+Rules use names instead of ids, because ids differ between nodes. So after a group is renamed, its
+members lose the flag, and nothing else would report that.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ _OWN: Final = "attribute"
 
 
 def missing_names(values: Mapping[str, Conditional], reader: Any = None) -> dict[str, list[str]]:
-    """For each setting that has such rules, sentences that say what is missing.
+    """Map each setting whose rules use missing names to sentences that list those names.
 
     Users are looked up only if `reader` may see users, or is None.
     """
@@ -48,7 +48,7 @@ def missing_names(values: Mapping[str, Conditional], reader: Any = None) -> dict
 
 
 def _names_in(value: Conditional) -> Iterator[tuple[str, str]]:
-    with suppress(SchemaError):  # a later release has written it
+    with suppress(SchemaError):  # the value was written by a later release
         for _text, condition, _value in value.rules:
             for clause in condition.comparisons:
                 if clause.attribute in EXACT and clause.operator in EQUALITIES:
@@ -58,7 +58,7 @@ def _names_in(value: Conditional) -> Iterator[tuple[str, str]]:
 
 
 def _existing(kind: str, names: set[str]) -> Iterable[str]:
-    """At least those of the names that exist, or all if that cannot be known."""
+    """Names of this kind that exist, possibly more than `names`. If unknown, all of `names`."""
     if not apps.is_installed("django.contrib.auth"):
         return names
     if kind == _OWN:

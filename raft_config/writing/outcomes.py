@@ -1,7 +1,8 @@
-"""The one way of every write, and its outcome. The interfaces only format that.
+"""`write`, the single path that every write takes, and its `Outcome`, which the interfaces format.
 
-Planning a retry may fail, because its first attempt has changed what the plan is made from. So the
-request id is looked up first. The outcome is read from the history, and is the same each time.
+Building the plan for a retry may fail, because the first attempt has changed the state that the
+plan is built from. So the request id is looked up first. The outcome is read from the history, so
+it is the same for every attempt.
 """
 
 from __future__ import annotations
@@ -50,7 +51,7 @@ class Writable(Protocol):
 
 
 Describe = Callable[[Writable | Replay], Effects]
-"""Finds the effects for a reader, in the words of an interface."""
+"""A function that computes a plan's effects for one reader, in the wording of one interface."""
 
 
 @dataclass(frozen=True)
@@ -58,29 +59,36 @@ class Outcome:
     """What a write has stored: a change that is applied, a scheduled one, or a request."""
 
     index: int
-    """The entry; 0 if there was nothing to do. It is the number of a schedule or a request too."""
+    """The index of the entry; 0 if there was nothing to do.
+
+    It is also the id of the scheduled change, or the number of the request.
+    """
     consequences: Sequence[Consequence] = ()
     waiting: AwaitingApprovalError | None = None
-    """If it is a request: the error that says so."""
+    """If the write became a request for approval, the error that reports this."""
     is_retry: bool = False
 
     @cached_property
     def planned(self) -> Plan | None:
-        """What it has scheduled or cancelled, or the end that it has given to its values."""
+        """The scheduled change or expiry that this write created or cancelled."""
         return records.plan_at(self.index)
 
     @property
     def apply_at(self) -> float | None:
-        """When its values take effect, if not at once: at its start, or after a temporary value."""
+        """When the values take effect; None if they did so at once.
+
+        This is the scheduled start, or the end of a temporary value that they wait for.
+        """
         if self.planned is None or self.planned.is_cancelled:
             return None
         return self.planned.apply_at
 
     @property
     def schedule_id(self) -> int | None:
-        """The id for editing or cancelling it, if its values take effect later.
+        """The id for editing or cancelling the change, if its values take effect later.
 
-        A permanent value that follows a temporary one has none: it is stored in that value's end.
+        A permanent value that waits for a temporary one has no id, because it is stored in the
+        temporary value's end.
         """
         plan = self.planned
         if plan is None or self.apply_at is None:
@@ -92,18 +100,18 @@ class Outcome:
 
     @property
     def expires_at(self) -> float | None:
-        """The end, if it is temporary."""
+        """When the values expire; None if they are permanent."""
         return self.planned.expires_at if self.planned and not self.planned.is_cancelled else None
 
     @property
     def cancelled(self) -> Plan | None:
-        """The scheduled change or the end that it has cancelled, if it has done nothing else."""
+        """The scheduled change or expiry that this write cancelled, if it did nothing else."""
         is_cancellation = self.planned and self.planned.is_cancelled and not self.differences
         return self.planned if is_cancellation else None
 
     @cached_property
     def differences(self) -> list[Difference]:
-        """Each setting just before and just after the change, which may still be to come."""
+        """Each setting just before and just after the change, even if the change is not due yet."""
         if self.planned and self.apply_at:
             return _coming_differences(self.planned)
         made = records.changes(after_index=self.index - 1, before_index=self.index + 1)
@@ -114,20 +122,20 @@ class Outcome:
 
     @property
     def names(self) -> list[str]:
-        """The settings whose value or schedule it has changed."""
+        """The settings whose value or schedule this write changed."""
         planned = self.planned.values if self.planned else ()
         return sorted({*planned, *(difference.name for difference in self.differences)})
 
     @property
     def changed_since(self) -> list[str]:
-        """Those of its settings whose value or schedule was changed again."""
+        """The settings in `names` whose value or schedule was changed again by a later entry."""
         last = records.latest(self.names).items()
         planned = records.plans(names=self.names, after_index=self.index)
         later = {name for name, change in last if change.index > self.index}
         return sorted(later.union(*(plan.values for plan in planned)))
 
     def as_data(self) -> dict[str, Any]:
-        """What the API and --json say of every write."""
+        """The fields that the API and --json output include for every write."""
         return {"index": self.index or None, **Effects([], list(self.consequences)).as_data()}
 
 
@@ -139,10 +147,10 @@ def write(
     *,
     may_wait: bool = True,
 ) -> Outcome:
-    """Make the plan and carry it out, unless this is a retry. Raises as `config.set`.
+    """Build the plan and carry it out, unless this is a retry. Raises as `config.set`.
 
     `make_plan` returns None if there is nothing to do, and may raise any error to refuse.
-    `may_wait` is False for a write that never becomes a request.
+    `may_wait` is False for a write that never becomes a request for approval.
     """
     earlier = earlier_outcome(author.request_id, describe, may_wait=may_wait)
     try:
@@ -163,10 +171,10 @@ def write(
 
 
 def _carry_out(plan: Writable, author: Author, consequences: Sequence[Consequence]) -> Outcome:
-    """Store the plan. Only the author's request id is named to the caller.
+    """Store the plan, and report only the author's request id to the caller.
 
-    A plan may take several entries, such as the parts of a file. A retry with the id of one of
-    those would get that entry's answer, and change nothing.
+    A plan may need several entries, such as the parts of a file, each with its own request id. A
+    retry with one of those ids would get that entry's answer, and change nothing.
     """
     try:
         with delivery.recording_writes() as entries:
@@ -178,7 +186,7 @@ def _carry_out(plan: Writable, author: Author, consequences: Sequence[Consequenc
         raise OutcomeUnknownError(author.id) from error
     delivery.record_write(author.id)
     if author.request_id and any(entry.is_repeat for entry in entries):
-        # This node was behind, and did not know the id.
+        # The request id had been used before, but this node was behind and did not know that.
         try:
             _refuse_another_change(plan, outcome, author)
         except DatabaseFailure as error:
@@ -189,14 +197,15 @@ def _carry_out(plan: Writable, author: Author, consequences: Sequence[Consequenc
 def _answer_retry(earlier: Outcome, plan: Writable | None, author: Author) -> Outcome:
     if plan is not None:
         _refuse_another_change(plan, earlier, author)
-    if not earlier.waiting:  # it may be another change all the same
+    # Warn, because the caller may have reused the id for a different change that was not detected.
+    if not earlier.waiting:
         text = "Nothing was changed now: the request id %.200r was used before, for index %d."
         logger.warning(text, author.id, earlier.index)
     return earlier
 
 
 def _refuse_another_change(plan: Writable, earlier: Outcome, author: Author) -> None:
-    """Raise InvalidCommandError if the id has stored something that the plan does not ask for."""
+    """Raise InvalidCommandError if the request id was used for a different change than `plan`."""
     try:
         if earlier.waiting:
             is_another = _is_another_request(plan, earlier.index)
@@ -226,18 +235,21 @@ def _is_another_request(plan: Writable, number: int) -> bool:
 def earlier_outcome(
     request_id: object, describe: Describe, *, may_wait: bool = True
 ) -> Outcome | None:
-    """What an earlier attempt has stored. Raises StaleRequestError if it is a closed request."""
+    """The outcome of an earlier attempt with this request id, or None.
+
+    Raises StaleRequestError if that attempt filed a request for approval that is now closed.
+    """
     if not request_id:
         return None
     delivery.refuse_within_atomic(get_node())
     if answer := delivery.earlier_answer(request_id):
         delivery.record_write(str(request_id))
         outcome = Outcome(answer.index, is_retry=True)
-        if outcome.changed_since:  # what followed from it may no longer be true
+        if outcome.changed_since:  # the original consequences may no longer be true
             return outcome
         effects = describe(Replay(outcome.index, outcome.names))
         return replace(outcome, consequences=effects.consequences)
-    # An emergency goes ahead, although its author has requested the change before.
+    # An emergency change goes ahead even if its author has already filed a request for it.
     if may_wait and not gate.is_emergency() and (number := gate.filed_as(str(request_id))):
         return Outcome(number, waiting=AwaitingApprovalError(number), is_retry=True)
     return None
@@ -249,7 +261,7 @@ def _coming_differences(plan: Plan) -> list[Difference]:
 
 
 def _coming_difference(plan: Plan, state: SettingState) -> Difference:
-    """The value that the plan will set, and the one that it replaces or was edited from."""
+    """The value that a scheduled change will set, and the one it replaces or was edited from."""
     name = state.name
     old = state.text
     new = plan.values[name]

@@ -1,7 +1,7 @@
-"""What editors mean by two temporary values of one setting: the longer one goes on afterwards.
+"""Makes overlapping temporary values behave as editors expect: the longer one continues afterwards.
 
-Programs keep the plain rule, by which the later value ends the earlier one. So this applies only
-where the admin asks for it.
+This applies only where the admin asks for it. Programs keep the simple rule that a later value ends
+the earlier one. `state_machine.setting_values` explains `nests`, `encloses` and `returns`.
 """
 
 from __future__ import annotations
@@ -17,9 +17,10 @@ from .trial import Present
 
 
 def nested(plan: ChangePlan, present: Present) -> ChangePlan:
-    """The plan, so that it interrupts longer temporary values, and shorter ones interrupt it.
+    """Adapt `plan` so that it interrupts longer temporary values, and shorter ones interrupt it.
 
-    While a member runs an earlier release, it stays as it is, and warns of what it cuts short.
+    While any member runs an earlier release, the plan does not nest, and its consequences warn of
+    the values that it cuts short.
     """
     if plan.expires_at is None:
         return plan
@@ -30,9 +31,10 @@ def nested(plan: ChangePlan, present: Present) -> ChangePlan:
 
 
 def as_correction(interruption: ChangePlan, present: Present) -> ChangePlan | None:
-    """The other reading of a `nested` plan that begins now, and ends before the value in force.
+    """Turn a `nested` plan into one that replaces the value in force instead of interrupting it.
 
-    The value in force may be a mistake, which must not come back. None if it has only one reading.
+    A temporary change that starts now and ends before the value in force is ambiguous: that value
+    may be a mistake, which must not come back. Return None if the plan is not ambiguous.
     """
     end = interruption.expires_at
     is_edit = isinstance(interruption, Replacement)
@@ -47,7 +49,8 @@ def as_correction(interruption: ChangePlan, present: Present) -> ChangePlan | No
     edit = _as_edit(replace(interruption, nests=False, encloses=()), states, present)
     if isinstance(edit, Replacement):
         return edit
-    # The ends stay in the schedule for their other settings. Take over what they would bring back.
+    # The existing ends must stay in the schedule for their other settings. Copy the values that
+    # they would restore into the new end.
     rows = {row.schedule_id: row for row in present.schedule}
     returns = {}
     for name, later_end in later_ends.items():
@@ -66,7 +69,8 @@ def _among(plan: ChangePlan, states: list[SettingState]) -> ChangePlan:
         if schedule_id not in getattr(plan, "replaces", ()) and period != (start, end)
     }
     nests = any(first <= start and end <= last for first, last in periods.values())
-    # A change that begins now corrects a running value which ends sooner.
+    # Running values are not enclosed: a change that starts now replaces a running value that ends
+    # sooner, as a correction.
     shorter = [
         id_ for id_, (first, last) in periods.items() if first and start <= first and last <= end
     ]
@@ -90,7 +94,10 @@ def _only_moves_end(plan: ChangePlan, states: list[SettingState]) -> bool:
 
 
 def _as_edit(plan: ChangePlan, states: list[SettingState], present: Present) -> ChangePlan:
-    """Another end for the running value does not interrupt it. If it can, it edits its plan."""
+    """Turn `plan` into an edit of the running temporary change, if both have the same settings.
+
+    A new end time for the running value is an edit, not an interruption.
+    """
     ids = {state.index for state in states}
     for row in present.schedule:
         if ids == {row.schedule_id} and row.values.keys() == {*plan.names}:

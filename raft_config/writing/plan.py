@@ -1,12 +1,12 @@
-"""Every change of a setting is a plan: a form, an import, a revert, a roll-out, a request.
+"""A plan is a prepared write. Forms, imports, reverts, roll-outs and requests all build one.
 
-    plan = plan_restore(42).limited_to(user)     what this user may do on this node
-    plan.effects()                               shown to them: differences and consequences
-    plan.propose(user=user)                      exactly that, as one entry
+    plan = plan_restore(42).limited_to(user)     the part that this user may change on this node
+    plan.effects()                               the preview: differences and consequences
+    plan.propose(user=user)                      store exactly that, as one entry
 
-The plan has the index that last set each of its settings. So a change that somebody makes in the
-meantime is a conflict, and is not overwritten. The admin, the API and the command line only present
-a plan, each in its own way.
+The plan records the index that last set each of its settings. So a concurrent change causes a
+conflict, instead of being overwritten. The admin, the API and the command line only present a plan,
+each in its own way.
 """
 
 from __future__ import annotations
@@ -84,7 +84,7 @@ class ChangePlan:
     values: Mapping[str, Any] = field(repr=False)  # some may be secret
     reset: tuple[str, ...] = ()
     unchanged: tuple[str, ...] = ()
-    """Left out: they have the value already."""
+    """Left out: these settings already have the requested value."""
     unknown: tuple[str, ...] = ()
     """Left out: no setting here has these names."""
     from_environment: tuple[str, ...] = ()
@@ -96,7 +96,7 @@ class ChangePlan:
     unreadable: Mapping[str, Unreadable] = field(default_factory=dict)
     """Old values that cannot be restored. `propose` raises until `only` has left them out."""
     changed_since: tuple[str, ...] = ()
-    """Settings that were changed again after the entry that is reverted."""
+    """Settings that were changed again after the entry that is being reverted."""
     switch: Mapping[str, bool] = field(default_factory=dict)
     """True switches a setting off for everybody, and False resumes it."""
     apply_at: datetime | None = None
@@ -104,20 +104,20 @@ class ChangePlan:
     rollouts: Mapping[str, Rollout] = field(default_factory=dict, repr=False)
     """The roll-out to store with each value. One without an id starts with this change."""
     texts: Mapping[str, str] = field(default_factory=dict, repr=False)
-    """Values that are encoded already, and are stored as they are. Used instead of `values`."""
+    """Values that are already encoded, and are stored unchanged. Used instead of `values`."""
     summary: str = ""
     """A generated description. It is put before the comment, but is not the author's reason."""
     nests: bool = False
     encloses: tuple[int, ...] = ()
     resumes: Mapping[str, int] = field(default_factory=dict)
     returns: Mapping[str, tuple[str | None, int]] = field(default_factory=dict, repr=False)
-    """These four say what becomes of other temporary values; see `Command`."""
+    """These four fields control how temporary values overlap; see `setting_values`."""
     earlier: Mapping[str, Timeline] = field(default_factory=dict, repr=False)
-    """For an undo: the timelines that it is meant to bring back."""
+    """For an undo: the timelines that the plan is meant to restore."""
 
     @property
     def names(self) -> list[str]:
-        """The settings that it would change."""
+        """The settings that the plan would change."""
         return sorted({*self.values, *self.reset, *self.texts, *self.unreadable, *self.switch})
 
     @property
@@ -131,7 +131,7 @@ class ChangePlan:
         return only_switches and any(self.switch.values())
 
     def only(self, names: Collection[str]) -> ChangePlan:
-        """The part that changes these settings."""
+        """The part of the plan that changes the settings in `names`."""
         kept = frozenset(names)
 
         def part(given: Mapping[str, T]) -> dict[str, T]:
@@ -153,7 +153,7 @@ class ChangePlan:
         )
 
     def limited_to(self, user: Any = None) -> ChangePlan:
-        """The part that this node and this user may change; None is a user who may do anything.
+        """The part of the plan that `user` may change on this node. None skips permission checks.
 
         A setting that the user may not see is not even listed as left out.
         """
@@ -170,7 +170,7 @@ class ChangePlan:
             unknown=self.unknown if user is None or permissions.views_all(user) else (),
         )
 
-    # -- what it would do
+    # -- previewing
 
     def effects(
         self,
@@ -216,7 +216,7 @@ class ChangePlan:
         return made.kept
 
     def dry_run(self, reader: Any = None) -> Effects:
-        """Like `effects`; it also says if the change would become a request."""
+        """Like `effects`, but also warns if the change would become a request for approval."""
         differences, consequences = self.effects(reader)
         changed = () if self.stops else (*self.values, *self.reset, *self.texts)
         return Effects(differences, consequences + if_approval_needed(changed, self.switch))
@@ -226,11 +226,11 @@ class ChangePlan:
         return self.effects().differences
 
     def notices(self, asker: Any = None, *, is_scheduled: bool = False) -> dict[str, str]:
-        """By name, the consequences that may surprise. `effects` has all of them."""
+        """The warnings for each setting. `effects` returns the other consequences too."""
         soon = datetime_at(time.time() + 1, timezone.utc) if is_scheduled else None
         return replace(self, apply_at=self.apply_at or soon).effects(asker).warnings
 
-    # -- making it
+    # -- storing
 
     @hides_secrets
     def propose(self, **options: Unpack[PlanOptions]) -> Answer:
@@ -239,7 +239,7 @@ class ChangePlan:
 
     @hides_secrets
     def make(self, author: Author) -> Answer:
-        """Store it. Only `outcomes.write` calls this."""
+        """Store the change. Use `outcomes.write` instead of calling this directly."""
         period(self.apply_at, self.expires_at, is_retry=author.request_id is not None)
         seconds = author.timeout_seconds
         while True:
@@ -261,13 +261,14 @@ class ChangePlan:
                 author = author.after_conflict()
 
     def contradicts(self, stored: StoredChange) -> bool:
-        """Whether it is plainly not a retry of that change. Raises as `encoded`."""
-        # A plan with expected indexes may be an import or a restore. Its retry covers whatever has
-        # changed since.
+        """Whether this plan is clearly not a retry of `stored`. Raises as `encoded`."""
+        # A plan with expected indexes may be an import or a restore. A retry of those covers
+        # whatever has changed since, so it may name other settings than the first attempt.
         concerned = {*self.names, *self.unchanged}
         if self.names and not self.expected and stored.names and concerned.isdisjoint(stored.names):
             return True
-        if self.nests or self.resumes or self.returns:  # its values may wait for another's end
+        # Its values may be waiting for another temporary value to end, so they cannot be compared.
+        if self.nests or self.resumes or self.returns:
             return False
         now = datetime.now(timezone.utc)
         if self.expires_at and self.expires_at <= now:
@@ -279,10 +280,10 @@ class ChangePlan:
         return not (has_same_times and self._is_result_of(stored))
 
     def _is_result_of(self, stored: StoredChange) -> bool:
-        """Whether that change has left each setting as this plan would."""
+        """Whether the `stored` change left each setting as this plan would."""
         if any(not stored.state_of(name).is_default for name in self.reset):
             return False
-        if not stored.has_times:  # a planned value does not say whether its setting is off
+        if not stored.has_times:  # a scheduled value does not record whether its setting is off
             for name, off in self.switch.items():
                 if stored.state_of(name).is_off != off:
                     return False
@@ -300,7 +301,11 @@ class ChangePlan:
         return True
 
     def trial_to_log(self) -> Callable[[], Effects] | None:
-        """A plain change, to settings with nothing scheduled, skips the trial."""
+        """A function that computes the effects for the log, or None if no trial is needed.
+
+        That is the case for an immediate, permanent change without conditions, to settings that
+        have nothing scheduled.
+        """
         names, has_times = self.names, self.apply_at or self.expires_at
         if not (has_times or involves_conditions(self.values, names) or may_be_scheduled(names)):
             return None
@@ -309,12 +314,15 @@ class ChangePlan:
 
     @hides_secrets
     def validate(self) -> None:
-        """Raise what `propose` would raise for its values and times, and change nothing."""
+        """Raise what `propose` would raise for the plan's values and times, but change nothing."""
         period(self.apply_at, self.expires_at, is_retry=False)
         self.encoded()
 
     def encoded(self) -> Encoded:
-        """Raises InvalidCommandError, or ValidationError with all problems."""
+        """Validate and encode the values.
+
+        Raises InvalidCommandError, or a ValidationError that lists all problems.
+        """
         for name in (*self.texts, *self.reset, *self.switch):
             known_setting(name)
         require_room(self.values)
@@ -324,12 +332,12 @@ class ChangePlan:
         return Encoded(dict(self.texts) or encoded(whole, self.reset, self.switch), kept)
 
     def command(self, author: Author, made: Encoded) -> Command:
-        """The entry, under the names that the settings are stored under now."""
+        """Build the command, using the names that the settings are currently stored under."""
         texts = dict(made.texts)
         for name, rollout in self.rollouts.items():
             id_ = rollout.id or _rollout_id(author.id, name)
             texts[name] = replace(rollout, id=id_).added_to(texts[name])
-        # What a temporary change hides under a former name comes back at its end.
+        # A temporary change does not reset former names: their values apply again when it ends.
         replaced = () if self.expires_at is not None else texts
         return replace(
             self._command_for(texts | ({ROLLOUTS: "true"} if self._runs_rollout else {})),
@@ -340,7 +348,7 @@ class ChangePlan:
         )
 
     def _command_for(self, texts: Mapping[str, str]) -> Command:
-        """What the entry and its trial have in common."""
+        """The part of the command that the real write and its trial have in common."""
         start, end = period(self.apply_at, self.expires_at, is_retry=True)
         command = Command(
             "", texts, self.reset, apply_at=start, expires_at=end, switch=dict(self.switch)
@@ -362,7 +370,7 @@ class ChangePlan:
     def _with_kept_conditions(
         self, *, only_plain: bool = False
     ) -> tuple[dict[str, Any], dict[str, int]]:
-        """See `with_conditions`. The conditions of a roll-out are complete, and have their salt."""
+        """Apply `with_conditions`, except to roll-outs, which have their conditions and salt."""
         values = {
             name: value
             for name, value in self.values.items()
@@ -378,7 +386,8 @@ class ChangePlan:
         if self.expires_at is None or self.apply_at or not involves_conditions({}, names):
             return
         for name, state in current_states(latest().off.keys() & names).items():
-            if state.is_temporary_while_off:  # the old value would lose its expiry, and stay
+            # The old temporary value would lose its end, and become permanent.
+            if state.is_temporary_while_off:
                 problem = noop(
                     "%(name)s was switched off during a temporary value, which has to end first. "
                     "Resume it, or set a value without an end."

@@ -1,4 +1,4 @@
-"""Turns the arguments of a change from Python into a `plan`, and makes it."""
+"""Builds a plan from the arguments of a Python call, and carries it out."""
 
 from __future__ import annotations
 
@@ -31,15 +31,18 @@ def propose(
     expires_at: datetime | None = None,
     switch: Mapping[str, bool] | None = None,
 ) -> Answer:
-    """Set `values` and reset the names in `reset`, as one entry; returns when it is applied here.
+    """Set `values` and reset the names in `reset` in one entry, and wait until it is applied here.
 
-    `expected` maps a name to the index that last set it (0: not set); `switch` says whether it is
-    switched off from now on (see `plan.plan_switch`). `DeclaredConfig` explains the
-    others. Raises ValidationError (with an error_dict by name), InvalidCommandError,
-    NotLeaderError, UnavailableError, EntryLostError, ConflictError: for certain nothing was
-    changed. AwaitingApprovalError: it is a request now. OutcomeUnknownError: retry under its id.
+    `expected` maps a name to the index that last set it (0 if it is not set). `switch` maps a name
+    to whether it is switched off from now on (see `plan.plan_switch`). `DeclaredConfig` explains
+    the other arguments.
+
+    ValidationError (with an error_dict by name), InvalidCommandError, NotLeaderError,
+    UnavailableError, EntryLostError and ConflictError guarantee that nothing was changed.
+    AwaitingApprovalError means that the change has become a request. After OutcomeUnknownError,
+    retry with its request id.
     """
-    # A single name would be read as a sequence of letters, and a generator only once.
+    # A single name would be read as a sequence of letters, and a generator can be read only once.
     reset = (reset,) if isinstance(reset, str) else tuple(reset)
     plan = ChangePlan(
         values,
@@ -59,7 +62,8 @@ def switch(name: str, options: PlanOptions, *, off: bool) -> int:
 @hides_secrets
 def compare_and_set(name: str, old_value: Any, new_value: Any, options: PlanOptions) -> bool:
     def make_plan() -> ChangePlan:
-        if earlier_answer(options.get("request_id")):  # the comparison was made then
+        # A retry: the first attempt has already compared the values.
+        if earlier_answer(options.get("request_id")):
             return ChangePlan({name: new_value})
         found, index = read_latest(name, options.get("timeout_seconds"))
         if plain_value(found) != plain_value(old_value):

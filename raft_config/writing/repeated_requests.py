@@ -17,14 +17,14 @@ from .stale_requests import outdated_among
 
 
 def equal_request(filing: FileRequest) -> int | None:
-    """The number of an open request of the same author for the same change, if it is current.
+    """The number of an open request by the same author for the same change, unless out of date.
 
     Another author's request does not count: they may withdraw it, and a match could reveal a
     secret.
     """
     now = State(dict(latest().stored))
     if any(now.index_of(name) != index for name, index in filing.expected.items()):
-        return None  # the log will answer with the conflict
+        return None  # applying the command will report the conflict
     new = ChangeRequest(0, filing.texts, filing.encoded_command, filing.deadline, filing.note)
     meaning = _meaning(new)
     equal = [
@@ -44,9 +44,9 @@ def _meaning(request: ChangeRequest) -> object:
 
 
 def _comparable(name: str, text: str) -> str:
-    """The text without the parts that differ each time: a secret's encryption, a roll-out's id."""
+    """The encoded value without what differs each time: a secret's encryption, a roll-out's id."""
     if token := token_of(text):
-        with suppress(SchemaError):  # its key is gone
+        with suppress(SchemaError):  # its key has been removed
             return decrypt(token)
     rollout = state_in(name, text).rollout
     return text.replace(rollout.id, "") if rollout else text

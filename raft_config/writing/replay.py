@@ -1,6 +1,7 @@
-"""The consequences of a change that is stored already: a retry has to be told them too.
+"""Recomputes the consequences of a change that is already stored, so that a retry reports them too.
 
-They are not stored. So its command is tried again, on the settings as they were before it.
+Consequences are not stored. So the command is run in a trial again, on the settings as they were
+before the change.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ from .trial import Present
 
 @dataclass(frozen=True, slots=True)
 class Replay:
-    """The entry at `index`. Nothing must have changed its settings, `names`, since."""
+    """Replays the entry at `index`. Its settings, `names`, must not have changed since."""
 
     index: int
     names: Collection[str]
@@ -66,7 +67,7 @@ class Replay:
         )
 
     def _command(self) -> AnyCommand | None:
-        """For an approval, the requested one. None if the log no longer has it."""
+        """The entry's command or, for an approval, the requested one. None if it was compacted."""
         alias = records.database()
         for row in Change.objects.using(alias).filter(index=self.index, name=REQUEST):
             return ChangeRequest.from_text(str(row.new_text)).command

@@ -1,7 +1,7 @@
-"""The undo of a change that took effect at once, in place of scheduled ones.
+"""Undoes an immediate change that replaced scheduled changes.
 
-Starting a scheduled change early is such a change. Its undo has to set the values back now, and to
-schedule the change again. No command does both, so this undo takes more than one entry.
+An example is starting a scheduled change early. The undo has to restore the old values now, and to
+schedule the change again. No command does both, so this undo needs more than one entry.
 """
 
 from __future__ import annotations
@@ -32,13 +32,13 @@ class RemovedChange(NamedTuple):
 
 @dataclass(frozen=True)
 class Rescheduling(Replacement):
-    """Schedules the removed changes again, and then sets the values back."""
+    """Schedules the removed changes again, and then restores the old values."""
 
     removed: Mapping[int, RemovedChange] = field(default_factory=dict, repr=False)
-    """By their former numbers. They name no setting that this plan does not change."""
+    """Keyed by their former schedule ids. They affect only settings that this plan changes."""
 
     def only(self, names: Collection[str]) -> ChangePlan:
-        """A scheduled change comes back with all of its settings, or not at all."""
+        """A removed change is rescheduled with all of its settings, or not at all."""
         removed = {
             schedule_id: change
             for schedule_id, change in self.removed.items()
@@ -60,9 +60,10 @@ class Rescheduling(Replacement):
 
     @hides_secrets
     def make(self, author: Author) -> Answer:
-        """The values go back last, so that a failure in between loses no scheduled change.
+        """Restore the values last, so that a failure partway through loses no scheduled change.
 
-        Only the last entry has the author's request id. So a retry plans whatever is left to do.
+        Only the last entry has the author's request id. So a retry builds a new plan for the
+        remaining work.
         """
         self.validate()
         has_stored = False

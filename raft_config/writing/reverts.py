@@ -1,4 +1,4 @@
-"""Plans that bring old values back: a revert of one entry, or a restore to an index."""
+"""Plans that restore old values: a revert of one entry, or a restore to an index."""
 
 from __future__ import annotations
 
@@ -29,14 +29,14 @@ from .trial import Present
 
 @dataclass(frozen=True)
 class Restoration(ChangePlan):
-    """A plan that restores the values after an index. It cancels no scheduled change."""
+    """A plan that restores the values as of `index`. It does not cancel scheduled changes."""
 
     index: int = 0
 
     def effects_with(
         self, made: Encoded, present: Present, reader: Any = None, wording: Wording = PLAIN
     ) -> Effects:
-        """It also warns of each change that was scheduled after the index."""
+        """Also warn of each change that was scheduled after `index`."""
         differences, consequences = super().effects_with(made, present, reader, wording)
         visible = declared() if reader is None else permissions.viewable(reader)
         for name in sorted({name for row in present.schedule for name in row.values} & {*visible}):
@@ -53,20 +53,20 @@ class Restoration(ChangePlan):
 
 
 def plan_revert(index: int, earlier: Earlier | None = None) -> ChangePlan:
-    """Set what the entry at `index` changed back. Raises HistoryUnavailableError."""
+    """Return the plan that reverts the entry at `index`. Raises HistoryUnavailableError."""
     earlier = earlier or Earlier(index)
     made, present = earlier.made, earlier.present
     texts, reset, expected = records.undoing(index, made)
     for old, new in map(before_and_after, made):
         name, is_same = old.name, old.is_off == new.is_off and old.text == present.text_of(old.name)
         if is_same and old.text and earlier.ends_of(name) != present.ends_of(name):
-            # The value is the same, but it has lost its end or has got one.
+            # The value is the same, but the entry removed or added its end.
             texts[name], expected[name] = old.text, present.index_of(name)
     successors = _successors_of_expired(texts, earlier)
     for name, successor in successors.items():
         del texts[name]
         if successor.text == present.text_of(name) and present.index_of(name) != index:
-            continue  # it is in force already
+            continue  # the successor is already in force
         if successor.text is None:
             reset += (name,)
         else:
@@ -94,14 +94,14 @@ class _Successor(NamedTuple):
 
     text: str | None
     end_id: int
-    """The number of its own end, if it is temporary too; otherwise 0."""
+    """The id of this value's end if it is temporary too; otherwise 0."""
 
 
 def _successors_of_expired(old_texts: records.Texts, earlier: Earlier) -> dict[str, _Successor]:
-    """What an undo sets in place of old values that were temporary, and are over by now.
+    """The values that an undo sets instead of old temporary values that have expired by now.
 
-    The end of the entry's own temporary value has that. It differs from the old value only if the
-    old value is not meant to return.
+    They are taken from the end of the entry's own temporary value. What that end restores differs
+    from the old value only if the old value is not meant to return.
     """
     schedule = earlier.present.scheduled
     own_end = schedule.get(earlier.index)
@@ -131,20 +131,23 @@ def _was_kept_for_good(old: SettingState, index: int) -> bool:
 
 
 def changed_since(names: Collection[str], index: int) -> tuple[str, ...]:
-    """Those of the settings that were changed after the entry at `index`."""
+    """The settings in `names` that were changed after the entry at `index`."""
     last = records.latest(names)
     return tuple(sorted(name for name, change in last.items() if change.index > index))
 
 
 def plan_restore(index: int) -> ChangePlan:
-    """Bring everything back to how it was after the entry at `index`. Raises like `plan_revert`."""
+    """Return the plan that restores all values as of `index`. Raises like `plan_revert`."""
     plan = _with_ends(_going_back(*records.restoring(index)), Earlier(index + 1), {})
     given = {field.name: getattr(plan, field.name) for field in fields(plan)}
     return Restoration(**given, index=index)
 
 
 def _with_ends(plan: ChangePlan, earlier: Earlier, known_ends: Mapping[str, int]) -> ChangePlan:
-    """The values that were temporary get their ends again; `known_ends` has some of their ids."""
+    """Set `resumes`, so that values that were temporary get their ends back.
+
+    `known_ends` has the ids of the ends that the caller has already determined.
+    """
     resumes = {}
     for name in plan.values:
         end_id = known_ends[name] if name in known_ends else earlier.resumable_end(name)
@@ -152,7 +155,7 @@ def _with_ends(plan: ChangePlan, earlier: Earlier, known_ends: Mapping[str, int]
             resumes[name] = end_id
     if not (resumes and get_node().all_speak(NEST_VERSION)):
         return plan
-    # A change that is made in several parts has no place for them.
+    # A change that is split into several entries cannot carry `resumes`.
     size = sum(len(name) + len(text_to_show(name, value)) for name, value in plan.values.items())
     is_one_entry = 2 * size < get_config().timing.max_command_bytes
     return replace(plan, resumes=resumes) if is_one_entry else plan
@@ -183,7 +186,8 @@ def _going_back(
             unreadable[name] = Unreadable(texts[name], error)
             continue
         if then.rollout and not settings[name].secret:
-            # Paused, or it would bring the value to everybody again. Its counts begin again.
+            # Restore the roll-out paused, or it would advance to everybody again. Clearing its id
+            # restarts its counts.
             rollouts[name] = replace(then.rollout, id="", is_paused=True)
     unknown = tuple(name for name in (*texts, *reset) if name not in settings)
     plan = ChangePlan(values, tuple(resets), expected=expected, unreadable=unreadable)

@@ -1,4 +1,4 @@
-"""Warnings about rules that make no difference to anybody, and about items of another type.
+"""Warnings about rules that have no effect, and about list items of an unexpected type.
 
 The usual mistake is to turn a flag on and to add "Beta testers: on", which gives it to everybody.
 """
@@ -44,7 +44,10 @@ def redundancy_warnings(name: str, value: Any, wording: Wording) -> list[str]:
 
 
 def item_warnings(state: SettingState, wording: Wording) -> list[str]:
-    """A list without a declared type takes any item, but "17" is not 17 to the site's code."""
+    """Warn of list items whose type differs from that of the default's items.
+
+    A list without a declared type accepts any item, but "17" is not 17 to the site's code.
+    """
     setting = state.setting
     if setting is None or setting.kind_name != "list" or setting.is_secret:
         return []
@@ -56,5 +59,5 @@ def item_warnings(state: SettingState, wording: Wording) -> list[str]:
 
 
 def rules_matter(value: Any) -> bool:
-    """Whether some visitors get another value than everybody else."""
+    """Whether some visitors get a different value from everybody else."""
     return isinstance(value, Conditional) and len(redundant_rules(value)) < len(value.cases)

@@ -1,6 +1,7 @@
-"""Edits or cancels a scheduled change; ends a temporary value, or keeps it.
+"""Edits or cancels a scheduled change, and ends a temporary value early or makes it permanent.
 
-Each is one entry of the log. A running temporary value has the number of its end.
+Each of these is one entry of the log. A running temporary value is identified by the schedule id of
+its end.
 """
 
 from __future__ import annotations
@@ -54,13 +55,13 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Cancellation:
-    """Removes a scheduled change. Without its end, a temporary value is kept for good."""
+    """Removes a scheduled change. Removing the end of a temporary value makes it permanent."""
 
     schedule_id: int
     texts: Mapping[str, str | None] = field(repr=False)
     """What the scheduled change would set. It is empty if this node knows no such change."""
     earlier: Mapping[str, Timeline] = field(default_factory=dict, repr=False)
-    """As for a `ChangePlan`."""
+    """See `ChangePlan.earlier`."""
     is_empty = False
 
     @property
@@ -68,7 +69,7 @@ class Cancellation:
         return sorted(self.texts)
 
     def only(self, names: Collection[str]) -> Cancellation:
-        """For showing it to somebody who sees only these settings. It is cancelled as a whole."""
+        """A copy for display to a user who sees only `names`. It still cancels the whole change."""
         texts = {name: self.texts[name] for name in self.texts.keys() & names}
         earlier = {name: self.earlier[name] for name in self.earlier.keys() & names}
         return replace(self, texts=texts, earlier=earlier)
@@ -88,11 +89,11 @@ class Cancellation:
             raise NotPendingError(self.schedule_id)
 
     def contradicts(self, _stored: StoredChange) -> bool:
-        """Whether the scheduled change is still there: a first attempt would have removed it."""
+        """Whether the change is still scheduled: a first attempt would have removed it."""
         return any(row.schedule_id == self.schedule_id for row in history.scheduled())
 
     def make(self, author: Author) -> Answer:
-        """Raises NotPendingError, and as `config.set`."""
+        """Store the cancellation. Raises NotPendingError, and the errors of `config.set`."""
         command = CancelSchedule(author.id, self.schedule_id, author.note())
         try:
             return delivery.submit(command, author.timeout_seconds)
@@ -102,11 +103,11 @@ class Cancellation:
 
 @dataclass(frozen=True)
 class Replacement(ChangePlan):
-    """A change that takes the place of scheduled ones. It must name all of their settings."""
+    """A change that replaces scheduled changes. It must include all of their settings."""
 
     replaces: tuple[int, ...] = ()
     reason: str = ""
-    """The comment of the plan that it edits. It stays, unless the author gives another one."""
+    """The comment of the change that is being edited. It is kept unless the author gives one."""
 
     @classmethod
     def of(cls, plan: ChangePlan, replaces: Collection[int], reason: str = "") -> Replacement:
@@ -115,16 +116,17 @@ class Replacement(ChangePlan):
         return cls(**given, replaces=ids, reason=reason or getattr(plan, "reason", ""))
 
     def limited_to(self, user: Any = None) -> ChangePlan:
-        """All of it or nothing: the settings that are left out would lose their plan."""
+        """All or nothing, because settings that are left out would lose their scheduled change."""
         limited = super().limited_to(user)
         return limited if limited.names == self.names else limited.only(())
 
     @hides_secrets
     def make(self, author: Author) -> Answer:
-        """Raises NotPendingError if a change that it replaces was made or cancelled meanwhile."""
+        """Raises NotPendingError if a replaced change was applied or cancelled in the meantime."""
         try:
             is_kept = self.reason and not author.comment
-            # As a summary, because a request for approval needs a reason of its own.
+            # Pass the old comment as the summary, because a request for approval needs a new
+            # reason.
             return ChangePlan.make(replace(self, summary=self.reason) if is_kept else self, author)
         except ConflictError as error:
             if error.names != (NOT_PENDING,):
@@ -137,10 +139,10 @@ class Replacement(ChangePlan):
 
 @dataclass(frozen=True)
 class EarlyEnd(Replacement):
-    """Brings back the values from before a temporary change, exactly as they were stored."""
+    """Restores the values from before a temporary change, exactly as they were stored."""
 
     def encoded(self) -> Encoded:
-        """CLEAN has a say: other settings may rely on the temporary value until its planned end."""
+        """Run CLEAN, because other settings may rely on the temporary value until its end."""
         states = [state_in(name, text) for name, text in self.texts.items()]
         values = {state.name: state.given for state in states if state.setting}
         check_together(values, [name for name in self.reset if name in declared()], {})
@@ -159,23 +161,23 @@ def find_scheduled(schedule_id: int) -> Scheduled:
 
 
 def is_end(row: Scheduled) -> bool:
-    """Whether it is the end of a running temporary value."""
+    """Whether the row is the end of a running temporary value."""
     return isinstance(read_scheduled(row), TemporaryEnd)
 
 
 def plan_cancel(schedule_id: int) -> Cancellation:
-    """Cancel a scheduled change, or the end of a temporary one. This node may not know it yet."""
+    """Plan to cancel a scheduled change or an end, even if this node does not know it yet."""
     found = (row.values for row in history.scheduled() if row.schedule_id == schedule_id)
     return Cancellation(schedule_id, next(found, {}))
 
 
 def plan_keep(schedule_id: int) -> Cancellation:
-    """Keep a running temporary value for good. Raises NotPendingError, InvalidCommandError."""
+    """Plan to make a temporary value permanent. Raises NotPendingError, InvalidCommandError."""
     return Cancellation(schedule_id, _find_end(schedule_id).values)
 
 
 def plan_end(schedule_id: int) -> ChangePlan:
-    """Do now what the end of a temporary value would do. Raises like `plan_keep`."""
+    """Plan to end a temporary value now instead of at its end time. Raises like `plan_keep`."""
     loaded, row = latest(), _find_end(schedule_id)  # in this order: see `_expected`
     pending = {other.schedule_id for other in history.scheduled()}
     plan = replace(
@@ -185,7 +187,8 @@ def plan_end(schedule_id: int) -> ChangePlan:
         resumes={name: id_ for name, id_ in row.interrupts.items() if id_ in pending},
         summary=_("Ended early."),
     )
-    # Otherwise the end stays in the schedule without effect, and an undo can bring it back.
+    # Remove the end only if the value is interrupted. Otherwise the end stays in the schedule
+    # without effect, so that an undo can resume it.
     return EarlyEnd.of(plan, [schedule_id] if plan.nests else [])
 
 
@@ -198,7 +201,7 @@ def plan_edit(
     apply_at: datetime | EllipsisType | None = ...,
     expires_at: datetime | EllipsisType | None = ...,
 ) -> Replacement:
-    """What `edit_schedule` would do. Raises NotPendingError, InvalidCommandError."""
+    """Return the plan for `edit_schedule`. Raises NotPendingError, InvalidCommandError."""
     loaded, row, values = latest(), find_scheduled(schedule_id), values or {}
     start, end = planned_times(row)
     start, end = start if apply_at is ... else apply_at, end if expires_at is ... else expires_at
@@ -211,7 +214,8 @@ def plan_edit(
         expected=_expected(row, loaded) if is_end(row) else {},
         nests=is_interrupted or bool(end and row.interrupts),
     )
-    is_kept = is_end(row) and not (end or is_interrupted)  # as in `plan_end`, its end may stay
+    # If the value becomes permanent, its end can stay in the schedule, as in `plan_end`.
+    is_kept = is_end(row) and not (end or is_interrupted)
     return Replacement.of(plan, [] if is_kept else [schedule_id], reason_of(row.note))
 
 
@@ -228,7 +232,7 @@ def plan_of_states(
     resets = {*reset, *(name for name in states.keys() - new.keys() if states[name].is_default)}
     for name in states.keys() - new.keys() - resets:
         new[name] = _edited(states[name], _kept_value(states[name]))
-    if end:  # a reset cannot be temporary, but the default as a value can
+    if end:  # a reset cannot be temporary, so set the default as an explicit value
         new |= {
             name: _edited(state_in(name, None), changeable_setting(name).default) for name in resets
         }
@@ -236,19 +240,19 @@ def plan_of_states(
 
 
 def reason_of(note: Note) -> str:
-    """The comment that the author of a plan gave, without what an approval or an undo added."""
+    """The comment that the author typed, without the text added by an approval or an undo."""
     comment = re.sub(r"^Approved by .*? \(request \d+\): ", "", note.comment)
     return without_undo(comment.removeprefix(WITHOUT_APPROVAL))
 
 
 def planned_times(row: Scheduled) -> tuple[datetime | None, datetime | None]:
-    """The start and the end of a plan. A running temporary value has no start."""
+    """The start and end times of a scheduled change. A running temporary value has no start."""
     start, end = (None, row.apply_at) if is_end(row) else (row.apply_at, row.expires_at)
     return datetime_of(start), datetime_of(end)
 
 
 def planned_states(row: Scheduled) -> dict[str, SettingState]:
-    """The values that a plan sets or, for a running temporary one, has set."""
+    """The values that a scheduled change will set or, for an end, the running temporary values."""
     if is_end(row):
         return {
             name: value
@@ -260,9 +264,9 @@ def planned_states(row: Scheduled) -> dict[str, SettingState]:
 
 
 def _expected(end: Scheduled, loaded: Loaded) -> dict[str, int]:
-    """The indexes of the values in force: those with this end, or those that interrupt them.
+    """The indexes of the values in force, which either belong to `end` or interrupt its values.
 
-    `loaded` must be older than `end`, so that a change in between is a conflict.
+    `loaded` must have been read before `end`, so that a change in between causes a conflict.
     """
     return {name: loaded.index_of(name) for name in end.values}
 
@@ -288,7 +292,7 @@ def _kept_value(state: SettingState) -> Any:
 
 
 def _edited(planned: SettingState | None, value: Any) -> Any:
-    """A plain value keeps the conditions of the plan, and not those that the setting has now."""
+    """Give a plain value the conditions of the scheduled value, not the setting's current ones."""
     if planned is None or isinstance(value, Conditional) or changeable_setting(planned.name).secret:
         return value
     return replace(planned.conditional or Conditional(value), value=value)
@@ -354,6 +358,6 @@ def keep_for_good(schedule_id: int, **options: Unpack[Options]) -> Answer:
 
 
 def _up_to_date(make_plan: Callable[[], ChangePlan | Cancellation], options: Options) -> Answer:
-    """The schedule may have been made on another node a moment ago."""
+    """Catch up before writing: the change may have been scheduled on another node just now."""
     delivery.catch_up(options.get("timeout_seconds"))
     return answer_of(make_plan, Author(**options))

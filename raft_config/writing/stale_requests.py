@@ -13,7 +13,10 @@ from ..state_machine import CancelSchedule, ChangeRequest
 
 
 def outdated_among(requests: Sequence[ChangeRequest]) -> dict[int, str]:
-    """Why each is out of date, by number; "" if it is not. More requests take no more queries."""
+    """Map each request's number to the reason why it is out of date, or to "" if it is not.
+
+    The number of queries does not grow with the number of requests.
+    """
     if not requests:
         return {}
     loaded, oldest = latest(), history.oldest_index()
@@ -29,7 +32,7 @@ def outdated_among(requests: Sequence[ChangeRequest]) -> dict[int, str]:
             if change and change.index > request.number:
                 facts = {"name": label_of(name), "user": change.note.user or change.note.origin}
                 return _("%(name)s was changed by %(user)s since.") % facts
-            # A reset leaves no index behind, so only the history can rule one out.
+            # A reset stores no index, so only the history can show that there was no reset.
             if set_at > request.number or (oldest > request.number and not set_at):
                 return _("The history no longer shows whether %s was changed since.") % label_of(
                     name
@@ -42,6 +45,6 @@ def outdated_among(requests: Sequence[ChangeRequest]) -> dict[int, str]:
 
 
 def _removed_by(request: ChangeRequest) -> tuple[int, ...]:
-    """The scheduled changes that it cancels or replaces."""
+    """The ids of the scheduled changes that the request cancels or replaces."""
     command = request.command
     return (command.schedule_id,) if isinstance(command, CancelSchedule) else command.replaces

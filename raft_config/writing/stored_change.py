@@ -1,8 +1,9 @@
-"""Tells a retry from another change that was sent with the same request id.
+"""Distinguishes a retry from a different change that was sent with the same request id.
 
-The log may no longer have the first command, so the two cannot be compared. But a retry asks for
-what was true just after the first attempt, and the history knows that. A plan `contradicts` the
-stored change if it asks for something else. In doubt it is a retry, which keeps its first answer.
+The log may no longer contain the first command, so the two commands cannot be compared. But a retry
+asks for the state that existed just after the first attempt, and the history has that state. A plan
+`contradicts` the stored change if it asks for something else. If in doubt, the write is treated as
+a retry, and gets the first answer.
 """
 
 from __future__ import annotations
@@ -20,11 +21,11 @@ from ..state_machine import Plan
 
 @dataclass(frozen=True)
 class StoredChange:
-    """The entry that a request id has stored."""
+    """The entry that was stored under a request id."""
 
     index: int
     names: Collection[str]
-    """The settings whose value or schedule it has changed."""
+    """The settings whose value or schedule the entry changed."""
     planned: Plan | None
 
     @cached_property
@@ -35,22 +36,22 @@ class StoredChange:
         return texts
 
     def state_of(self, name: str) -> SettingState:
-        """The setting as the entry has left it, or scheduled it. Raises HistoryUnavailableError."""
+        """The setting as the entry left it, or scheduled it. Raises HistoryUnavailableError."""
         return state_in(name, self._texts.get(name))
 
     @property
     def has_times(self) -> bool:
-        """Whether it has scheduled a start or an end."""
+        """Whether the entry scheduled a start or an end."""
         return self.planned is not None and not self.planned.is_cancelled
 
     @property
     def starts_later(self) -> bool:
-        """Whether it has scheduled a change that is still to come."""
+        """Whether the entry scheduled a change that is not due yet."""
         start = self.planned.apply_at if self.planned and self.has_times else None
         return start is not None and start > time.time()
 
     def has_value(self, name: str, text: str, *, with_conditions: bool) -> bool:
-        """Whether it has left this encoded value in the setting."""
+        """Whether the entry left the setting with the encoded value `text`, or scheduled that."""
         stored = self.state_of(name)
         wanted = state_in(name, text)
         if stored.value_text is None:

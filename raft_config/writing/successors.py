@@ -1,4 +1,4 @@
-"""What has become of a scheduled change. It gets a new number when it is edited, or starts."""
+"""Tracks a scheduled change, which gets a new id whenever it is edited and when it starts."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from . import delivery
 
 
 def find_successor(schedule_id: int) -> Scheduled | None:
-    """The scheduled change or running temporary value that it is now; None if it is over."""
+    """The scheduled change or running temporary value that `schedule_id` has become, if any."""
     schedule = records.whole_state().scheduled
     current_id: int | None = schedule_id
     while current_id is not None and current_id not in schedule:
@@ -20,7 +20,7 @@ def _next_id(schedule_id: int) -> int | None:
     """The index of the entry that started or replaced a row which has left the schedule."""
     if started := delivery.earlier_answer(f"{FIRE_PREFIX}{schedule_id}"):
         return started.index if started.index > schedule_id else None
-    # The newest record counts: earlier ones may only have changed what an end brings back.
+    # Use the newest record: earlier ones may only have changed the values that an end restores.
     for plan in records.plans(after_index=schedule_id):
         if any(row.schedule_id == schedule_id for row in plan.replaced):
             return plan.index

@@ -39,7 +39,7 @@ def is_node_muted() -> bool:
     """Whether this node has notification targets, but is muted."""
     if not (node := get_node()).config.notify:
         return False
-    with suppress(DatabaseFailure):  # the change itself reports that
+    with suppress(DatabaseFailure):  # the write itself reports the failure
         return _is_muted(node)
     return False
 
@@ -56,7 +56,7 @@ class Present:
 
     @classmethod
     def of(cls, state: State) -> Present:
-        """Another state in place of this node's."""
+        """Build a `Present` from `state` instead of this node's current state."""
         present = cls(state.values)
         rows = (replace(row, values=state.still_wanted(row)) for row in state.scheduled.values())
         present.schedule, present.whole = [row for row in rows if row.values], state
@@ -72,7 +72,7 @@ class Present:
 
     @cached_property
     def whole(self) -> State:
-        """With the ends that no longer apply, which an undo may bring back."""
+        """The state including the ends that no longer apply, which an undo may resume."""
         return records.whole_state()
 
     def setting_state_of(self, name: str) -> SettingState:
@@ -96,37 +96,43 @@ class Present:
 
 
 class Clash(NamedTuple):
-    """A plan that does not hold, because of a change or as that change."""
+    """A scheduled or temporary value that is not in force for its whole requested period.
+
+    It is either the value of the change that is being tried (`is_own`), or one that this change
+    cuts short.
+    """
 
     plan: Span
     gaps: list[Span]
-    """What the setting has instead."""
+    """The spans in which the setting has another value instead."""
     is_own: bool
     rivals: frozenset[int]
-    """The scheduled changes whose removal would settle it."""
+    """The ids of the scheduled changes whose removal would resolve the clash."""
 
 
 class Trial(NamedTuple):
-    """What becomes of one setting, with a change and without it."""
+    """The future of one setting, with a change and without it."""
 
     timeline: Timeline
     without: Timeline
     own: Span
     """The value that the change gives the setting."""
     before: SettingState
-    """The setting as the change finds it."""
+    """The state of the setting just before the change takes effect."""
     schedule_id: int
-    """The number that the change has in the trial, if it makes a plan."""
+    """The schedule id that the change gets in the trial, if it schedules anything."""
 
     def clashes(self, replaced: Collection[int]) -> Iterator[Clash]:
-        """The change itself if it does not hold, and the plans that lose time because of it."""
+        """Yield a clash if the change's own value has gaps, and one per value that it shortens."""
         own = self.own
         is_plan = own.schedule_id == self.schedule_id and (own.start or own.until)
         if is_plan and (gaps := self.timeline.gaps(own)):
             rivals = frozenset(gap.schedule_id for gap in gaps if gap.schedule_id)
             yield Clash(own, gaps, is_own=True, rivals=rivals)
         for plan in self.without.plans:
-            # Changing a running value is not a clash, unless another temporary one takes its time.
+            # Replacing a running value at once is a correction, not a clash. The exception is a
+            # different temporary value, unless it replaces the value in force and lasts at least as
+            # long.
             is_corrected = plan.start is None and own.start is None
             if own.until and not own.state.has_value_of(plan.state):
                 is_corrected &= plan is self.without.changes[0] and own.until >= (plan.until or 0)
@@ -139,7 +145,10 @@ class Trial(NamedTuple):
 
 
 def _lost(plan: Span, gaps: list[Span]) -> float:
-    """How much time a plan loses, for comparing. A gap from now on counts from 1970."""
+    """The time that `plan` loses to `gaps`. Use the result only for comparisons.
+
+    A gap that starts now is counted from the epoch. For a permanent value, the gaps are counted.
+    """
     if plan.until is None:
         return len(gaps)
     return round(sum((gap.end or plan.until) - (gap.start or 0) for gap in gaps), 3)
@@ -156,7 +165,7 @@ def state_about(name: str, state: State) -> State:
 
 
 def tried(command: Command | CancelSchedule, name: str, present: Present) -> Trial:
-    """Try the part of a command that is about one setting."""
+    """Run a trial of the part of `command` that affects the setting `name`."""
     state, now = machine_state_of(present.setting_state_of(name)), get_node().clock()
     without = timeline_in(state, name, now)
     if isinstance(command, Command):
@@ -181,7 +190,7 @@ def tried(command: Command | CancelSchedule, name: str, present: Present) -> Tri
         earlier = takewhile(lambda span: span is not own, timeline.changes)
         before = [span for span in earlier if (span.start or 0) <= own.start][-1].state
     elif isinstance(command, Command) and command.nests and not changes.values:
-        # It changes a value that is interrupted, or the one that returns last.
+        # The command changes an interrupted value, or the permanent value that is restored last.
         states = (plan.state for plan in without.waiting if plan.schedule_id in command.replaces)
         before = next(states, state_in(name, lasting))
         own = Span(None, None, state_in(name, command.values.get(name)), index, command.expires_at)

@@ -29,12 +29,13 @@ _HOUR: Final = r"(?P<hour>[01]?\d|2[0-3])(?:[.h](?P<minute>[0-5]\d)|h)?"
 
 
 def type_warnings(clauses: Collection[Clause]) -> Iterator[str]:
-    """At most one sentence for each clause."""
+    """Yield at most one warning for each clause."""
     own = [clause for clause in clauses if clause.operands and clause.attribute not in ATTRIBUTES]
     if not own:
         return
     examples = example_attributes() or {}
-    # The project may return a function for a slow value. Only a comparison of sizes is worth it.
+    # The project may return a function for a value that is slow to compute. Call it only for an
+    # ordering comparison, such as "at least".
     for name in {clause.attribute for clause in own if clause.operator in ORDERS}:
         examples[name] = _evaluated_or_none(name, examples.get(name))
     for clause in own:
@@ -84,7 +85,7 @@ def _can_compare(example: Any, operand: str) -> bool:
 
 
 def _as_time_of_day(operand: str) -> str:
-    """09:00 for 9, 9.00 and 9h. Any other operand stays as it is."""
+    """Convert "9", "9.00" or "9h" to "09:00". Any other operand is returned unchanged."""
     found = re.fullmatch(_HOUR, operand)
     if found is None:
         return operand
@@ -92,7 +93,10 @@ def _as_time_of_day(operand: str) -> str:
 
 
 def _midnight_warning(clause: Clause, example: Any) -> str:
-    """`after` a day means after its first moment, while `at most` includes the whole day."""
+    """Warn that `after` a day includes most of that day.
+
+    It means after the day's first moment, whereas `at most` includes the whole day.
+    """
     is_plain_date = isinstance(example, dt.date) and not isinstance(example, dt.datetime)
     if clause.operator not in {"after", "more than"} or is_plain_date:
         return ""

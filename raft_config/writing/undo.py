@@ -1,13 +1,14 @@
-"""The undo of one entry: afterwards its settings have the timeline that they had before it.
+"""Undoes one entry, so that its settings get back the timelines that they had before it.
 
-    the entry                              its undo
-    set a value, or ended one              sets the earlier value, with its end if it had one
-    scheduled a change                     cancels that
-    edited or cancelled a plan             makes the plan again as it was, with its reason
-    started a scheduled change early       sets the earlier value, and schedules the change again
-    kept a temporary value for good        gives it its end again, with what was to return
+    the entry                               its undo
+    set a value, or ended one               sets the earlier value, with its end if it had one
+    scheduled a change                      cancels that change
+    edited or cancelled a scheduled change  schedules the original again, with its comment
+    started a scheduled change early        sets the earlier value, and schedules the change again
+    made a temporary value permanent        gives it its end again, with the value to restore
 
-Where that is not enough, as for an entry that replaced two plans, a warning says what differs.
+Where that is not enough, as for an entry that replaced two scheduled changes, a warning says what
+differs.
 """
 
 from __future__ import annotations
@@ -36,18 +37,19 @@ from .schedule_changes import Cancellation, Replacement, datetime_of, plan_of_st
 
 
 def plan_undo(index: int, earlier: Earlier | None = None) -> ChangePlan | Cancellation:
-    """Raises HistoryUnavailableError, InvalidCommandError."""
+    """Plan to undo the entry at `index`. Raises HistoryUnavailableError, InvalidCommandError."""
     earlier = earlier or Earlier(index)
     plan, entry = _undo_of(earlier), earlier.entry
     if entry and isinstance(plan, ChangePlan):
         changed = (*plan.values, *plan.reset)
-        if not plan.stops and names_that_wait(changed, plan.switch):  # the approver has to know
+        # The approver has to know that the request is an undo.
+        if not plan.stops and names_that_wait(changed, plan.switch):
             return replace(plan, summary=undo_in_words(entry.note))
     return plan
 
 
 def can_undo(index: int, user: Any = None) -> bool:
-    """Whether the user's undo of this entry would bring back all of the earlier timeline."""
+    """Whether `user` can undo this entry, and doing so would fully restore the earlier timeline."""
     try:
         undo = plan_undo(index)
     except (HistoryUnavailableError, InvalidCommandError):
@@ -63,7 +65,7 @@ def can_undo(index: int, user: Any = None) -> bool:
 
 
 class _BeforeScheduleChange(Earlier):
-    """`Earlier` for an entry that changed no value. It takes no query."""
+    """An `Earlier` for an entry that changed only the schedule. It makes no queries."""
 
     def __init__(self, planned: Plan, present: State) -> None:
         rows = (replace(row, values=under_present_names(row.values)) for row in planned.replaced)
@@ -75,7 +77,10 @@ class _BeforeScheduleChange(Earlier):
 
 
 def can_come_back(planned: Plan, present: State) -> bool:
-    """Like `can_undo`, for a list of entries that edited or cancelled a plan. It takes no query."""
+    """Like `can_undo`, for an entry that edited or cancelled a scheduled change.
+
+    It makes no queries, so it can be called for each entry of a list.
+    """
     own = _pending(present.scheduled.get(planned.index), present)
     earlier = _BeforeScheduleChange(planned, present)
     if _replaced_by(earlier, own):
@@ -100,8 +105,8 @@ def undo_in_words(note: Note) -> str:
 
 
 def made_at(note: Note) -> str:
-    """For a comment, which is read on other days, and in other time zones."""
-    with suppress(ValueError, OverflowError):  # the clock of its node was far off
+    """Format the note's time with date and time zone, as a comment is read later and elsewhere."""
+    with suppress(ValueError, OverflowError):  # the clock of the note's node was far off
         return f"{datetime_at(note.changed_at, get_current_timezone()):%Y-%m-%d %H:%M %Z}"
     return ""
 
@@ -162,7 +167,10 @@ def _with_removed_changes(revert: ChangePlan, earlier: Earlier) -> ChangePlan:
 
 
 def _has_only_added_an_end(earlier: Earlier) -> bool:
-    """Whether its values were to return anyway, as when an interrupted sale gets its end again."""
+    """Whether the entry only added an end to values that would have been restored anyway.
+
+    An example is an interrupted temporary value that got its end back.
+    """
     if earlier.made or not (planned := earlier.planned):
         return False
     returning = {name: text for row in planned.replaced for name, text in row.values.items()}
@@ -175,14 +183,18 @@ def _revives_a_sale(plan: ChangePlan) -> bool:
 
 
 def _pending(row: Scheduled | None, state: State) -> Scheduled | None:
-    """The row with the settings that it still applies to, if there are any."""
+    """A copy of `row` with only the settings that it still applies to; None if there are none."""
     if row is None or not (values := state.still_wanted(row)):
         return None
     return replace(row, values=values)
 
 
 def _replaced_by(earlier: Earlier, own: Scheduled | None) -> Scheduled | None:
-    """The one plan that the entry has removed, if one change can put it in the place of `own`."""
+    """The row that the entry removed from the schedule, if a single change can restore it.
+
+    That change replaces `own`, the row that the entry added. Return None unless the entry removed
+    exactly one row.
+    """
     planned, present = earlier.planned, earlier.present
     if not (planned and planned.replaced):
         return None
@@ -194,7 +206,8 @@ def _replaced_by(earlier: Earlier, own: Scheduled | None) -> Scheduled | None:
         is_alike = is_end(own) == would_be_running and own.values.keys() == row.values.keys()
         return row if is_alike else None
     if not planned.is_cancelled:
-        return row if is_end(row) and not planned.expires_at else None  # it was ended
+        # The entry ended a temporary value.
+        return row if is_end(row) and not planned.expires_at else None
     return None if _is_back(row, earlier) or _is_lost(row, earlier.state) else row
 
 
@@ -209,18 +222,20 @@ def _is_back(row: Scheduled, earlier: Earlier) -> bool:
 
 
 def _is_lost(row: Scheduled, before: State) -> bool:
-    """Whether a cancelled row cannot come back as it was."""
-    if not is_end(row):  # a plan is made from values and conditions, and would lose a roll-out
+    """Whether a cancelled row can no longer be restored as it was."""
+    # The row would be rebuilt from its values and conditions, and would lose a roll-out.
+    if not is_end(row):
         return any(state_in(name, text).rollout for name, text in row.values.items())
-    # A new key or a new type has not reached what was to return.
+    # The values to restore may be unreadable, because they were not updated for a new encryption
+    # key or a new type.
     returning = ((name, end.values[name]) for name in row.values for end in before.ends_of(name))
     return any(state_in(name, text).problem for name, text in returning)
 
 
 def _has_swallowed_a_sale(row: Scheduled, own: Scheduled, earlier: Earlier) -> bool:
-    """Whether `own` outlasts a value that `row` only interrupted, and that can go on again."""
+    """Whether `own` outlasts a temporary value that `row` only interrupted and that can resume."""
     before, present = earlier.state, earlier.present
-    # What was planned since then for the time afterwards must not be lost.
+    # Changes made since then to what follows the temporary value must not be lost.
     is_untouched = all(
         before.lasting_text(name) == present.lasting_text(name)
         and all(
@@ -242,7 +257,8 @@ def _plan_again(row: Scheduled, own: Scheduled | None, earlier: Earlier) -> Chan
     is_begun = start <= earlier.now
     plan = plan_of_states(states, None if is_begun else datetime_of(start), datetime_of(end))
     shorter = (before.end_before(name, [row.schedule_id]) for name in texts)
-    # A shorter value that has begun since goes on, although the earlier timeline lacks it.
+    # A shorter temporary value that has started since continues, although it is not in the earlier
+    # timeline.
     waiting = [
         name for name in texts if own and earlier.present.end_before(name, [own.schedule_id])
     ]
@@ -253,7 +269,7 @@ def _plan_again(row: Scheduled, own: Scheduled | None, earlier: Earlier) -> Chan
     if is_end(row) and (was_kept or (own and _has_swallowed_a_sale(row, own, earlier))):
         returns = {name: (text, row.interrupts.get(name, 0)) for name, text in row.values.items()}
         plan = replace(plan, returns=returns)
-    if is_end(row) or (own and is_end(own)):  # it is about the values in force
+    if is_end(row) or (own and is_end(own)):  # the undo affects the values in force
         expected = {name: earlier.present.index_of(name) for name in texts}
         later = () if own else changed_since(texts, earlier.index)
         plan = replace(plan, expected=expected, changed_since=later)
