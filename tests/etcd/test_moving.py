@@ -170,6 +170,7 @@ def test_move_may_be_cancelled_before_anything_is_in_etcd(use):
     fill()
     config.set("NAME", "soon", apply_at=timezone.now() + timedelta(seconds=0.2))
     submit(Command("seal", {SEAL: '"etcd"'}))
+    assert refusal_of("--cancel", "--dry-run") == ("--cancel has no dry run.", 2)
     with pytest.raises(UnavailableError, match="moving to another engine"):
         config.set("LIMIT", 99, request_id="meanwhile")
     move("--cancel")

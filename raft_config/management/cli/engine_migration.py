@@ -46,6 +46,8 @@ def _arguments(parser: ArgumentParser) -> None:
 
 
 def _run(terminal: Terminal, options: Namespace) -> Exit:
+    if options.cancel and options.dry_run:
+        raise CommandError(_("--cancel has no dry run."), returncode=Exit.USAGE)
     node = get_node()
     if options.cancel:
         index = engine_migration.cancel(node, user=login_name())
