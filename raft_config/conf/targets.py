@@ -142,6 +142,8 @@ def _hidden(value: object) -> object:
         return {key: _hidden(inner) for key, inner in value.items()}
     if isinstance(value, list):
         return [_hidden(inner) for inner in value]
+    if isinstance(value, tuple):
+        return tuple(_hidden(inner) for inner in value)
     return HiddenText(value) if isinstance(value, str) else value
 
 

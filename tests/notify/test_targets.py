@@ -47,6 +47,7 @@ URL = f"https://example.com/{TOKEN}"
         ([{"WEBHOOK": URL, "SECRET": "c2hvcnQ="}], "at least 24 bytes"),
         ([{"MAIL": ["team"]}], "not a mail address"),
         ([{"CALL": None}], "CALL must be a callable"),
+        ([{"CALL": print, "SECERT": (TOKEN,)}], "wrong key 'SECERT'"),
     ],
 )
 def test_wrong_target_is_reported_without_repeating_its_url(settings, given, problem):
