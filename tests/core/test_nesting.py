@@ -344,3 +344,13 @@ def test_a_part_of_a_large_change_replaces_a_plan_without_a_record(shop):
     )
 
     assert (shop.state.scheduled, len(shop.state.plans)) == ({}, count)
+
+
+def test_history_records_each_end_that_applies_again(shop):
+    first = shop.plan(end=80, X="20")
+    second = shop.plan(end=90, Y="long", Z="long")
+    shop.fire(shop.plan(end=30, X="50", Y="short", nests=True), 30)
+
+    record = shop.state.plans[-1]
+    assert (record.schedule_id, record.values, record.expires_at) == (first, {"X": "20"}, 80)
+    assert [(end.schedule_id, end.values) for end in record.replaced] == [(second, {"Y": None})]
