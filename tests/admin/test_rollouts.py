@@ -40,6 +40,12 @@ def test_editor_starts_it_with_the_suggested_steps_and_moves_it_on_to_everybody(
     assert (config.LIMIT, rollouts.status("LIMIT").changes[0].note.user) == (20, "admin")
 
 
+def test_headline_of_a_rollout_that_an_editor_took_back_says_so(editor):
+    rollouts.start("LIMIT", 20, [("50 %", "1h")])
+    rollouts.take_back("LIMIT")
+    assert '<p id="raft-headline">Taken back.</p>' in markup_of(editor.get(PAGE))
+
+
 def test_review_has_the_dates_and_nothing_starts_before_it(editor):
     review = editor.send(PAGE, 200, value="20", **{"for-0": "1,5", "for-1": "30", "unit-1": "d"})
     day = (timezone.localtime() + timedelta(days=30, minutes=90)).date()

@@ -81,6 +81,13 @@ def test_attribute_of_config_that_is_not_declared_is_reported():
     assert "mean 'NEW_CHECKOUT'" in deployment_messages()[0].msg
 
 
+def test_other_keyword_argument_is_not_taken_for_the_name_of_the_flag():
+    Path("views.py").write_text(IMPORTS + "flag_required('new-checkout', redirect_to='cart')")
+    assert reported() == []
+    Path("views.py").write_text(IMPORTS + "flag_required('gone', redirect_to='pay')")
+    assert reported() == ["views.py:2"]
+
+
 def test_choice_that_is_read_as_a_flag_is_reported():
     Path("views.py").write_text(IMPORTS + "flag_required('stage')")
     assert reported() == ["views.py:2"]

@@ -358,6 +358,29 @@ def test_dry_run_lists_the_code_that_needs_a_person():
         assert words in by_place[place]
 
 
+def test_dry_run_searches_a_file_that_names_neither_waffle_nor_its_models(site, settings, tmp_path):
+    settings.WAFFLE_FLAG_MODEL = "waffle_site.Feature"
+    site.Flag.objects.create(name="for-all", everyone=True)
+    (tmp_path / "manage.py").touch()
+    (tmp_path / "tasks.py").write_text("flag_is_active_for_user(user, 'free_phones')")
+
+    lines = run("import_waffle", "--dry-run").lines
+
+    assert '        "FREE_PHONES": (False, ""),  # tasks.py:1' in lines
+
+
+def test_dry_run_finds_a_call_that_passes_no_request_by_keyword(site, tmp_path):
+    site.Flag.objects.create(name="for-all", everyone=True)
+    (tmp_path / "manage.py").touch()
+    (tmp_path / "tasks.py").write_text(
+        "import waffle\nwaffle.flag_is_active(request=None, flag_name='for-all')"
+    )
+
+    found = run("import_waffle", "--dry-run", "--json").json["notes"]
+
+    assert any(note.startswith("tasks.py:2: ") and "config.context()" in note for note in found)
+
+
 def test_replacement_for_a_call_without_a_request_ignores_the_visitor(site):
     site.Flag.objects.create(name="plan")  # by default, it is on for superusers
     run("import_waffle")

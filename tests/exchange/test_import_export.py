@@ -7,6 +7,8 @@ from decimal import Decimal
 import pytest
 from django.core.exceptions import ValidationError
 from django.core.validators import MaxValueValidator
+from django.db import connection
+from django.test.utils import CaptureQueriesContext
 
 from raft_config.exceptions import ConflictError, InvalidCommandError, InvalidImportError
 from raft_config.exchange import import_export
@@ -222,3 +224,12 @@ def test_progress_is_reported_under_both_names_of_the_argument(argument):
     listener = {argument: lambda done, total: calls.append((done, total))}
     import_export.plan_import({"SITE_NAME": "Store", "MAX_ITEMS": 30}, **listener)
     assert calls == [(0, 2), (1, 2)]
+
+
+def test_planning_an_import_on_a_single_site_writes_nothing():
+    with CaptureQueriesContext(connection) as queries:
+        plan = import_export.plan_import({"MAX_ITEMS": 30})
+
+    writes = [query for query in queries if query["sql"].startswith(("INSERT", "UPDATE"))]
+    assert plan.values == {"MAX_ITEMS": 30}
+    assert writes == []

@@ -466,6 +466,16 @@ def test_undo_of_an_early_start_schedules_the_change_again_with_its_reason(end, 
     assert (plan_undo(index).is_empty, can_undo(index)) == (True, False)
 
 
+def test_undo_of_an_early_start_keeps_a_change_scheduled_since_for_the_same_time():
+    index = made(plan_edit(save(20, 1), apply_at=None))
+    save(30, 1)
+
+    made(plan_undo(index))
+
+    assert timeline() == "is 5 until 1h, then 30."
+    assert len(history.scheduled()) == 1
+
+
 def test_undo_of_an_early_start_that_fails_halfway_is_finished_by_a_retry(monkeypatch):
     index = made(plan_edit(save(20, 1, 9), apply_at=None))
     submit = delivery.submit

@@ -20,3 +20,10 @@ class Flag(AbstractUserFlag):
         customer = getattr(request, "customer", None)
         is_listed = customer and self.customers.filter(pk=customer.pk).exists()
         return self.everyone is None and bool(is_listed)
+
+
+class Feature(Flag):
+    """A flag model whose name does not contain the word "flag"."""
+
+    class Meta:
+        proxy = True
