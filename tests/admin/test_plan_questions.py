@@ -198,6 +198,17 @@ def test_a_plan_that_has_started_meanwhile_keeps_what_was_typed(editor, end):
         assert served() == [(None, 35), *([(9, 10)] if end else [])]
 
 
+def test_a_new_start_for_a_plan_that_has_started_meanwhile_is_dropped(editor):
+    form = open_plan(editor, plan(20, 1, 9))
+    with time_machine.travel(at(2)):
+        get_node().tick()
+
+        conflict = editor.send_again(form, 409, LIMIT="35", apply_at=typed(3), when="temporarily")
+        editor.send_again(conflict, choice__LIMIT="mine")
+
+        assert served() == [(None, 35), (9, 10)]
+
+
 def test_a_plan_that_was_cancelled_meanwhile_can_be_saved_as_a_new_one_with_its_rules(editor):
     schedule_id = config.set("LIMIT", Conditional(20, {"staff": 1}), apply_at=at(1))
     form = open_plan(editor, schedule_id)
@@ -210,6 +221,18 @@ def test_a_plan_that_was_cancelled_meanwhile_can_be_saved_as_a_new_one_with_its_
     editor.send_again(again)
     assert served() == [(None, 10), (1, 35)]
     assert history.timeline("LIMIT").spans[1].state.cases == (("staff", 1),)
+
+
+def test_a_conflict_in_the_form_of_a_plan_that_is_gone_names_the_colleague(editor):
+    schedule_id = plan(20, 1)
+    form = open_plan(editor, schedule_id)
+    cancel_schedule(schedule_id)
+    as_new_change = editor.send_again(form, 409, LIMIT="35")
+    config.set("LIMIT", 12, user="olga")
+
+    conflict = editor.send_again(as_new_change, 409)
+
+    assert "olga" in text_of(conflict)
 
 
 def test_a_temporary_value_that_was_ended_meanwhile_keeps_what_was_typed(editor):

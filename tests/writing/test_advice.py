@@ -161,6 +161,12 @@ def test_operand_of_another_type_gets_a_warning(site, example, comparison, is_do
     assert ["cannot be compared" in warning for warning in warnings] == [True] * is_doubtful
 
 
+def test_conditions_are_still_checked_if_the_context_needs_a_real_visitor(site):
+    site(CONTEXT=lambda request: {"joined": request.tenant.joined})
+    warnings = warnings_about(flag("joined after 2025-07-31"))
+    assert any("also holds during that day" in warning for warning in warnings)
+
+
 def test_after_a_day_gets_a_warning_unless_the_attribute_is_a_date(site):
     site(USER_CONTEXT=lambda user: {"joined": user.date_joined, "day": user.date_joined.date()})
     assert warnings_about(flag("joined after 2025-07-31")) == [

@@ -17,6 +17,7 @@ from raft_config.exceptions import (
     InvalidCommandError,
     OutcomeUnknownError,
 )
+from raft_config.models import PlanRecord
 from raft_config.node.node import get_node
 from raft_config.rollouts.changes import plan_rollout
 from raft_config.schema import Setting
@@ -399,6 +400,17 @@ def test_undo_returns_to_the_regular_value_if_the_replaced_one_has_expired(
     assert plan_undo(index).is_empty
 
 
+def test_undo_removes_the_end_of_a_temporary_value_that_equals_the_regular_one(wait):
+    config.FEE = 6
+    save(20, None, 2)
+    index = config.set("FEE", 6, expires_at=at(9))
+    wait(3)
+
+    made(plan_undo(index))
+
+    assert (config.FEE, history.scheduled()) == (6, [])
+
+
 def test_undo_returns_to_the_longer_temporary_value_if_the_replaced_one_has_expired(wait):
     two_sales()
     index = save(7, None, 5)
@@ -474,6 +486,24 @@ def test_undo_of_an_early_start_keeps_a_change_scheduled_since_for_the_same_time
 
     assert timeline() == "is 5 until 1h, then 30."
     assert len(history.scheduled()) == 1
+
+
+def test_undo_of_an_edit_of_a_scheduled_change_does_not_depend_on_the_present_value():
+    undo = plan_undo(made(plan_edit(save(20, 1), {"FEE": 25})))
+    config.FEE = 7
+
+    undo.propose()
+
+    assert timeline() == "is 7 until 1h, then 20."
+
+
+def test_temporary_value_that_expired_before_it_could_start_is_not_recorded_as_started(wait):
+    index = save(20, 1, 2)
+
+    wait(3)
+
+    assert (config.FEE, history.scheduled()) == (5, [])
+    assert list(PlanRecord.objects.values_list("index", flat=True)) == [index]
 
 
 def test_undo_of_an_early_start_that_fails_halfway_is_finished_by_a_retry(monkeypatch):

@@ -91,6 +91,12 @@ def test_the_id_of_another_change_of_the_same_setting_is_refused(first, second, 
         CHANGES_OF_ONE_SETTING[second]()
 
 
+def test_the_id_of_a_temporary_value_does_not_switch_off(deploy):
+    config.set("OPEN", False, expires_at=SOON, **SAME)
+    with pytest.raises(InvalidCommandError, match=REFUSAL):
+        config.switch_off("OPEN", **SAME)
+
+
 def test_the_id_of_a_switch_off_does_not_resume(deploy):
     config.switch_off("OPEN", **SAME)
     with pytest.raises(InvalidCommandError, match=REFUSAL):
