@@ -1,6 +1,7 @@
 """`unused` and `check --deploy` find a wrong flag name before a visitor does."""
 
 import os
+import socket
 from pathlib import Path
 
 import pytest
@@ -122,6 +123,13 @@ def test_file_that_cannot_be_searched_is_named():
     Path("views.py").write_text("flag_required(")
     (message,) = deployment_messages()
     assert (message.id, Path(message.obj).name) == ("raft_config.I062", "views.py")
+
+
+def test_file_that_is_not_a_regular_one_is_not_opened():
+    # A named pipe is the usual case, but a mistake would then make this test hang.
+    with socket.socket(socket.AF_UNIX) as special_file:
+        special_file.bind("page.html")
+    assert deployment_messages() == []
 
 
 def test_current_folder_is_not_checked_if_it_is_not_that_of_the_project():

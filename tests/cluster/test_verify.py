@@ -196,3 +196,13 @@ def test_peer_is_compared_with_the_history_that_the_snapshot_leaves_out(leader, 
 def test_long_list_of_names_is_cut_with_an_ellipsis():
     assert _first_of(["A"] * MAX_SHOWN).endswith("A")
     assert _first_of(["A"] * (MAX_SHOWN + 1)).endswith("A, …")
+
+
+def test_damaged_entry_is_found_before_it_is_applied(written):
+    index = last().index
+    Node.objects.update(last_applied=index - 1)
+    LogEntry.objects.filter(index=index).update(command=b"{")
+
+    about_the_log = [text for subject, text in wrong(written) if subject == "log"]
+
+    assert any("the log cannot be replayed" in text for text in about_the_log)
