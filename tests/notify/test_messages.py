@@ -82,6 +82,14 @@ def test_webhook_says_who_changed_what_and_why(hook):
     ]
 
 
+def test_comment_of_a_person_is_not_translated_although_the_app_has_the_same_words(hook, settings):
+    settings.LANGUAGE_CODE = "de"
+    config.set("LIMIT", 30, comment="Roll-out finished.")
+    send()
+    (message,) = hook.taken
+    assert "Warum: Roll-out finished." in message["data"]["text"]
+
+
 def test_standard_library_verifies_a_webhook_with_each_of_its_secrets(hook, configure):
     newer, other = (b64encode(letter * 32).decode() for letter in (b"n", b"o"))
     configure({**hook.target, "SECRET": [newer, SECRET]})
