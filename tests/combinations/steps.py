@@ -104,6 +104,7 @@ class Steps:
         if interface == "cli" and "note" in plain and self.model.settings["note"].is_secret:
             plain.pop("token", None)  # standard input takes one secret
         at, until = self._period(*period)
+        interface = self._interface_that_accepts(interface, plain)
         given = interface, self._by_name(plain), seconds(at), seconds(until)
         if self._would_hide_an_end(plain, at, until):
             assert self._node(node).is_refused("set_values", *given)
@@ -332,6 +333,7 @@ class Steps:
             return
         if interface == "admin" and until and self.model.data.plans:
             interface = "api"  # The model's requests do not nest; test_undo.py has one that does.
+        interface = self._interface_that_accepts(interface, plain)
         declared = self.model.settings[min(plain)]
         self._declare(min(plain), needs_approval=True)
         self._restart()
@@ -532,6 +534,15 @@ class Steps:
         plans = [*self.model.data.plans, *(request.plan for request in self.model.data.requests)]
         taken = {time for plan in plans for time in (plan.at, plan.until)}
         return next(time for time in count(after // 10 * 10 + 60 * hours, 10) if time not in taken)
+
+    def _interface_that_accepts(self, interface, settings):
+        """The admin's form for several settings refuses to drop rules that it cannot read."""
+        for setting in settings:
+            value = self.model.data.values.get(setting)
+            is_unreadable = value is not None and not self.model.can_read(setting, value)
+            if interface == "admin" and is_unreadable and value.when:
+                return "api"
+        return interface
 
     def _would_hide_an_end(self, settings, at, until):
         """Everybody would keep the first temporary value, and the second would replace its end."""
