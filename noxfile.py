@@ -34,7 +34,7 @@ PAIRS = [
 """Django 6 needs Python 3.12, and only its newest release is run on Python 3.15."""
 
 LEFT_OUT = (
-    *("core", "simulation", "browser", "e2e", "test_typing.py"),
+    *("core", "simulation", "browser", "e2e", "project/test_typing.py"),
     *("attacks/test_server.py", "faults", "power"),
 )
 CHOICE = ("-m", "not e2e", *(f"--ignore=tests/{path}" for path in LEFT_OUT))
@@ -49,7 +49,7 @@ TOOLS = (
 ONE_NODE = (
     *("schema", "admin/test_editor.py", "admin/test_history.py", "admin/test_list.py"),
     *("api/test_settings.py", "api/test_writes.py", "cli/test_values.py", "writing/test_config.py"),
-    "test_windows.py",
+    "integration/test_windows.py",
 )
 """They need no second node, no server and no fork."""
 
@@ -79,7 +79,8 @@ def one_node(session: nox.Session) -> None:
     quick = ("-m", "not long", "--hypothesis-profile", "quick")
     paths = (f"tests/{path}" for path in ONE_NODE)
     session.run("python", "-m", "pytest", *quick, *paths, *session.posargs, env={"PYTHONUTF8": "1"})
-    session.run("python", "-m", "pytest", "tests/test_development.py", *session.posargs)
+    development = "tests/integration/test_development.py"
+    session.run("python", "-m", "pytest", development, *session.posargs)
 
 
 @nox.session(default=False)

@@ -1,7 +1,7 @@
 """All uses of other libraries' undocumented names, which may change in any of their releases.
 
-`tests/test_compat.py` tests each of them against the installed release. `Model._meta` and similar
-names are not here, because Django documents them.
+`tests/project/test_compat.py` tests each of them against the installed release. `Model._meta` and
+similar names are not here, because Django documents them.
 """
 
 from __future__ import annotations

@@ -9,7 +9,7 @@ from raft_config.admin.saving import SavingView
 from raft_config.models import StoredValue
 
 from ..cli.test_pages import Shell, require_same, sessions
-from ..test_docs import blocks, run
+from ..project.test_docs import blocks, run
 
 
 @pytest.mark.slow

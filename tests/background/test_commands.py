@@ -20,11 +20,11 @@ from raft_config.management.commands import raft_node
 from raft_config.node.node import Node
 from raft_config.tasks import queue_name, tick
 
-from .support.peers import SECRETS, URLS, Peers, adopt, elect, make_node
+from ..support.peers import SECRETS, URLS, Peers, adopt, elect, make_node
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 
 
 @pytest.fixture(autouse=True)

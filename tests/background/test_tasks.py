@@ -22,7 +22,7 @@ from raft_config.core.events import TakeSnapshot
 from raft_config.exceptions import ConfigurationError, NotLeaderError
 from raft_config.node.node import Node
 
-from .support.peers import (
+from ..support.peers import (
     SECRETS,
     URLS,
     Clock,

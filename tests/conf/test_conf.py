@@ -56,7 +56,7 @@ def test_config_in_the_settings_themselves_is_refused_with_the_reason(tmp_path):
     (tmp_path / "half_read.py").write_text(
         "from raft_config import config\nRAFT_CONFIG = {'SETTINGS': {'A': (1,)}}\nB = config.A\n"
     )
-    paths = os.pathsep.join([str(tmp_path), str(Path(__file__).parent.parent)])
+    paths = os.pathsep.join([str(tmp_path), str(Path(__file__).parents[2])])
     done = subprocess.run(
         [sys.executable, "-c", "import django; django.setup()"],
         env={**os.environ, "PYTHONPATH": paths, "DJANGO_SETTINGS_MODULE": "half_read"},

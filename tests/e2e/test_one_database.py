@@ -19,7 +19,7 @@ from contextlib import ExitStack
 import pytest
 import requests
 
-from ..test_docs import ROOT, snippets
+from ..project.test_docs import ROOT, snippets
 
 pytestmark = [
     pytest.mark.long,

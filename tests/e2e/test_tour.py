@@ -10,8 +10,8 @@ import pytest
 
 from demo_site.supervisor import BREAKING_ROLLOUT
 
+from ..project.test_demo import demo  # noqa: F401 - a fixture
 from ..support.demos import ROOT, demo_environment, run_demo
-from ..test_demo import demo  # noqa: F401 - a fixture
 
 
 @pytest.mark.long

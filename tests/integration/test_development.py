@@ -15,7 +15,7 @@ from contextlib import contextmanager, suppress
 import pytest
 import requests
 
-from .installed.site import HOST, PATIENCE_SECONDS, ROOT, blocks, eventually
+from ..installed.site import HOST, PATIENCE_SECONDS, ROOT, blocks, eventually
 
 pytestmark = pytest.mark.long
 

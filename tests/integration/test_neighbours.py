@@ -11,9 +11,9 @@ from importlib.util import find_spec
 import pytest
 import requests
 
-from .process.databases import program
-from .support.peers import PATIENCE_SECONDS, eventually
-from .support.project import ROOT, Project
+from ..process.databases import program
+from ..support.peers import PATIENCE_SECONDS, eventually
+from ..support.project import ROOT, Project
 
 pytestmark = pytest.mark.long
 

@@ -13,7 +13,7 @@ from raft_config import Conditional, config
 from raft_config.middleware import settings_for_visitor
 from raft_config.models import StoredValue
 
-from .support.project import HEADER, ROOT, Project
+from ..support.project import HEADER, ROOT, Project
 
 CLUSTER = """
 RAFT_CONFIG |= {

@@ -10,7 +10,7 @@ from pathlib import Path
 import django
 import pytest
 
-from .support.project import ROOT, Project
+from ..support.project import ROOT, Project
 
 pytestmark = pytest.mark.long
 
@@ -73,7 +73,7 @@ def copy(migrated, tmp_path):
 
 def test_recipes_for_mail_pages_flags_models_and_menus(copy):
     site = copy()
-    shutil.copy(Path(__file__).parent / "support/recipes_in_project.py", site.folder)
+    shutil.copy(Path(__file__).parents[1] / "support/recipes_in_project.py", site.folder)
     said = site.run("django", "test", "recipes_in_project")
     assert "Ran 13 tests" in said
     assert ("skipped=3" in said) is not HAS_WAGTAIL

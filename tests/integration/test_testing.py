@@ -23,7 +23,7 @@ from raft_config.exceptions import InvalidCommandError
 from raft_config.schema import Setting
 from raft_config.testing import override_config
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 
 
 @pytest.fixture(autouse=True)

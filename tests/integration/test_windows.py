@@ -14,7 +14,7 @@ from raft_config._time import datetime_at
 from raft_config.management.cli.command import TerminalCommand
 from raft_config.management.cli.terminal import Exit
 
-from .test_docs import ROOT
+from ..project.test_docs import ROOT
 
 SCRIPT = """
 import ctypes, os, sys

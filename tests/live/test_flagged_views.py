@@ -37,7 +37,7 @@ from raft_config import Conditional, Setting, config
 from raft_config.flags import FlagRequiredMixin, flag_is_active, flag_required
 from raft_config.testing import override_config
 
-RECIPES = Path(__file__).parent.parent / "docs" / "recipes.md"
+RECIPES = Path(__file__).parents[2] / "docs" / "recipes.md"
 USERS = {"ada": User(username="ada", is_staff=True), "bob": User(username="bob")}
 urlpatterns = []
 events = []

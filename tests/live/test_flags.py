@@ -41,7 +41,7 @@ from raft_config.middleware import settings_for_visitor
 from raft_config.testing import override_config
 from raft_config.writing import flag_lists
 
-from .support.single_node import store
+from ..support.single_node import store
 
 STAFF = User(username="ada", is_staff=True)
 urlpatterns = [

@@ -18,7 +18,7 @@ from raft_config.exceptions import StaleReadError
 from raft_config.middleware import INDEX_COOKIE, INDEX_HEADER, pinned_settings, read_your_writes
 from raft_config.schema import Setting
 
-from .support.single_node import store, store_elsewhere
+from ..support.single_node import store, store_elsewhere
 
 SETTINGS = {"LIMIT": Setting(10)}
 

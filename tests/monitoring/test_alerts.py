@@ -12,8 +12,8 @@ from django.utils import timezone
 from raft_config import Setting, config
 from raft_config.node.node import get_node
 
-from .support.alerts import RULES, assert_firing, promtool, scrape
-from .support.peers import append, elect, eventually, from_peer
+from ..support.alerts import RULES, assert_firing, promtool, scrape
+from ..support.peers import append, elect, eventually, from_peer
 
 pytestmark = [pytest.mark.long, pytest.mark.django_db(transaction=True)]
 

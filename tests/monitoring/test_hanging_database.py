@@ -23,7 +23,7 @@ from raft_config.transport import wire
 from raft_config.transport.auth import Signer
 from raft_config.urls import rpc_patterns
 
-from .support.peers import PATIENCE_SECONDS, append, eventually, from_peer
+from ..support.peers import PATIENCE_SECONDS, append, eventually, from_peer
 
 pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.usefixtures("raft_settings")]
 

@@ -16,10 +16,10 @@ from raft_config.live.cache import latest
 from raft_config.process.refresher import Refresher
 from raft_config.state_machine import Command, encode_command
 
-from .storage.helpers import IS_SQLITE, statements
-from .storage.write_faults import locked, read_only
-from .support.peers import append, elect, from_peer
-from .support.single_node import stop_periodic_check
+from ..storage.helpers import IS_SQLITE, statements
+from ..storage.write_faults import locked, read_only
+from ..support.peers import append, elect, from_peer
+from ..support.single_node import stop_periodic_check
 
 pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.usefixtures("raft_settings")]
 

@@ -16,11 +16,11 @@ from raft_config.core.state import PROTOCOL_VERSION
 from raft_config.exceptions import PeerUnavailableError
 from raft_config.node import instruments
 
-from .support.peers import append, elect, eventually, from_peer, put
+from ..support.peers import append, elect, eventually, from_peer, put
 
 pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.usefixtures("raft_settings")]
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 DASHBOARD = ROOT / "docs" / "grafana.json"
 
 

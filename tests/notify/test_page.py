@@ -15,7 +15,7 @@ from raft_config import config
 from raft_config.notify.messages import TITLES
 
 from ..cli.test_pages import DOCS, Shell, sessions
-from ..test_docs import blocks, run
+from ..project.test_docs import blocks, run
 from .conftest import send
 from .receivers import SECRET, web_server
 

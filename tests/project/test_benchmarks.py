@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from .support.demos import ROOT
+from ..support.demos import ROOT
 
 SHORT_RUNS = (
     "admin --saves 1",

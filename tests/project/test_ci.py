@@ -14,7 +14,7 @@ import pytest
 
 pytestmark = pytest.mark.long
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 PYTEST = '"${pytest[@]}"'
 ASKED_FOR = {f"RAFT_CONFIG_TEST_{program}": "1" for program in ("BROWSER", "ETCD", "NPM", "REDIS")}
 SERVERS = {

@@ -22,7 +22,7 @@ from demo_site.cluster import DemoError, Request
 from demo_site.supervisor import start_command
 from raft_config.writing.command_builder import encoded
 
-from .support.demos import Demo, run_demo
+from ..support.demos import Demo, run_demo
 
 # -- the environment
 

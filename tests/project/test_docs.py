@@ -29,7 +29,7 @@ from raft_config.schema.declarative import registry as classes
 from raft_config.schema.kinds import BUILTIN
 from raft_config.signals import config_changed
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 PAGES_OF_DOCS = [f"docs/{path.name}" for path in sorted((ROOT / "docs").glob("*.md"))]
 PAGES = ["docs/architecture.md"]
 PAGES_ABOUT_THE_PROJECT = ["docs/settings.md", "docs/using.md"]
@@ -48,9 +48,9 @@ RUN_BY_THEIR_OWN_TEST = {
     "docs/openfeature.md": ("cli/test_pages.py", 2),
     "docs/operations.md": ("cluster/test_page.py", 8),
     "docs/quickstart.md": ("installed/test_quickstart.py", 5),
-    "docs/recipes.md": ("test_recipes.py", 25),
+    "docs/recipes.md": ("integration/test_recipes.py", 25),
     "docs/rollouts.md": ("cli/test_pages.py", 4),
-    "docs/testing.md": ("test_project_tests.py", 3),
+    "docs/testing.md": ("integration/test_project_tests.py", 3),
     "docs/three-servers.md": ("installed/test_three_servers.py", 19),
 }
 """How many each of them has. If you add one, make sure that it is run."""

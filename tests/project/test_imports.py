@@ -18,7 +18,7 @@ from django.utils.module_loading import import_string
 from raft_config import _hooks
 from raft_config.conf import ENGINES
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 
 OPTIONAL = {
     *("PIL", "dotenv", "health_check", "openfeature", "opentelemetry", "prometheus_client"),

@@ -48,7 +48,7 @@ def test_every_remedy_is_followed_by_a_test() -> None:
     names = {
         ast.literal_eval(name)
         for folder in ("remedies", "process")
-        for path in Path(__file__).with_name(folder).glob("test_*.py")
+        for path in Path(__file__).parent.with_name(folder).glob("test_*.py")
         for node in ast.walk(ast.parse(path.read_text("utf-8")))
         if isinstance(node, ast.Call) and ast.unparse(node.func) == "pytest.mark.follows"
         for name in node.args

@@ -17,7 +17,7 @@ from django.test import override_settings
 
 from raft_config.schema import Setting, stubs
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 # Kept between runs, or each would read all of Django again.
 CACHE = Path(tempfile.gettempdir()) / "raft_config_tests_mypy"
 

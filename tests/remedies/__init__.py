@@ -2,5 +2,5 @@
 
 A test causes the trouble, sees the message, does what the entry says, and sees the trouble gone.
 Its mark `follows` names the entry: by the code of a finding, or by the first words of the entry.
-`tests/test_message_page.py` fails for an entry that no test follows.
+`tests/project/test_message_page.py` fails for an entry that no test follows.
 """

@@ -1,4 +1,4 @@
-"""The annotations of `raft_config stubs`. `tests/test_typing.py` runs mypy on such a file."""
+"""The annotations of `raft_config stubs`. `tests/project/test_typing.py` runs mypy on them."""
 
 import datetime as dt
 import enum
