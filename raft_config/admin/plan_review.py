@@ -27,6 +27,7 @@ from ..writing.delivery import catch_up_to_plan
 from ..writing.outcomes import Outcome
 from ..writing.plan import ChangePlan
 from ..writing.rescheduling import Rescheduling
+from ..writing.schedule_changes import Replacement
 from .base import PageAdmin
 from .carried_input import sealed
 from .change_preview import WORDING, ChangePreview, EffectsInWords, without_replaced
@@ -65,8 +66,8 @@ class PlanReview(SavingView):
                 raise PageError(_not_current(error)) from error
         if not self.is_confirmed or "expected" not in posted:
             suggested = "" if self.review_of(self.plan.names) else self.comment
-            # A restored scheduled change keeps its reason.
-            suggested = getattr(self.plan, "reason", "") or suggested
+            if isinstance(self.plan, Replacement) and self.plan.reason:
+                suggested = self.plan.reason  # a restored scheduled change keeps its reason
             self.form = CommentForm(initial={"comment": posted.get("comment", suggested)})
             return self.show()
         if not permissions.changeable(self.request.user):

@@ -10,7 +10,7 @@ from rest_framework.response import Response
 
 from ..approvals import requests
 from ..live.cache import latest
-from ..state_machine import ChangeRequest, RequestStatus
+from ..state_machine import CancelSchedule, ChangeRequest, Command, RequestStatus
 from ..writing.outcomes import write
 from ..writing.trial import Present
 from . import answers, inputs
@@ -89,10 +89,7 @@ def _row(user: Any, request: ChangeRequest, outdated: str, present: Present) -> 
         "deadline": request.deadline,
         "values": {name: text for name, text in request.texts.items() if name in names},
         "switch": {name: off for name, off in request.switch.items() if name in names},
-        "apply_at": getattr(command, "apply_at", None),
-        "expires_at": getattr(command, "expires_at", None),
-        "cancels": getattr(command, "schedule_id", None),
-        **({"replaces": replaces} if (replaces := getattr(command, "replaces", ())) else {}),
+        **_schedule_fields(command),
         "outdated": outdated or None,
         "consequences": [consequence.as_data() for consequence in effects.consequences]
         if effects
@@ -100,3 +97,13 @@ def _row(user: Any, request: ChangeRequest, outdated: str, present: Present) -> 
         "can_approve": is_current and requests.may_approve(user, request),
         "answer": request.answer and {"note": request.answer},
     }
+
+
+def _schedule_fields(command: Command | CancelSchedule) -> dict[str, Any]:
+    """The fields that say what the requested command does to the schedule."""
+    if isinstance(command, CancelSchedule):
+        return {"apply_at": None, "expires_at": None, "cancels": command.schedule_id}
+    fields = {"apply_at": command.apply_at, "expires_at": command.expires_at, "cancels": None}
+    if command.replaces:
+        return {**fields, "replaces": command.replaces}
+    return fields

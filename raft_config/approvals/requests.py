@@ -40,6 +40,7 @@ from ..writing.command_builder import Author, expectations, move_needed, usernam
 from ..writing.consequences import Consequence, Effects, cancellation_in_words, if_muted
 from ..writing.from_python import AnswerOptions, answer_of
 from ..writing.gate import account_of, needing_approval
+from ..writing.outcomes import Writable
 from ..writing.stale_requests import outdated_among
 from ..writing.stored_change import StoredChange
 from ..writing.trial import Present
@@ -228,7 +229,7 @@ def plan_answer(number: int, status: RequestStatus, author: Author) -> Closing:
 
 
 @dataclass(frozen=True, slots=True)
-class Closing:
+class Closing(Writable):
     """The plan that closes a request. If two users answer at once, the first in the log wins."""
 
     request: ChangeRequest

@@ -183,22 +183,46 @@ class Timeline:
         afterwards or its period is over by then. For a permanent value, only the start is checked.
         `plan` may be a span of another timeline.
         """
+        gaps = []
+        # Whether an interruption is harmless depends on what follows it, so walk backwards. It is
+        # harmless if only other interruptions lie between it and either the end of the period or a
+        # span with the requested value.
+        is_interruption_harmless = bool(plan.until)
+        for span in reversed(self._changes_during(plan)):
+            if span.state.has_value_of(plan.state):
+                if not span.is_empty:
+                    is_interruption_harmless = True
+                continue
+            overlap = span.during(plan.start, plan.until)
+            if overlap is None:
+                continue
+            if is_interruption_harmless and _is_interruption(span, plan):
+                continue
+            gaps.append(overlap)
+            is_interruption_harmless = False
+        gaps.reverse()
+        return gaps
+
+    def _changes_during(self, period: Span) -> tuple[Span, ...]:
+        """The spans that end after `period.start`, and start before `period.until`.
+
+        For a period without an end, that is only the span in which it starts.
+        """
         # Use a binary search: a setting may have a thousand scheduled changes, and a page asks for
         # the gaps of each.
-        first = bisect_right(self.changes, plan.start or 0, key=lambda span: span.end or math.inf)
-        last = first + 1
-        if plan.until:
-            last = bisect_left(self.changes, plan.until, key=lambda span: span.start or 0)
-        gaps, goes_on = [], bool(plan.until)
-        for span in self.changes[first:last][::-1]:
-            if span.state.has_value_of(plan.state):
-                goes_on = goes_on or not span.is_empty
-            elif part := span.during(plan.start, plan.until):
-                is_whole = (span.start, span.end) == (plan.start, plan.until)
-                is_longer = (span.end or math.inf) > (plan.until or 0)
-                goes_on = goes_on and span.interrupts and not (is_whole or is_longer)
-                gaps += [] if goes_on else [part]
-        return gaps[::-1]
+        first = bisect_right(self.changes, period.start or 0, key=lambda span: span.end or math.inf)
+        if period.until:
+            stop = bisect_left(self.changes, period.until, key=lambda span: span.start or 0)
+        else:
+            stop = first + 1
+        return self.changes[first:stop]
+
+
+def _is_interruption(span: Span, period: Span) -> bool:
+    """Whether `span` is meant to interrupt, and neither fills `period` exactly nor outlasts it."""
+    fills_period = (span.start, span.end) == (period.start, period.until)
+    outlasts_period = (span.end or math.inf) > (period.until or 0)
+    return span.interrupts and not fills_period and not outlasts_period
 
 
 def timeline_of(state: SettingState, now: float) -> Timeline:

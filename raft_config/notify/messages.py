@@ -36,7 +36,9 @@ from ..state_machine import (
     INTERNAL,
     REQUEST,
     ROLLOUTS,
+    CancelSchedule,
     ChangeRequest,
+    Command,
     Note,
     Origin,
     Plan,
@@ -205,9 +207,12 @@ class Message:
             return None
         resumes = [name for name in self.changes if request.switch.get(name) is False]
         data = {"number": request.number, "author": request.note.user, "resumes": resumes}
-        cancels = getattr(request.command, "schedule_id", None)
-        if getattr(request.command, "keeps", False):
-            data["keeps"] = True
+        command = request.command
+        cancels = None
+        if isinstance(command, CancelSchedule):
+            cancels = command.schedule_id
+            if command.keeps:
+                data["keeps"] = True
         data["consequences"] = [
             consequence.as_data() for consequence in self.consequences[:MAX_LINES]
         ]
@@ -297,9 +302,9 @@ def _message(records: Sequence[Record], plan: Plan | None) -> Message:
         if plan and plan.is_cancelled:
             texts = dict(plan.values)
         asked = dict.fromkeys(request.switch, ()) | {name: [texts[name]] for name in sorted(texts)}
-        begins, ends = (
-            getattr(command, attribute, None) for attribute in ("apply_at", "expires_at")
-        )
+        begins = ends = None
+        if isinstance(command, Command):
+            begins, ends = command.apply_at, command.expires_at
         kind, note = f"request.{request.status}", request.answer or request.note
         return Message(kind, event.index, note, changes or asked, begins, ends, request)
     if plan is None or changes:

@@ -71,7 +71,8 @@ class ChangeRequest:
     @property
     def switch(self) -> Mapping[str, bool]:
         """The settings that the request switches off (True) or resumes (False)."""
-        return getattr(self.command, "switch", {})
+        command = self.command
+        return command.switch if isinstance(command, Command) else {}
 
     @property
     def names(self) -> list[str]:

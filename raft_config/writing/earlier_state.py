@@ -22,7 +22,7 @@ from .consequences import OF_OVERLAPS, Consequence, ConsequenceKind, Effects
 from .trial import state_about
 
 
-class Earlier:
+class StateBeforeEntry:
     """The state just before the entry at `index`. Each part is loaded on first use, and cached."""
 
     def __init__(self, index: int) -> None:

@@ -81,10 +81,10 @@ def _in_english(plan: Writable | Replay) -> Effects:
     try:
         # The values of a program's `ChangePlan` are not validated yet, and most such plans are too
         # simple to need a trial. `trial_to_log` handles both.
-        find = plan.trial_to_log() if hasattr(plan, "trial_to_log") else plan.effects
-        if find or is_node_muted():
+        trial = plan.effects if isinstance(plan, Replay) else plan.trial_to_log()
+        if trial or is_node_muted():
             with translation.override(None):
-                return find() if find else Effects([], if_muted())
+                return trial() if trial else Effects([], if_muted())
     except (ValidationError, CommandError):
         pass  # the write itself raises the same error, in the caller's language
     except Exception as error:  # noqa: BLE001 - a line of the log must never stop a change

@@ -136,7 +136,8 @@ def admitted(command: AnyCommand, summary: str = "") -> AnyCommand:
     if not is_in_use():
         return command
     texts = _texts_of(command)
-    names = ", ".join(names_that_wait(texts, getattr(command, "switch", {})))
+    switch = command.switch if isinstance(command, Command) else {}
+    names = ", ".join(names_that_wait(texts, switch))
     if not names:
         return command
     if not isinstance(command, Command | CancelSchedule):
@@ -195,7 +196,8 @@ def filed_as(request_id: str) -> int | None:
 
 
 def _request_for(command: Command | CancelSchedule, texts: Mapping[str, str | None]) -> FileRequest:
-    note, expected = command.note, getattr(command, "expected", {})
+    note = command.note
+    expected = command.expected if isinstance(command, Command) else {}
     deadline = note.changed_at + REQUEST_SECONDS
     requested = replace(command, request_id="", note=account_note(note.user))
     if isinstance(requested, Command):

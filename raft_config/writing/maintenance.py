@@ -35,6 +35,7 @@ from .command_builder import Author
 from .consequences import Effects
 from .delivery import submit
 from .large_changes import rewrites_of
+from .outcomes import Writable
 from .stored_change import StoredChange
 
 
@@ -128,7 +129,7 @@ def _settings() -> State:
 
 
 @dataclass(frozen=True, slots=True)
-class Rewriting:
+class Rewriting(Writable):
     """The plan that submits a `Rewrite`. It has no effect that visitors could notice."""
 
     command: Rewrite

@@ -43,7 +43,23 @@ logger = logging.getLogger("raft_config")
 
 
 class Writable(Protocol):
-    """A plan of any kind."""
+    """A plan of any kind. A class that inherits from this gets the defaults."""
+
+    __slots__ = ()
+
+    @property
+    def names(self) -> Sequence[str]:
+        """The settings that the plan would change; empty if it does not name any."""
+        return ()
+
+    @property
+    def stops(self) -> bool:
+        """Whether the plan is an emergency stop."""
+        return False
+
+    def trial_to_log(self) -> Callable[[], Effects] | None:
+        """A function that computes the effects for the log, or None if no trial is needed."""
+        return self.effects
 
     def effects(self, reader: Any = None, wording: Wording = PLAIN, /) -> Effects: ...
     def make(self, author: Author) -> Answer: ...
@@ -223,9 +239,9 @@ def _refuse_another_change(plan: Writable, earlier: Outcome, author: Author) -> 
 
 
 def _is_another_request(plan: Writable, number: int) -> bool:
-    if getattr(plan, "stops", False):  # an emergency stop never becomes a request
+    if plan.stops:  # an emergency stop never becomes a request
         return True
-    names = set(getattr(plan, "names", ()))
+    names = set(plan.names)
     for request in pending():
         if isinstance(request, ChangeRequest) and request.number == number:
             return bool(names) and names.isdisjoint(request.names)

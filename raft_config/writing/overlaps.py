@@ -62,11 +62,12 @@ def as_correction(interruption: ChangePlan, present: Present) -> ChangePlan | No
 def _among(plan: ChangePlan, states: list[SettingState]) -> ChangePlan:
     start = plan.apply_at.timestamp() if plan.apply_at else 0.0
     end = plan.expires_at.timestamp() if plan.expires_at else 0.0
+    replaced = plan.replaces if isinstance(plan, Replacement) else ()
     periods = {
         schedule_id: period
         for state in states
         for schedule_id, period in _periods(state).items()
-        if schedule_id not in getattr(plan, "replaces", ()) and period != (start, end)
+        if schedule_id not in replaced and period != (start, end)
     }
     nests = any(first <= start and end <= last for first, last in periods.values())
     # Running values are not enclosed: a change that starts now replaces a running value that ends

@@ -15,7 +15,7 @@ import hashlib
 import logging
 import time
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field, fields, replace
 from datetime import datetime, timezone
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
@@ -402,6 +402,11 @@ class ChangePlan:
                 name=name,
                 problem=localized_message(problem),
             )
+
+
+def plan_fields(plan: ChangePlan) -> dict[str, Any]:
+    """The fields that every `ChangePlan` has, as keyword arguments for one of its subclasses."""
+    return {plan_field.name: getattr(plan, plan_field.name) for plan_field in fields(ChangePlan)}
 
 
 def propose_plan(make_plan: Callable[[], ChangePlan], options: PlanOptions) -> Answer:

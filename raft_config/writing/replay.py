@@ -26,7 +26,7 @@ from ..state_machine import (
 from ..storage.log import DatabaseLog
 from .change_effects import effects_of, effects_of_cancelling
 from .consequences import Effects, if_muted
-from .earlier_state import Earlier
+from .earlier_state import StateBeforeEntry
 from .trial import Present
 
 
@@ -42,7 +42,7 @@ class Replay:
         command, planned = self._command(), records.plan_at(self.index)
         if not (names and isinstance(command, Command | CancelSchedule)):
             return Effects([], if_muted())
-        present = Present.of(Earlier(self.index).state)
+        present = Present.of(StateBeforeEntry(self.index).state)
         if isinstance(command, CancelSchedule):
             texts = {name: planned.values[name] for name in names} if planned else {}
             return effects_of_cancelling(command.schedule_id, texts, present, wording)

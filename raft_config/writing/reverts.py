@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
 from django.utils.translation import gettext as _
@@ -22,8 +22,8 @@ from ..schema import SchemaError, declared
 from ..state_machine import NEST_VERSION, is_end
 from .consequences import Consequence, ConsequenceKind, Effects, of_timeline
 from .differences import text_to_show
-from .earlier_state import Earlier
-from .plan import ChangePlan, Encoded, Unreadable
+from .earlier_state import StateBeforeEntry
+from .plan import ChangePlan, Encoded, Unreadable, plan_fields
 from .trial import Present
 
 
@@ -52,9 +52,9 @@ class Restoration(ChangePlan):
         return Effects(differences, consequences)
 
 
-def plan_revert(index: int, earlier: Earlier | None = None) -> ChangePlan:
+def plan_revert(index: int, earlier: StateBeforeEntry | None = None) -> ChangePlan:
     """Return the plan that reverts the entry at `index`. Raises HistoryUnavailableError."""
-    earlier = earlier or Earlier(index)
+    earlier = earlier or StateBeforeEntry(index)
     made, present = earlier.made, earlier.present
     texts, reset, expected = records.undoing(index, made)
     for old, new in map(before_and_after, made):
@@ -97,7 +97,9 @@ class _Successor(NamedTuple):
     """The id of this value's end if it is temporary too; otherwise 0."""
 
 
-def _successors_of_expired(old_texts: records.Texts, earlier: Earlier) -> dict[str, _Successor]:
+def _successors_of_expired(
+    old_texts: records.Texts, earlier: StateBeforeEntry
+) -> dict[str, _Successor]:
     """The values that an undo sets instead of old temporary values that have expired by now.
 
     They are taken from the end of the entry's own temporary value. What that end restores differs
@@ -138,12 +140,13 @@ def changed_since(names: Collection[str], index: int) -> tuple[str, ...]:
 
 def plan_restore(index: int) -> ChangePlan:
     """Return the plan that restores all values as of `index`. Raises like `plan_revert`."""
-    plan = _with_ends(_going_back(*records.restoring(index)), Earlier(index + 1), {})
-    given = {field.name: getattr(plan, field.name) for field in fields(plan)}
-    return Restoration(**given, index=index)
+    plan = _with_ends(_going_back(*records.restoring(index)), StateBeforeEntry(index + 1), {})
+    return Restoration(**plan_fields(plan), index=index)
 
 
-def _with_ends(plan: ChangePlan, earlier: Earlier, known_ends: Mapping[str, int]) -> ChangePlan:
+def _with_ends(
+    plan: ChangePlan, earlier: StateBeforeEntry, known_ends: Mapping[str, int]
+) -> ChangePlan:
     """Set `resumes`, so that values that were temporary get their ends back.
 
     `known_ends` has the ids of the ends that the caller has already determined.

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timezone
 from types import EllipsisType
 from typing import TYPE_CHECKING, Any
@@ -35,8 +35,7 @@ from ..state_machine import (
     Note,
     Origin,
     Scheduled,
-    TemporaryEnd,
-    read_scheduled,
+    is_end,
 )
 from . import delivery
 from .change_effects import effects_of_cancelling
@@ -45,7 +44,8 @@ from .consequences import Effects, if_approval_needed
 from .earlier_state import compared_with
 from .from_python import Options, answer_of
 from .gate import WITHOUT_APPROVAL
-from .plan import ChangePlan, Encoded
+from .outcomes import Writable
+from .plan import ChangePlan, Encoded, plan_fields
 from .stored_change import StoredChange
 from .trial import Present
 
@@ -54,7 +54,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
-class Cancellation:
+class Cancellation(Writable):
     """Removes a scheduled change. Removing the end of a temporary value makes it permanent."""
 
     schedule_id: int
@@ -111,9 +111,11 @@ class Replacement(ChangePlan):
 
     @classmethod
     def of(cls, plan: ChangePlan, replaces: Collection[int], reason: str = "") -> Replacement:
-        given = {part.name: getattr(plan, part.name) for part in fields(ChangePlan)}
-        ids = tuple(sorted({*replaces, *getattr(plan, "replaces", ())}))
-        return cls(**given, replaces=ids, reason=reason or getattr(plan, "reason", ""))
+        schedule_ids = set(replaces)
+        if isinstance(plan, Replacement):
+            schedule_ids.update(plan.replaces)
+            reason = reason or plan.reason
+        return cls(**plan_fields(plan), replaces=tuple(sorted(schedule_ids)), reason=reason)
 
     def limited_to(self, user: Any = None) -> ChangePlan:
         """All or nothing, because settings that are left out would lose their scheduled change."""
@@ -158,11 +160,6 @@ def find_scheduled(schedule_id: int) -> Scheduled:
         if row.schedule_id == schedule_id and row.note.origin != Origin.PART:
             return row
     raise NotPendingError(schedule_id)
-
-
-def is_end(row: Scheduled) -> bool:
-    """Whether the row is the end of a running temporary value."""
-    return isinstance(read_scheduled(row), TemporaryEnd)
 
 
 def plan_cancel(schedule_id: int) -> Cancellation:

@@ -180,7 +180,8 @@ def tried(command: Command | CancelSchedule, name: str, present: Present) -> Tri
             resumes={name: command.resumes[name]} if name in command.resumes else {},
             returns={name: command.returns[name]} if name in command.returns else {},
         )
-    index = 1 + max([state.index_of(name), *state.scheduled, *getattr(command, "encloses", ())])
+    enclosed = command.encloses if isinstance(command, Command) else ()
+    index = 1 + max([state.index_of(name), *state.scheduled, *enclosed])
     lasting, changes = state.lasting_text(name), apply(state, command, index)
     state.apply_changes("", index, changes)
     timeline = timeline_in(state, name, now)

@@ -14,7 +14,7 @@ differs.
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import fields, replace
+from dataclasses import replace
 from typing import Any
 
 from django.utils.timezone import get_current_timezone
@@ -28,17 +28,17 @@ from ..live.setting_state import state_in
 from ..node.node import get_node
 from ..state_machine import NEST_VERSION, Note, Plan, Scheduled, State, is_end
 from .consequences import ConsequenceKind
-from .earlier_state import Earlier
+from .earlier_state import StateBeforeEntry
 from .gate import names_that_wait
-from .plan import ChangePlan
+from .plan import ChangePlan, plan_fields
 from .rescheduling import RemovedChange, Rescheduling
 from .reverts import changed_since, plan_revert
 from .schedule_changes import Cancellation, Replacement, datetime_of, plan_of_states, reason_of
 
 
-def plan_undo(index: int, earlier: Earlier | None = None) -> ChangePlan | Cancellation:
+def plan_undo(index: int, earlier: StateBeforeEntry | None = None) -> ChangePlan | Cancellation:
     """Plan to undo the entry at `index`. Raises HistoryUnavailableError, InvalidCommandError."""
-    earlier = earlier or Earlier(index)
+    earlier = earlier or StateBeforeEntry(index)
     plan, entry = _undo_of(earlier), earlier.entry
     if entry and isinstance(plan, ChangePlan):
         changed = (*plan.values, *plan.reset)
@@ -64,8 +64,8 @@ def can_undo(index: int, user: Any = None) -> bool:
     return ConsequenceKind.NOT_RESTORED not in kinds
 
 
-class _BeforeScheduleChange(Earlier):
-    """An `Earlier` for an entry that changed only the schedule. It makes no queries."""
+class _BeforeScheduleChange(StateBeforeEntry):
+    """The state before an entry that changed only the schedule. It makes no queries."""
 
     def __init__(self, planned: Plan, present: State) -> None:
         rows = (replace(row, values=under_present_names(row.values)) for row in planned.replaced)
@@ -111,7 +111,7 @@ def made_at(note: Note) -> str:
     return ""
 
 
-def _undo_of(earlier: Earlier) -> ChangePlan | Cancellation:
+def _undo_of(earlier: StateBeforeEntry) -> ChangePlan | Cancellation:
     index = earlier.index
     own = _pending(earlier.present.scheduled.get(index), earlier.present)
     if row := _replaced_by(earlier, own):
@@ -131,7 +131,7 @@ def _undo_of(earlier: Earlier) -> ChangePlan | Cancellation:
         )
         raise InvalidCommandError(problem, index=index)
     end = earlier.planned.expires_at if earlier.planned else None
-    if end and end <= earlier.now and _revives_a_sale(plan):
+    if end and end <= earlier.now and _makes_temporary_value_permanent(plan):
         problem = noop(
             "That temporary value is over, and so is the one before it. Set the value that you "
             "want."
@@ -140,7 +140,7 @@ def _undo_of(earlier: Earlier) -> ChangePlan | Cancellation:
     return _with_removed_changes(plan, earlier)
 
 
-def _with_removed_changes(revert: ChangePlan, earlier: Earlier) -> ChangePlan:
+def _with_removed_changes(revert: ChangePlan, earlier: StateBeforeEntry) -> ChangePlan:
     """Add the scheduled changes that the entry removed when it set its values, if possible."""
     replaced = earlier.planned.replaced if earlier.planned else ()
     rows = [row for row in replaced if not is_end(row) and not _is_back(row, earlier)]
@@ -162,11 +162,10 @@ def _with_removed_changes(revert: ChangePlan, earlier: Earlier) -> ChangePlan:
             removed[row.schedule_id] = RemovedChange(row, _plan_again(row, None, earlier))
     if not removed:
         return revert
-    given = {field.name: getattr(revert, field.name) for field in fields(revert)}
-    return Rescheduling(**given, removed=removed)
+    return Rescheduling(**plan_fields(revert), removed=removed)
 
 
-def _has_only_added_an_end(earlier: Earlier) -> bool:
+def _has_only_added_an_end(earlier: StateBeforeEntry) -> bool:
     """Whether the entry only added an end to values that would have been restored anyway.
 
     An example is an interrupted temporary value that got its end back.
@@ -178,7 +177,7 @@ def _has_only_added_an_end(earlier: Earlier) -> bool:
     return not is_removal and planned.values.items() <= returning.items()
 
 
-def _revives_a_sale(plan: ChangePlan) -> bool:
+def _makes_temporary_value_permanent(plan: ChangePlan) -> bool:
     return any(one.kind is ConsequenceKind.WAS_TEMPORARY for one in plan.effects().consequences)
 
 
@@ -189,7 +188,7 @@ def _pending(row: Scheduled | None, state: State) -> Scheduled | None:
     return replace(row, values=values)
 
 
-def _replaced_by(earlier: Earlier, own: Scheduled | None) -> Scheduled | None:
+def _replaced_by(earlier: StateBeforeEntry, own: Scheduled | None) -> Scheduled | None:
     """The row that the entry removed from the schedule, if a single change can restore it.
 
     That change replaces `own`, the row that the entry added. Return None unless the entry removed
@@ -211,7 +210,7 @@ def _replaced_by(earlier: Earlier, own: Scheduled | None) -> Scheduled | None:
     return None if _is_back(row, earlier) or _is_lost(row, earlier.state) else row
 
 
-def _is_back(row: Scheduled, earlier: Earlier) -> bool:
+def _is_back(row: Scheduled, earlier: StateBeforeEntry) -> bool:
     """Whether a later entry has scheduled the same settings for the same times."""
     return any(
         (other.apply_at, other.expires_at, other.values.keys())
@@ -232,7 +231,7 @@ def _is_lost(row: Scheduled, before: State) -> bool:
     return any(state_in(name, text).problem for name, text in returning)
 
 
-def _has_swallowed_a_sale(row: Scheduled, own: Scheduled, earlier: Earlier) -> bool:
+def _outlasts_interrupted_value(row: Scheduled, own: Scheduled, earlier: StateBeforeEntry) -> bool:
     """Whether `own` outlasts a temporary value that `row` only interrupted and that can resume."""
     before, present = earlier.state, earlier.present
     # Changes made since then to what follows the temporary value must not be lost.
@@ -248,7 +247,7 @@ def _has_swallowed_a_sale(row: Scheduled, own: Scheduled, earlier: Earlier) -> b
     return outlasts and is_untouched and not _is_lost(row, before)
 
 
-def _plan_again(row: Scheduled, own: Scheduled | None, earlier: Earlier) -> ChangePlan:
+def _plan_again(row: Scheduled, own: Scheduled | None, earlier: StateBeforeEntry) -> ChangePlan:
     before = earlier.state
     texts, start, end = row.values, row.apply_at, row.expires_at
     if is_end(row):
@@ -266,7 +265,7 @@ def _plan_again(row: Scheduled, own: Scheduled | None, earlier: Earlier) -> Chan
         encloses = tuple(sorted({end.schedule_id for end in shorter if end}))
         plan = replace(plan, nests=bool(row.interrupts or encloses or waiting), encloses=encloses)
     was_kept = earlier.planned and earlier.planned.is_cancelled
-    if is_end(row) and (was_kept or (own and _has_swallowed_a_sale(row, own, earlier))):
+    if is_end(row) and (was_kept or (own and _outlasts_interrupted_value(row, own, earlier))):
         returns = {name: (text, row.interrupts.get(name, 0)) for name, text in row.values.items()}
         plan = replace(plan, returns=returns)
     if is_end(row) or (own and is_end(own)):  # the undo affects the values in force

@@ -167,8 +167,10 @@ def test_keeping_or_cancelling_any_plan_is_undone_without_a_warning(tmp_path, ar
 
 @pytest.mark.slow
 def test_an_undo_that_silently_loses_an_end_is_caught(tmp_path, monkeypatch):
-    monkeypatch.setattr("raft_config.writing.earlier_state.Earlier.ends_of", lambda *_: [])
-    monkeypatch.setattr("raft_config.writing.earlier_state.Earlier.timelines", lambda *_: {})
+    monkeypatch.setattr("raft_config.writing.earlier_state.StateBeforeEntry.ends_of", lambda *_: [])
+    monkeypatch.setattr(
+        "raft_config.writing.earlier_state.StateBeforeEntry.timelines", lambda *_: {}
+    )
     with closing(LocalNode(tmp_path)) as node:
         stories = ShortStories(node, "limit", ["python"])
         stories.undo_each(STATES["temporary"], {"set": ACTIONS["set"]})

@@ -31,7 +31,7 @@ from ...schema.strict_json import MAX_INTEGER
 from ...state_machine import Plan
 from ...storage import stored_version
 from ...writing import gate
-from ...writing.earlier_state import Earlier
+from ...writing.earlier_state import StateBeforeEntry
 from ...writing.plan import ChangePlan
 from ...writing.reverts import plan_restore
 from ...writing.schedule_changes import Cancellation, Replacement
@@ -62,7 +62,7 @@ def _point(index: int, found: Sequence[records.Change]) -> str:
     return _("After index %d") % index
 
 
-def _undo_of(earlier: Earlier) -> ChangePlan | Cancellation | None:
+def _undo_of(earlier: StateBeforeEntry) -> ChangePlan | Cancellation | None:
     try:
         return plan_undo(earlier.index, earlier)
     except InvalidCommandError:
@@ -152,7 +152,7 @@ class HistoryPages(PageAdmin):
     def revert(self, request: HttpRequest, index: int) -> HttpResponseBase:
         """Undo the changes of the entry at `index`, or only those of the settings in `?name=`."""
         self._require_index(index)
-        earlier, visible = Earlier(index), visible_names(request.user)
+        earlier, visible = StateBeforeEntry(index), visible_names(request.user)
         with error_page_if_forgotten():
             undo = _undo_of(earlier)
         entry = earlier.entry
@@ -171,7 +171,7 @@ class HistoryPages(PageAdmin):
         only = [] if isinstance(undo, Replacement) else request.GET.getlist("name")
 
         def make_plan() -> ChangePlan:
-            plan = _undo_of(Earlier(index)) if request.POST else undo
+            plan = _undo_of(StateBeforeEntry(index)) if request.POST else undo
             plan = plan if isinstance(plan, ChangePlan) else ChangePlan({})
             return (plan.only(only) if only else plan).limited_to(request.user)
 

@@ -16,9 +16,9 @@ from ...history.forecast import timeline_of
 from ...history.states import current_states
 from ...history.timeline_text import gaps_in_words
 from ...node.node import get_node
-from ...state_machine import Scheduled
+from ...state_machine import Scheduled, is_end
 from ...writing.consequences import ConsequenceKind
-from ...writing.schedule_changes import Cancellation, find_scheduled, is_end, plan_end
+from ...writing.schedule_changes import Cancellation, find_scheduled, plan_end
 from ...writing.successors import find_successor
 from ...writing.undo import plan_undo
 from ..base import PageAdmin

@@ -10,7 +10,7 @@ from django.utils.translation import gettext as _
 
 from ...approvals import requests
 from ...exceptions import noop
-from ...state_machine import ChangeRequest, RequestStatus
+from ...state_machine import CancelSchedule, ChangeRequest, RequestStatus
 from ...writing.consequences import Effects
 from ...writing.outcomes import write
 from ...writing.trial import Present
@@ -33,7 +33,13 @@ def _requests(terminal: Terminal, _options: Namespace) -> Exit:
 
 def _data(request: ChangeRequest, outdated: str, effects: Effects) -> dict[str, Any]:
     command = request.command
-    times = {name: getattr(command, name, None) for name in ("apply_at", "expires_at")}
+    times: dict[str, float | None]
+    if isinstance(command, CancelSchedule):
+        times = {"apply_at": None, "expires_at": None}
+        cancels = command.schedule_id
+    else:
+        times = {"apply_at": command.apply_at, "expires_at": command.expires_at}
+        cancels = None
     return {
         "number": request.number,
         "user": request.note.user,
@@ -46,7 +52,7 @@ def _data(request: ChangeRequest, outdated: str, effects: Effects) -> dict[str, 
             name: at and local_time(at)
             for name, at in {**times, "deadline": request.deadline}.items()
         },
-        "cancels": getattr(command, "schedule_id", None),
+        "cancels": cancels,
         "outdated": outdated or None,
     }
 

@@ -162,8 +162,9 @@ def write(options: Namespace, make_plan: PlanMaker, origin: str = Origin.CLI) ->
 
 
 def _with_times(options: Namespace, plan: ChangePlan | Cancellation) -> ChangePlan | Cancellation:
-    times = vars(options).keys() & {"apply_at", "expires_at"}
-    return replace(plan, **{key: getattr(options, key) for key in times})
+    """Add the start and the end to the plan, if the subcommand has options for them."""
+    times = {key: at for key, at in vars(options).items() if key in ("apply_at", "expires_at")}
+    return replace(plan, **times)
 
 
 def consequence_lines(outcome: Outcome) -> list[str]:
