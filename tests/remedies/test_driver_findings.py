@@ -59,7 +59,7 @@ def codes(nodes: Cluster, node_id: str) -> set[str]:
     return {finding["code"] for finding in Operator(nodes).wrong(node_id)}
 
 
-@pytest.mark.follows("schedule-needs-driver", "change-overdue", "The node has no driver")
+@pytest.mark.follows("schedule-needs-driver", "change-overdue", "Nothing keeps time")
 def test_scheduled_changes_of_a_single_node_are_made_once_its_driver_runs(alone: Cluster) -> None:
     alone.kill("a")  # its web server would begin to drive it when raft_doctor calls
     alone.do("a", "raft_config", "set", "SHOP_NAME=later", "--apply-at", "+1h")
@@ -83,7 +83,7 @@ def test_change_that_was_due_without_a_quorum_is_made_afterwards(nodes: Cluster)
     await_health(nodes, "sale")
 
 
-@pytest.mark.follows("The node has no driver")
+@pytest.mark.follows("Nothing keeps time")
 def test_new_node_can_be_verified_once_its_driver_runs(alone: Cluster) -> None:
     stop(alone, "a")
     alone.wipe("a")
@@ -101,7 +101,7 @@ def broker(tmp_path: Path) -> Iterator[Redis]:
     redis.stop()
 
 
-@pytest.mark.follows("not-driven", "driver-late", "The node has no driver")
+@pytest.mark.follows("not-driven", "driver-late", "Nothing keeps time")
 def test_celery_drives_on_time_once_the_ticks_have_their_own_worker(
     broker: Redis, alone: Cluster, tmp_path: Path
 ) -> None:

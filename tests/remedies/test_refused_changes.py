@@ -128,7 +128,7 @@ def test_switch_off_takes_a_feature_from_those_whom_a_new_value_leaves_it(shared
     change(shared, "reset", "SALE")
 
 
-@pytest.mark.follows("Two [scheduled changes]")
+@pytest.mark.follows("Two [plans]")
 def test_plan_that_another_one_ends_is_edited(shared: Cluster) -> None:
     change(shared, "set", "BANNER=Flash", "--apply-at=+2h", "--expires-at=+3h")
     answer = change(shared, "set", "BANNER=Weekend", "--apply-at=+1h", "--expires-at=+9h")
