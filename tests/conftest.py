@@ -3,6 +3,7 @@
 import gc
 import re
 import sys
+import tempfile
 from contextlib import nullcontext, suppress
 from pathlib import Path
 
@@ -12,9 +13,15 @@ from hypothesis import settings
 from raft_config import compat
 from raft_config.process import poll_connection, refresher, time_limits
 
+from . import settings as test_settings
+from .support.quick_commands import quick_commands
+from .support.quick_flush import quick_flush
 from .support.quick_starts import quick_starts
 
-IS_MISSING = re.compile("not installed|could not import|has no commit|Chromium|C compiler")
+IS_MISSING = re.compile(
+    "not installed|could not import|has no commit|Chromium|C compiler|needs root|needs the right"
+)
+"""The reasons for a skip that blame the machine. With `--no-missing`, such a test fails."""
 
 gc.set_threshold(20_000)  # the usual 700 costs a twentieth of the time
 compat.notices_tests = False
@@ -31,10 +38,16 @@ settings.load_profile("raft_config")
 
 
 def pytest_addoption(parser):
-    text = "fail a test that would be skipped because a program or a package is not installed"
+    text = "fail a test that would be skipped because a program, a package or a right is missing"
     parser.addoption("--no-missing", action="store_true", help=text)
     text = "write what the steps in tests/transcripts give into their files"
     parser.addoption("--rewrite-transcripts", action="store_true", help=text)
+
+
+def pytest_report_header():
+    if test_settings.FOLDER != test_settings.RAM_DISK:
+        return f"{test_settings.RAM_DISK} is missing or has less than 1 GiB free: tests take longer"
+    return None
 
 
 @pytest.hookimpl(trylast=True)
@@ -104,12 +117,15 @@ def _no_file_left_behind():
 
 
 @pytest.fixture(scope="session", autouse=True)
-def _permissions_are_kept():
-    """After each test that commits, Django creates all permissions again, for half of its time."""
-    from .support.quick_flush import kept_permissions  # noqa: PLC0415 - a test may have to set Django up
-
-    with kept_permissions():
+def _nothing_is_built_twice():
+    with quick_flush(), quick_commands():
         yield
+
+
+@pytest.fixture
+def tmp_path(tmp_path_factory):
+    """An empty folder. To number its own, pytest would list those of all earlier tests."""
+    return Path(tempfile.mkdtemp(prefix="test", dir=tmp_path_factory.getbasetemp()))
 
 
 @pytest.fixture(scope="module", autouse=True)
