@@ -15,7 +15,8 @@ jobs:
     timeout-minutes: 90
     container:
       image: debian:12
-      options: --init --shm-size=1g # tests leave orphans to be reaped, and start Chromium
+      # Tests leave orphans to be reaped. tests/settings.py wants more than 1 GiB free in /dev/shm.
+      options: --init --shm-size=4g
     steps:
       - run: apt-get update -qq && apt-get install -y -qq bzip2 ca-certificates curl git procps
       - uses: actions/checkout@v5

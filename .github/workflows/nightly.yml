@@ -31,7 +31,9 @@ jobs:
     timeout-minutes: 60
     container:
       image: debian:12
-      options: --init --shm-size=1g # tests leave orphans to be reaped, and start Chromium
+      # Tests leave orphans to be reaped. tests/settings.py wants more than 1 GiB free in /dev/shm.
+      # Those of a full or read-only disk mount a small one, which Docker forbids by default.
+      options: --init --shm-size=4g --cap-add SYS_ADMIN --security-opt apparmor=unconfined
     steps:
       - run: apt-get update -qq && apt-get install -y -qq bzip2 ca-certificates curl git procps
       - uses: actions/checkout@v5

@@ -13,7 +13,7 @@ from .recording import COMPILER, WHY_NOT
 from .servers import BIN
 
 pytestmark = [pytest.mark.long, pytest.mark.skipif(COMPILER is None, reason=WHY_NOT)]
-NEEDS_POSTGRES = pytest.mark.skipif(BIN is None, reason="needs PostgreSQL")
+NEEDS_POSTGRES = pytest.mark.skipif(BIN is None, reason="PostgreSQL is not installed")
 
 
 @pytest.mark.parametrize("checkpoint_pages", [1000, 40])

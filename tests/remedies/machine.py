@@ -72,7 +72,7 @@ def small_disk(megabytes: int) -> Iterator[Path]:
     with tempfile.TemporaryDirectory(prefix="raft-config-disk-") as folder:
         mount = ["mount", "-t", "tmpfs", "-o", f"size={megabytes}m,mode=700", "tmpfs", folder]
         if subprocess.run(mount, check=False).returncode:  # noqa: S603 - our own command
-            pytest.skip("it mounts a file system")
+            pytest.skip("it needs the right to mount a file system (CAP_SYS_ADMIN)")
         try:
             yield Path(folder)
         finally:
