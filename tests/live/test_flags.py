@@ -5,7 +5,6 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from enum import Enum
 from types import SimpleNamespace
-from unittest import mock
 
 import pytest
 from asgiref.sync import async_to_sync, iscoroutinefunction
@@ -483,11 +482,15 @@ def test_answer_that_a_cache_gives_in_front_of_drf_needs_the_flag_too():
     assert (outcome(view, request_of()), outcome(view, request_of(STAFF))) == (404, 200)
 
 
-@pytest.mark.usefixtures("for_staff")
-def test_flag_is_checked_once_for_a_view(monkeypatch):
-    asked = mock.Mock(wraps=flag_is_active)
-    monkeypatch.setattr("raft_config.flags.flag_is_active", asked)
-    assert (outcome(flag_required("NEW_CHECKOUT")(page), request_of(STAFF)), asked.call_count) == (
-        200,
-        1,
-    )
+def test_flagged_view_runs_the_context_function_of_the_project_once(settings):
+    requests = []
+
+    def context(request):
+        requests.append(request)
+        return {"customer": "deli"}
+
+    settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "CONTEXT": context}
+    request = request_of()
+    with override_config(NEW_CHECKOUT=Conditional(value=False, when={"customer is deli": True})):
+        assert outcome(flag_required("NEW_CHECKOUT")(page), request) == 200
+    assert requests.count(request) == 1

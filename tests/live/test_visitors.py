@@ -1,6 +1,5 @@
 """Where the attributes of a visitor come from, and how a value is explained to an editor."""
 
-from functools import partial
 from types import SimpleNamespace
 
 import pytest
@@ -202,14 +201,17 @@ def test_default_is_explained_with_the_stored_value_that_cannot_be_read(site):
     )
 
 
-def test_value_is_decided_once_for_a_visitor_and_again_when_the_user_changes(monkeypatch):
-    decided, decide = [], Visitor._decide
-    monkeypatch.setattr(Visitor, "_decide", lambda *given: decided.append(1) or decide(*given))
+def test_visitor_keeps_a_value_until_the_user_changes(site):
+    plans = ["pro"]
+    site(CONTEXT=lambda _request: {"plan": plans[-1]})
     request = request_of(user=User(username="ada"))
-    read = partial(Visitor(request).value_of, "FEE", Conditional(0, {"staff": 1}))
-    assert (read(), read(), len(decided)) == (0, 0, 1)
-    request.user.is_staff = True
-    assert read() == 1
+    with override_config(FEE=Conditional(0, {"staff": 2, "plan is pro": 1})):
+        for_ada = config.context(request)
+        assert for_ada.FEE == 1
+        plans.append("free")
+        assert (for_ada.FEE, config.context(request).FEE) == (1, 0)
+        request.user.is_staff = True
+        assert for_ada.FEE == 2
 
 
 def test_attribute_is_that_of_the_user_who_has_just_logged_in():
