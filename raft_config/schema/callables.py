@@ -10,26 +10,26 @@ from django.utils.module_loading import import_string
 from ..exceptions import ConfigurationError
 
 
-def load(given: Any, place: str) -> Any:
+def load(target: Any, place: str) -> Any:
     """Import a dotted path; return anything else unchanged.
 
     Raises ConfigurationError, which names `place` as the location of the mistake.
     """
-    if not isinstance(given, str):
-        return given
+    if not isinstance(target, str):
+        return target
     try:
-        return import_string(given)
+        return import_string(target)
     except ImportError as error:
-        problem = f"names {given!r}, which cannot be imported: {error}."
+        problem = f"names {target!r}, which cannot be imported: {error}."
         raise ConfigurationError(place, problem) from error
 
 
-def load_callable(given: object, place: str) -> Callable[..., Any]:
+def load_callable(target: object, place: str) -> Callable[..., Any]:
     """Return the callable, importing it if it is a dotted path.
 
     Raises ConfigurationError, which names `place` as the location of the mistake.
     """
-    found = load(given, place)
-    if not callable(found):
-        raise ConfigurationError(place, f"is {found!r}, which cannot be called.")
-    return found  # type: ignore[no-any-return]
+    function = load(target, place)
+    if not callable(function):
+        raise ConfigurationError(place, f"is {function!r}, which cannot be called.")
+    return function  # type: ignore[no-any-return]

@@ -88,52 +88,55 @@ class Codec(Generic[T]):
         if schema.form_fields.is_factory(self.type):
             return schema.form_fields.kind_of_factory(self.type, self.default)
         if self.enum and not isinstance(self.default, list | tuple):
-            found: str | None = schema.enums.kind_of_enum(self.enum)
+            name: str | None = schema.enums.kind_of_enum(self.enum)
         elif self.type is None:
-            found = schema.registry.kind_of_value(self.default)
+            name = schema.registry.kind_of_value(self.default)
         else:
-            found = schema.registry.kind_of_type(self.type)
-        if found is None:
+            name = schema.registry.kind_of_type(self.type)
+        if name is None:
             shown = MASK if self.secret else repr(self.default)
             raise SchemaError(f"has the default {shown}, whose type is not clear: add type=...")
-        return "choices" if found == "list" and self._declares_choices else found
+        return "choices" if name == "list" and self._declares_choices else name
 
     @cached_property
     def kind(self) -> schema.Kind:
-        found = schema.KINDS[self.kind_name]
+        kind = schema.KINDS[self.kind_name]
         if schema.form_fields.is_factory(self.type):
             if self._declares_choices:
                 raise SchemaError("has both choices and a form field; put the choices in the field")
-            found = schema.form_fields.kind_with_field(self.type, self.kind_name)
+            kind = schema.form_fields.kind_with_field(self.type, self.kind_name)
         if self.checks_items:
-            found = self.items.checking(found)
+            kind = self.items.checking(kind)
         if self.enum:
-            return schema.enums.with_members(found, self.enum)
+            return schema.enums.with_members(kind, self.enum)
         is_container = self.kind_name in {"list", "dict", "json"} and not self.checks_items
         if is_container and schema.kinds.has_typed_items(self.default):
-            return schema.kinds.with_typed_items(found)
-        return found
+            return schema.kinds.with_typed_items(kind)
+        return kind
 
     @cached_property
     def enum(self) -> builtins.type[Enum] | None:
         """The Enum whose members are the setting's values or list items; None if there is none."""
-        given: Any = self._item_type or schema.registry.without_none(self.type)
-        if isinstance(given, EnumMeta):
-            # A project may have registered a kind for it.
-            return None if schema.registry.is_registered(given) else cast("Any", given)
+        declared_type: Any = self._item_type or schema.registry.without_none(self.type)
+        if isinstance(declared_type, EnumMeta):
+            if schema.registry.is_registered(declared_type):  # the project has a kind for it
+                return None
+            return cast("builtins.type[Enum]", declared_type)
         items = self.default if isinstance(self.default, list | tuple) else [self.default]
         classes = {type(item) for item in items if item is not None}
         # Django's Choices classes have plain values as keys, so with those the type of the default
         # decides.
         if not classes and (self.default is None or not hasattr(self.choices, "choices")):
             classes = {self.choices} if isinstance(self.choices, EnumMeta) else set()
-        found: builtins.type[Any] = classes.pop() if len(classes) == 1 else object
-        if not issubclass(found, Enum):
+        if len(classes) != 1:
+            return None
+        value_class: builtins.type[Any] = classes.pop()
+        if not issubclass(value_class, Enum):
             return None
         if schema.form_fields.is_factory(self.type):
-            is_chosen = isinstance(schema.form_fields.sample_field(self.type), forms.ChoiceField)
-            return found if is_chosen else None
-        return found if self.type in (None, "choice", "choices") else None
+            field = schema.form_fields.sample_field(self.type)
+            return value_class if isinstance(field, forms.ChoiceField) else None
+        return value_class if self.type in (None, "choice", "choices") else None
 
     @cached_property
     def items(self) -> schema.lists.Items:
@@ -243,7 +246,8 @@ class Codec(Generic[T]):
         raw_cases = [(condition, self.to_json(case_value)) for condition, case_value in cases]
         require_json([raw, raw_cases])
         text = typed_text(self.kind.stored, raw, raw_cases, salt)
-        return cast("T", self.decode_given(text) if cases else self._decode_plain(text)), text
+        decoded = self.decode_given(text) if cases else self._decode_plain(text)
+        return cast("T", decoded), text
 
     def decode(self, text: str) -> T:
         """Decode an encoded value, ignoring conditions. Raises only SchemaError."""
@@ -301,8 +305,8 @@ class Codec(Generic[T]):
         """
         if f'"{ROLLOUT}":' not in str(text) or not has_translation(self.default):
             return False
-        found = parse_json(text)
-        rollout = found.get(ROLLOUT) if isinstance(found, dict) else None
+        content = parse_json(text)
+        rollout = content.get(ROLLOUT) if isinstance(content, dict) else None
         return isinstance(rollout, dict) and rollout.get("before") is None
 
     def decode_or_default(self, text: str) -> T:
@@ -356,8 +360,8 @@ class Codec(Generic[T]):
 
     def from_json(self, raw: Any) -> T:
         """Clean a value from the JSON form that `to_json` returns. Raises ValidationError."""
-        is_whole = isinstance(raw, int) and not isinstance(raw, bool)
-        stored = "int" if is_whole and "int" in self.kind.reads else self.kind.stored
+        is_integer = isinstance(raw, int) and not isinstance(raw, bool)
+        stored = "int" if is_integer and "int" in self.kind.reads else self.kind.stored
         self.require_room(raw)
         with self._masking_errors(raw):
             try:
@@ -426,7 +430,7 @@ class Codec(Generic[T]):
         """Parse and clean user input, such as a command line argument. Raises ValidationError."""
         with self._masking_errors(text):
             if self.kind.stored == "json":
-                return self._clean(self._parsed_json(text), offline=offline)[0]
+                return self._clean(self._parse_json_input(text), offline=offline)[0]
             # None is written as an empty string, but people may type the word.
             is_none = (
                 self.nullable
@@ -442,7 +446,7 @@ class Codec(Generic[T]):
                     raise error from None
                 return self._clean(value, offline=offline)[0]
 
-    def _parsed_json(self, text: str) -> Any:
+    def _parse_json_input(self, text: str) -> Any:
         """Parse JSON input. A simple list may also be written as plain items, as in the admin."""
         text = schema.list_input.without_empty_word(self, text)
         if schema.list_input.takes_items(self) and not schema.lists.is_json(text):
@@ -468,8 +472,12 @@ class Codec(Generic[T]):
         field = schema.fields.setting_field(self._field(**options), last=[self._validate_storable])
         if not self.is_secret:
             return field
-        shown = {"label": field.label, "help_text": field.help_text, "disabled": field.disabled}
-        return schema.fields.SecretField(self.parse, widget=field.widget, **shown)
+        display_options = {
+            "label": field.label,
+            "help_text": field.help_text,
+            "disabled": field.disabled,
+        }
+        return schema.fields.SecretField(self.parse, widget=field.widget, **display_options)
 
     def _clean(self, value: Any, *, offline: bool = False) -> tuple[T, str]:
         if isinstance(value, schema.Conditional):
@@ -477,15 +485,15 @@ class Codec(Generic[T]):
         if value is None and self.nullable:
             return self._round_trip(None)
         if offline:
-            cleaned = self._cleaned_offline(value)
+            cleaned = self._clean_without_database(value)
         else:
-            cleaned = self._cleaned_by(self._constant_field or self._field(), value)
+            cleaned = self._clean_with_field(self._constant_field or self._field(), value)
         try:
             return self._round_trip(cleaned)
         except SchemaError as error:
             raise validation_error(error) from error
 
-    def _cleaned_by(self, field: forms.Field, value: Any) -> Any:
+    def _clean_with_field(self, field: forms.Field, value: Any) -> Any:
         if isinstance(field, schema.fields.JSONField):
             value = field.with_clean_items(value)
             field.run_validators(value)
@@ -494,43 +502,47 @@ class Codec(Generic[T]):
         # them as strings.
         is_key = isinstance(field, forms.ChoiceField) and self.offered_choices is None
         is_json_number = isinstance(field, forms.JSONField) and isinstance(value, int | float)
-        given = value if is_key or is_json_number else self._acceptable(value)
-        return schema.form_fields.cleaned(field, given, self.kind_name)
+        field_input = value if is_key or is_json_number else self._require_accepted_type(value)
+        return schema.form_fields.cleaned(field, field_input, self.kind_name)
 
-    def _cleaned_offline(self, value: Any) -> Any:
+    def _clean_without_database(self, value: Any) -> Any:
         if not schema.fields.are_lazy(self.choices):
             with suppress(schema.offline.QueryRefusedError), schema.offline.refusing_queries():
                 field = self._constant_field or self._field()
-                return self._cleaned_by(schema.form_fields.without_lazy_choices(field), value)
+                return self._clean_with_field(schema.form_fields.without_lazy_choices(field), value)
         if schema.form_fields.is_factory(self.type):
             value = schema.form_fields.cleaned_if_valid(self.type, value)
         # Only the type is checked.
         kind = schema.KINDS["list" if self.kind_name == "choices" else self.kind_name]
-        kind = self.items.checking(kind) if self.checks_items else kind
+        if self.checks_items:
+            kind = self.items.checking(kind)
         field = kind.field(nullable=self.nullable, required=False)
-        return self._cleaned_by(schema.fields.setting_field(field), value)
+        return self._clean_with_field(schema.fields.setting_field(field), value)
 
     def _refuse_conditions_if_secret(self, value: object) -> None:
         if self.secret and isinstance(value, schema.Conditional) and value.cases:
             raise validation_error(SchemaError(noop("is secret, and so the same for everybody")))
 
-    def _clean_conditional(self, given: schema.Conditional) -> tuple[T, str]:
-        value = self._clean(plain_value(given.value))[0]
-        if not given.cases:
+    def _clean_conditional(self, conditional: schema.Conditional) -> tuple[T, str]:
+        value = self._clean(plain_value(conditional.value))[0]
+        if not conditional.cases:
             return cast("T", schema.Conditional(value)), self._round_trip(value)[1]
-        self._refuse_conditions_if_secret(given)
+        self._refuse_conditions_if_secret(conditional)
         try:
-            conditions = schema.distinct_conditions(text for text, _value in given.cases)
-            values = [self._clean(plain_value(case_value))[0] for _text, case_value in given.cases]
-            return self._round_trip(value, list(zip(conditions, values, strict=True)), given.salt)
+            conditions = schema.distinct_conditions(text for text, _value in conditional.cases)
+            values = [
+                self._clean(plain_value(case_value))[0] for _text, case_value in conditional.cases
+            ]
+            cases = list(zip(conditions, values, strict=True))
+            return self._round_trip(value, cases, conditional.salt)
         except SchemaError as error:
             raise validation_error(error) from error
 
     @cached_property
     def _constant_field(self) -> forms.Field | None:
         """A reusable field to clean values; None for a custom field, or if choices may change."""
-        is_ours = self.kind is schema.kinds.BUILTIN.get(self.kind_name)
-        is_constant = is_ours and isinstance(self.choices, list | tuple | dict | type)
+        is_builtin = self.kind is schema.kinds.BUILTIN.get(self.kind_name)
+        is_constant = is_builtin and isinstance(self.choices, list | tuple | dict | type)
         return self._field() if is_constant else None
 
     def _field(self, **options: Any) -> forms.Field:
@@ -543,27 +555,29 @@ class Codec(Generic[T]):
         }
         kind = self.kind
         if self.offered_choices is not None:
-            several = self.kind_name == "choices"
-            chosen = schema.fields.MultipleChoiceField if several else schema.fields.ChoiceField
-            return schema.fields.setting_field(chosen(choices=self.offered_choices, **options))
+            field_class: builtins.type[forms.ChoiceField] = schema.fields.ChoiceField
+            if self.kind_name == "choices":
+                field_class = schema.fields.MultipleChoiceField
+            return schema.fields.setting_field(field_class(choices=self.offered_choices, **options))
         return schema.fields.setting_field(kind.field(nullable=self.nullable, **options))
 
     @property
     def _is_required(self) -> bool:
         """Whether an empty string is invalid for this setting."""
-        if (choices := self.offered_choices) is not None:
-            blank = self.kind_name == "choices" or "" in schema.fields.choice_keys(choices)
-            return not (self.nullable or blank)
+        choices = self.offered_choices
+        if choices is not None:
+            may_be_blank = self.kind_name == "choices" or "" in schema.fields.choice_keys(choices)
+            return not (self.nullable or may_be_blank)
         return not (self.nullable or self.kind.may_be_blank or self.default == "")
 
-    def _acceptable(self, value: Any) -> Any:
+    def _require_accepted_type(self, value: Any) -> Any:
         """Reject what a form field would coerce, such as True to 1 or a datetime to a date."""
         kind = self.kind
         if isinstance(value, (str, *kind.accepts)) and not isinstance(value, kind.refuses):
             return value
         problem = noop("must be of type %(kind)s, not %(type)s")
-        found = type(value).__name__
-        raise validation_error(SchemaError(problem, kind=self.kind_name, type=found))
+        type_name = type(value).__name__
+        raise validation_error(SchemaError(problem, kind=self.kind_name, type=type_name))
 
     def require_room(self, value: Any) -> None:
         """Raise ValidationError early for a value that is far too large or too deeply nested."""

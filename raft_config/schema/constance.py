@@ -48,19 +48,22 @@ def file_kind(name: object, fields: Mapping[Any, Sequence[Any]]) -> str:
 def named_field(name: str | type, spec: FieldSpec) -> Callable[[], forms.Field]:
     """A factory for the form field of that name in FIELDS. Raises ConfigurationError."""
     place = f"{name_of('FIELDS')}[{name!r}]"
-    field_class, given = load(spec[0], place), dict(spec[1])
-    widget_class = load(given.pop("widget", None), place)
-    widget_options = given.pop("widget_kwargs", None) or {}
+    field_class = load(spec[0], place)
+    field_options = dict(spec[1])
+    widget_class = load(field_options.pop("widget", None), place)
+    widget_options = field_options.pop("widget_kwargs", None) or {}
     if isinstance(field_class, type) and issubclass(field_class, forms.FileField):
         # Constance stores an upload on one machine and its path as the value. The path is a string.
-        field_class, widget_class = forms.CharField, None
-        given = {key: value for key, value in given.items() if key in _PATH_OPTIONS}
+        field_class = forms.CharField
+        widget_class = None
+        field_options = {key: value for key, value in field_options.items() if key in _PATH_OPTIONS}
 
     def make() -> forms.Field:
-        options = dict(given)
-        if widget_class is not None:
-            is_made = not callable(widget_class)
-            options["widget"] = widget_class if is_made else widget_class(**widget_options)
+        options = dict(field_options)
+        if callable(widget_class):
+            options["widget"] = widget_class(**widget_options)
+        elif widget_class is not None:  # it is an instance already
+            options["widget"] = widget_class
         field: forms.Field = field_class(**options)
         return field
 
@@ -74,7 +77,7 @@ def named_field(name: str | type, spec: FieldSpec) -> Callable[[], forms.Field]:
 _PATH_OPTIONS = frozenset({"required", "label", "help_text", "max_length", "initial"})
 
 
-def groups_of(config: RaftConfig) -> dict[str, str]:
+def fieldset_groups(config: RaftConfig) -> dict[str, str]:
     """Map each setting name to its group in RAFT_CONFIG["FIELDSETS"], keeping that order."""
     return {name: title for title, names in config.fieldsets for name in names}
 

@@ -17,7 +17,7 @@ from django.utils.functional import Promise
 
 from ..conf import RaftConfig, get_config, name_of
 from ..exceptions import ConfigurationError, SchemaError
-from .constance import fieldset_problems, file_kind, groups_of, named_field, setting_of_tuple
+from .constance import fieldset_groups, fieldset_problems, file_kind, named_field, setting_of_tuple
 from .declarative import Settings, attributes, place_of, registry
 from .fields import are_lazy
 from .form_fields import cleaned_if_valid, is_factory
@@ -71,16 +71,17 @@ def has_on_change() -> bool:
 
 @lru_cache(maxsize=1)
 def _declarations(config: RaftConfig, classes: tuple[type[Settings], ...]) -> _Declarations:
-    found, errors = _read(config, classes)
+    settings, errors = _read_declarations(config, classes)
     if errors:
         raise errors[0]
-    renamed = {old: name for name, setting in found.items() for old in setting.renamed_from}
-    needing_approval = (
-        name for name in (*found, *renamed) if found[renamed.get(name, name)].approval
-    )
-    listens = any(setting.on_change for setting in found.values())
+    renamed = {old: name for name, setting in settings.items() for old in setting.renamed_from}
+    needing_approval = {name for name, setting in settings.items() if setting.approval}
+    needing_approval |= {old for old, name in renamed.items() if settings[name].approval}
     return _Declarations(
-        MappingProxyType(found), MappingProxyType(renamed), frozenset(needing_approval), listens
+        settings=MappingProxyType(settings),
+        present_names=MappingProxyType(renamed),
+        names_needing_approval=frozenset(needing_approval),
+        has_on_change=any(setting.on_change for setting in settings.values()),
     )
 
 
@@ -90,30 +91,31 @@ def groups() -> dict[str, list[str]]:
     Settings without a group are listed under "".
     """
     settings = declared()
-    found: dict[str, list[str]] = {}
-    for name in dict.fromkeys([*groups_of(get_config()), *settings]):
+    names_by_group: dict[str, list[str]] = {}
+    for name in dict.fromkeys([*fieldset_groups(get_config()), *settings]):
         if name in settings:
-            found.setdefault(settings[name].group, []).append(name)
-    return found
+            names_by_group.setdefault(settings[name].group, []).append(name)
+    return names_by_group
 
 
 def problems() -> list[ConfigurationError]:
     """Everything that is wrong with the declarations, for the system checks."""
-    return _read(get_config(), registry.classes)[1]
+    return _read_declarations(get_config(), registry.classes)[1]
 
 
-def _read(
+def _read_declarations(
     config: RaftConfig, classes: tuple[type[Settings], ...]
 ) -> tuple[dict[str, Setting], list[ConfigurationError]]:
-    found: dict[str, Setting] = {}
+    settings: dict[str, Setting] = {}
     places: dict[str, str] = {}
     errors: list[ConfigurationError] = []
-    grouped = groups_of(config)
-    for place, name, declaration in _given(config, classes):
+    grouped = fieldset_groups(config)
+    for place, name, declaration in _raw_declarations(config, classes):
         try:
             _check_name(name, places)
             setting = _as_setting(declaration, config).in_group(grouped.get(name, ""))
-            found[name] = _with_clean_default(setting, is_checked=isinstance(declaration, Setting))
+            is_checked = isinstance(declaration, Setting)
+            settings[name] = _with_clean_default(setting, is_checked=is_checked)
             places[name] = place
         except SchemaError as error:  # noqa: PERF203 -- each one is reported
             problem = str(error)
@@ -122,13 +124,14 @@ def _read(
         except ConfigurationError as error:  # an error in FIELDS, which several settings may share
             if str(error) not in map(str, errors):
                 errors.append(error)
-    errors += _renaming_problems(found, places)
+    errors += _renaming_problems(settings, places)
     # A setting with a wrong declaration counts as declared here.
-    errors += fieldset_problems(config, {name for _place, name, _ in _given(config, classes)})
-    return found, errors
+    names = {name for _place, name, _declaration in _raw_declarations(config, classes)}
+    errors += fieldset_problems(config, names)
+    return settings, errors
 
 
-def _given(
+def _raw_declarations(
     config: RaftConfig, classes: tuple[type[Settings], ...]
 ) -> Iterator[tuple[str, str, object]]:
     """Yield the location, name and raw declaration of each setting."""
@@ -144,11 +147,11 @@ def _given(
 
 
 def _renaming_problems(
-    found: Mapping[str, Setting], places: Mapping[str, str]
+    settings: Mapping[str, Setting], places: Mapping[str, str]
 ) -> Iterator[ConfigurationError]:
-    for name, setting in found.items():
+    for name, setting in settings.items():
         for former in setting.renamed_from:
-            if former in found:
+            if former in settings:
                 problem = f"is renamed from {former}, which {places[former]} still declares."
                 yield ConfigurationError(places[name], problem)
 

@@ -81,17 +81,17 @@ class SettingsType(type):
 
         Raises AttributeError if there is one and the caller is not `mock.patch`.
         """
-        found = next((vars(base)[name] for base in cls.__mro__ if name in vars(base)), None)
-        if not isinstance(found, Attribute):
+        attribute = next((vars(base)[name] for base in cls.__mro__ if name in vars(base)), None)
+        if not isinstance(attribute, Attribute):
             return None
         from ..compat import is_called_by_mock  # noqa: PLC0415 - not with settings.py
 
         if not is_called_by_mock():
             raise AttributeError(
                 f"{cls.__name__}.{name} is read-only. "
-                f'Change it on every node with: config.set("{found.name}", value).'
+                f'Change it on every node with: config.set("{attribute.name}", value).'
             )
-        return found
+        return attribute
 
 
 class Settings(ValueReader, metaclass=SettingsType):
@@ -101,7 +101,7 @@ class Settings(ValueReader, metaclass=SettingsType):
         cls, *, prefix: str | None = None, group: str | None = None, **options: Any
     ) -> None:
         super().__init_subclass__(**options)
-        start = f"{_upper_snake(cls.__name__)}_" if prefix is None else prefix
+        name_prefix = f"{_upper_snake(cls.__name__)}_" if prefix is None else prefix
         for name, value in list(vars(cls).items()):
             if isinstance(value, Setting):
                 if name == "clean":
@@ -109,7 +109,7 @@ class Settings(ValueReader, metaclass=SettingsType):
                         f"{cls.__name__}.clean checks the settings; choose another name."
                     )
                 grouped = value.in_group(cls.__name__ if group is None else group)
-                type.__setattr__(cls, name, Attribute(f"{start}{name}", grouped))
+                type.__setattr__(cls, name, Attribute(f"{name_prefix}{name}", grouped))
         check = vars(cls).get("clean")
         if isinstance(check, FunctionType):  # written without @classmethod
             type.__setattr__(cls, "clean", classmethod(check))
@@ -139,15 +139,21 @@ def plain_attributes(owner: type[Settings]) -> list[str]:
         hints = inspect.get_annotations(owner)
     except NameError:  # Python 3.14+: an annotation uses a name that only type checkers import
         hints = {}
-    settings = [attribute.setting for attribute in attributes(owner).values()]
-    parts = {id(part) for found in settings for part in (found.choices, found.validators)}
-    return [
-        name
-        for name, value in {**dict.fromkeys(hints, ...), **vars(owner)}.items()
-        if (name.isupper() or name in hints) and not name.startswith("_")
-        if not (hasattr(value, "__get__") or callable(value) or id(value) in parts)
-        if not re.search(r"\b(Final|ClassVar)\b", str(hints.get(name)))
-    ]
+    # A class may keep the choices or validators of its settings in constants.
+    option_ids = set()
+    for attribute in attributes(owner).values():
+        option_ids |= {id(attribute.setting.choices), id(attribute.setting.validators)}
+    members = {**dict.fromkeys(hints, ...), **vars(owner)}
+    names = []
+    for name, value in members.items():
+        if name.startswith("_") or not (name.isupper() or name in hints):
+            continue
+        if hasattr(value, "__get__") or callable(value) or id(value) in option_ids:
+            continue
+        if re.search(r"\b(Final|ClassVar)\b", str(hints.get(name))):
+            continue
+        names.append(name)
+    return names
 
 
 class Registry:

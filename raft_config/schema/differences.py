@@ -39,7 +39,7 @@ def difference(old: str, new: str) -> list[Part]:
     has_file = isinstance(old, SafeString) or isinstance(new, SafeString)
     if old == new or has_file or max(len(old), len(new)) <= SHORT_CHARACTERS:
         return whole
-    objects = _object(old), _object(new)
+    objects = _json_object(old), _json_object(new)
     if None not in objects:
         return list(_by_key(*objects)) or whole
     shorter = min(old, new, key=len)
@@ -57,7 +57,7 @@ def shortened(parts: list[Part]) -> Iterator[Part]:
         is_last = place == len(parts) - 1
         end = "" if is_last else part.text[-CONTEXT_CHARACTERS:].partition(" ")[2]
         if part.kind == SAME and len(part.text) > 2 * CONTEXT_CHARACTERS:
-            yield Part(SAME, f"{start and f'{start} '}…{end and f' {end}'}")
+            yield Part(SAME, " ".join(words for words in (start, "…", end) if words))
         elif len(part.text) > MAX_SHORTENED and not isinstance(part.text, SafeString):
             half = MAX_SHORTENED // 2
             yield Part(part.kind, f"{part.text[:half]} … {part.text[-half:]}")
@@ -65,19 +65,25 @@ def shortened(parts: list[Part]) -> Iterator[Part]:
             yield part
 
 
-def _object(text: str) -> Any:
+def _json_object(text: str) -> Any:
+    if not text.startswith("{"):
+        return None
     try:
-        found = json.loads(text) if text.startswith("{") else None
+        value = json.loads(text)
     except ValueError:
         return None
-    return found if isinstance(found, dict) else None
+    return value if isinstance(value, dict) else None
 
 
 def _by_key(old: dict[str, Any], new: dict[str, Any], prefix: str = "") -> Iterator[Part]:
     separator = ""
-    if [key for key in old if key in new] != [key for key in new if key in old]:
+    old_order = [key for key in old if key in new]
+    new_order = [key for key in new if key in old]
+    if old_order != new_order:
         title = _("order of %s") % prefix.removesuffix(".") if prefix else _("order")
-        yield from (Part(SAME, f"{title}: "), Part(OLD, ", ".join(old)), Part(NEW, ", ".join(new)))
+        yield Part(SAME, f"{title}: ")
+        yield Part(OLD, ", ".join(old))
+        yield Part(NEW, ", ".join(new))
         separator = "\n"
     for key in dict.fromkeys([*old, *new]):
         before, after = old.get(key), new.get(key)
@@ -97,26 +103,32 @@ def _by_key(old: dict[str, Any], new: dict[str, Any], prefix: str = "") -> Itera
 
 def _by_word(old: str, new: str) -> list[Part]:
     before, after = (re.findall(r"\w+|\s+|[^\w\s]", text) for text in (old, new))
-    start = 0
-    while start < min(len(before), len(after)) and before[start] == after[start]:
-        start += 1
-    end = 0
-    while end < min(len(before), len(after)) - start and before[-1 - end] == after[-1 - end]:
-        end += 1
-    first, second = before[start : len(before) - end], after[start : len(after) - end]
-    parts = [Part(SAME, "".join(before[:start]))]
-    if len(first) + len(second) > MAX_WORDS:
-        parts += [Part(OLD, "".join(first)), Part(NEW, "".join(second))]
+    limit = min(len(before), len(after))
+    prefix_length = 0
+    while prefix_length < limit and before[prefix_length] == after[prefix_length]:
+        prefix_length += 1
+    limit -= prefix_length
+    suffix_length = 0
+    while suffix_length < limit and before[-1 - suffix_length] == after[-1 - suffix_length]:
+        suffix_length += 1
+    old_middle = before[prefix_length : len(before) - suffix_length]
+    new_middle = after[prefix_length : len(after) - suffix_length]
+    parts = [Part(SAME, "".join(before[:prefix_length]))]
+    if len(old_middle) + len(new_middle) > MAX_WORDS:
+        parts += [Part(OLD, "".join(old_middle)), Part(NEW, "".join(new_middle))]
     else:
         removed = added = ""
-        for kind, i, j, k, m in SequenceMatcher(None, first, second, autojunk=False).get_opcodes():
-            left, right = "".join(first[i:j]), "".join(second[k:m])
+        matcher = SequenceMatcher(None, old_middle, new_middle, autojunk=False)
+        for kind, old_start, old_end, new_start, new_end in matcher.get_opcodes():
+            old_words = "".join(old_middle[old_start:old_end])
+            new_words = "".join(new_middle[new_start:new_end])
             # Consecutive changed words form one difference, including the spaces between them.
-            if kind == "equal" and (left.strip() or not (removed and added)):
-                parts += [Part(OLD, removed), Part(NEW, added), Part(SAME, left)]
+            if kind == "equal" and (old_words.strip() or not (removed and added)):
+                parts += [Part(OLD, removed), Part(NEW, added), Part(SAME, old_words)]
                 removed = added = ""
             else:
-                removed, added = removed + left, added + right
+                removed += old_words
+                added += new_words
         parts += [Part(OLD, removed), Part(NEW, added)]
-    parts.append(Part(SAME, "".join(before[len(before) - end :])))
+    parts.append(Part(SAME, "".join(before[len(before) - suffix_length :])))
     return [part for part in parts if part.text]

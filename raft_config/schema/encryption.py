@@ -41,7 +41,10 @@ def key_ids() -> tuple[str, ...]:
 def key_id_of(text: str) -> str | None:
     """The fingerprint of an encoded value's key; None if not encrypted. Raises as `decrypt`."""
     token = token_of(text)
-    return None if token is None else key_ids()[_open(token)[0]]
+    if token is None:
+        return None
+    position, _plaintext = _open(token)
+    return key_ids()[position]
 
 
 def encrypt(text: str) -> str:
@@ -61,14 +64,16 @@ def decrypt(token: str) -> str:
 
 def _open(token: str) -> tuple[int, str]:
     """The position of the key that decrypts the token, and the plaintext."""
-    data, ring = require_text(token).encode(), _ring(DecryptionError)
+    data = require_text(token).encode()
+    ring = _ring(DecryptionError)
     from cryptography.fernet import InvalidToken  # noqa: PLC0415 -- optional
 
     # Python's base64 decoder ignores invalid characters (with a warning since 3.15).
     is_base64 = re.fullmatch(rb"[\w-]*={0,2}", data)
-    for position, fernet in enumerate(ring if is_base64 else ()):
-        with suppress(InvalidToken, UnicodeDecodeError):
-            return position, fernet.decrypt(data).decode()
+    if is_base64:
+        for position, fernet in enumerate(ring):
+            with suppress(InvalidToken, UnicodeDecodeError):
+                return position, fernet.decrypt(data).decode()
     raise DecryptionError(
         noop("is encrypted with a key that is not among %(keys)s"), keys=name_of("ENCRYPTION_KEYS")
     )

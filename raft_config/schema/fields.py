@@ -67,7 +67,7 @@ _PARSERS: Final[Mapping[Any, tuple[Callable[[str], Any], Promise | None]]] = {
     ),
     forms.CharField.to_python: (parse_lines, None),
 }
-_FORMATS: Final[Mapping[type[forms.Widget], str]] = {
+_FORMATS: Final[Mapping[type[forms.widgets.DateTimeBaseInput], str]] = {
     forms.DateInput: "%Y-%m-%d",
     forms.TimeInput: "%H:%M:%S",
     forms.DateTimeInput: "%Y-%m-%dT%H:%M:%S",
@@ -86,14 +86,16 @@ def setting_field(field: Field, *, last: Iterable[Callable[[Any], None]] = ()) -
         if not any(_has_own_formats(part) for part in parts):
             # Show dates in the ISO format that is parsed, not in the visitor's locale format.
             for widget in getattr(field.widget, "widgets", [field.widget]):
-                iso = next(
-                    (iso for kind, iso in _FORMATS.items() if isinstance(widget, kind)), None
-                )
-                if iso and widget.format is None:
-                    widget.format = iso
-    found: Any = field
-    found.last_validators = (*found.last_validators, *last)
+                _use_iso_format(widget)
+    converted: Any = field
+    converted.last_validators = (*converted.last_validators, *last)
     return field
+
+
+def _use_iso_format(widget: forms.Widget) -> None:
+    for widget_class, iso_format in _FORMATS.items():
+        if isinstance(widget, widget_class) and widget.format is None:
+            widget.format = iso_format
 
 
 def _has_own_formats(field: forms.Field) -> bool:
@@ -140,20 +142,23 @@ class SettingField(forms.Field):
         if value in self.empty_values and not is_yes_or_no:
             return value
         try:
-            return (
-                read_datetime(value, self.time_zone) if parser is read_datetime else parser(value)
-            )
+            if parser is read_datetime:
+                return read_datetime(value, self.time_zone)
+            return parser(value)
         except ValueError as error:
-            usual = self.default_error_messages.get("invalid")
-            own = self.error_messages.get("invalid", usual)
-            problem: Any = self.parser_message if self.parser_message and own == usual else own
+            default_message = self.default_error_messages.get("invalid")
+            problem: Any = self.error_messages.get("invalid", default_message)
+            if self.parser_message and problem == default_message:  # a project's message wins
+                problem = self.parser_message
             raise ValidationError(problem, code="invalid") from error
 
     def clean(self, value: Any) -> Any:
         with _in_time_zone(self):
             cleaned = super().clean(value)
+        if cleaned in self.empty_values:
+            return cleaned
         errors: list[ValidationError] = []
-        for validate in () if cleaned in self.empty_values else self.last_validators:
+        for validate in self.last_validators:
             try:
                 validate(cleaned)
             except ValidationError as error:  # noqa: PERF203 -- all of them are reported at once
@@ -192,13 +197,13 @@ class SettingField(forms.Field):
         """Whether a dict's keys were reordered, which Django's fields do not count as a change."""
         if self.disabled or not _key_order(initial):
             return False
-        sent = _key_order(self.to_python(data))
+        submitted_order = _key_order(self.to_python(data))
         # A JavaScript widget submits the value as it parsed it, which may reorder the keys even if
         # the user changed nothing.
-        is_by_script = bool(self.widget.media.render_js()) and sent == _key_order(
-            initial, arrange=_as_in_javascript
-        )
-        return sent != _key_order(initial) and not is_by_script
+        has_script = bool(self.widget.media.render_js())
+        if has_script and submitted_order == _key_order(initial, arrange=_as_in_javascript):
+            return False
+        return submitted_order != _key_order(initial)
 
 
 def _key_order(value: Any, arrange: Callable[[Any], list[Any]] = list) -> list[Any]:
@@ -226,7 +231,7 @@ _MAX_ARRAY_LENGTH: Final = 2**32 - 1
 @cache
 def _setting_field_class(base: Any) -> Any:
     parser, message = _PARSERS.get(base.to_python, (None, None))
-    content = {"parser": parser and staticmethod(parser), "parser_message": message}
+    content = {"parser": staticmethod(parser) if parser else None, "parser_message": message}
     return type(f"Setting{base.__name__}", (SettingField, base), content)
 
 
@@ -246,8 +251,8 @@ class DateTimeField(forms.DateTimeField):
     """
 
     def to_python(self, value: Any) -> Any:
-        found = super().to_python(value)
-        return timezone.make_aware(found) if found and timezone.is_naive(found) else found
+        moment = super().to_python(value)
+        return timezone.make_aware(moment) if moment and timezone.is_naive(moment) else moment
 
 
 _LABEL: Final = "[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?"
@@ -261,9 +266,9 @@ class HostURLValidator(URLValidator):
     """A URLValidator that allows hosts without a dot, such as a container's `http://web:8000`."""
 
     def __call__(self, value: Any) -> None:
-        found = re.match(_HOST, value) if isinstance(value, str) else None
-        if found:
-            value = f"{value[: found.start(1)]}host.internal{value[found.end(1) :]}"
+        match = re.match(_HOST, value) if isinstance(value, str) else None
+        if match:
+            value = f"{value[: match.start(1)]}host.internal{value[match.end(1) :]}"
         super().__call__(value)
 
 
@@ -286,11 +291,13 @@ class ColourField(forms.CharField):
     default_validators = [validate_colour]  # noqa: RUF012 -- as Django types it
 
     def to_python(self, value: Any) -> Any:
-        found = super().to_python(value)
-        if not isinstance(found, str):
-            return found
-        short = re.fullmatch(r"#([0-9a-f])([0-9a-f])([0-9a-f])", found.lower())
-        return "#" + "".join(digit * 2 for digit in short.groups()) if short else found.lower()
+        colour = super().to_python(value)
+        if not isinstance(colour, str):
+            return colour
+        colour = colour.lower()
+        if re.fullmatch(r"#[0-9a-f]{3}", colour):
+            return "#" + "".join(digit * 2 for digit in colour[1:])
+        return colour
 
 
 class JSONField(forms.JSONField):
@@ -305,11 +312,11 @@ class JSONField(forms.JSONField):
             return value
         schema.size.require_room_for_json(value)
         try:
-            found = parse_json(value) if value.strip() else None
+            parsed = parse_json(value) if value.strip() else None
         except SchemaError as error:
             raise ValidationError(self.error_messages["invalid"], "invalid") from error
-        schema.size.require_room(found)
-        return found
+        schema.size.require_room(parsed)
+        return parsed
 
     def with_clean_items(self, value: Any) -> Any:
         """Prepare a Python value for the validators. Only `ListField` changes anything."""
@@ -326,9 +333,9 @@ class ChoiceField(forms.ChoiceField):
     """Returns the choice itself, which need not be a string."""
 
     def to_python(self, value: Any) -> Any:
-        found = next((key for key in choice_keys(self.choices) if str(key) == str(value)), None)
-        if found is not None or value in self.empty_values:
-            return found
+        choice = next((key for key in choice_keys(self.choices) if str(key) == str(value)), None)
+        if choice is not None or value in self.empty_values:
+            return choice
         message = self.error_messages["invalid_choice"]
         raise ValidationError(message, "invalid_choice", {"value": value})
 
@@ -353,7 +360,9 @@ class MultipleChoiceField(forms.MultipleChoiceField):
         return [key for key in choice_keys(self.choices) if str(key) in chosen]
 
     def has_changed(self, initial: Any, data: Any) -> bool:
-        return {str(choice) for choice in initial or ()} != {str(choice) for choice in data or ()}
+        initial_keys = {str(choice) for choice in initial or ()}
+        submitted_keys = {str(choice) for choice in data or ()}
+        return initial_keys != submitted_keys
 
 
 class WriteOnlyTextarea(forms.Textarea):

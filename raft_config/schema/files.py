@@ -79,13 +79,14 @@ class StoredFile:
         """The content. Raises FileNotFoundError if this node does not have it."""
         from ..models import FileContent  # noqa: PLC0415 - the apps may not be ready yet
 
-        if (given := given_content(self.digest)) is not None:
-            return given
+        uploaded = given_content(self.digest)
+        if uploaded is not None:
+            return uploaded
         files = FileContent.objects.using(get_config().database)
-        found = files.filter(pk=self.digest).values_list("content", flat=True).first()
-        if found is None or len(found) < self.size:
+        content = files.filter(pk=self.digest).values_list("content", flat=True).first()
+        if content is None or len(content) < self.size:
             raise FileNotFoundError(self.name)
-        return bytes(found)
+        return bytes(content)
 
     @property
     def data_url(self) -> str:
@@ -121,45 +122,45 @@ def forget_content(digest: str) -> None:
 # -- reading
 
 
-def file_of(given: Any) -> StoredFile:
+def file_of(source: Any) -> StoredFile:
     """Convert an upload, a path or a data URL to a `StoredFile`. Raises ValidationError."""
-    if isinstance(given, StoredFile):
-        return given
-    if isinstance(given, str):
-        if not given.startswith("{"):
-            return _of_data_url(given)
+    if isinstance(source, StoredFile):
+        return source
+    if isinstance(source, str):
+        if not source.startswith("{"):
+            return _parse_data_url(source)
         try:
-            return load_file(parse_json(given))
+            return load_file(parse_json(source))
         except SchemaError as error:
             raise ValidationError(
                 _("The form was damaged. Enter the value again."), "invalid"
             ) from error
-    size = given.stat().st_size if isinstance(given, Path) else given.size
+    size = source.stat().st_size if isinstance(source, Path) else source.size
     _check_size(size)
-    content = given.read_bytes() if isinstance(given, Path) else given.open("rb").read()
-    return _stored_file(given.name or "", content)
+    content = source.read_bytes() if isinstance(source, Path) else source.open("rb").read()
+    return _stored_file(source.name or "", content)
 
 
-def _of_data_url(text: str) -> StoredFile:
-    found = re.fullmatch(_DATA_URL, text)
-    if found is None:
+def _parse_data_url(text: str) -> StoredFile:
+    match = re.fullmatch(_DATA_URL, text)
+    if match is None:
         raise ValidationError(
             _("Upload a file, or write it as a data URL: data:image/png;name=logo.png;base64,..."),
             code="invalid",
         )
-    if size := re.search(_SIZE, found["parameters"]):  # set if the upload was too large to include
+    if size := re.search(_SIZE, match["parameters"]):  # set if the upload was too large to include
         _check_size(int(size[1]))
     try:
-        if found["base64"]:
-            content = b64decode(re.sub(r"\s", "", found["data"]), validate=True)
+        if match["base64"]:
+            content = b64decode(re.sub(r"\s", "", match["data"]), validate=True)
         else:  # ignore line breaks, as browsers do
-            content = unquote_to_bytes(re.sub(r"[\t\r\n]", "", found["data"]))
+            content = unquote_to_bytes(re.sub(r"[\t\r\n]", "", match["data"]))
     except binascii.Error as error:
         raise ValidationError(_("The base64 text of the file is damaged."), "invalid") from error
     _check_size(len(content))
-    name = re.search(_NAME, found["parameters"])
-    ending = mimetypes.guess_extension(found["type"].lower()) or ""
-    return _stored_file(unquote(name[1]) if name else f"file{ending}", content)
+    name = re.search(_NAME, match["parameters"])
+    extension = mimetypes.guess_extension(match["type"].lower()) or ""
+    return _stored_file(unquote(name[1]) if name else f"file{extension}", content)
 
 
 def _check_size(size: int) -> None:
@@ -174,7 +175,8 @@ def _check_size(size: int) -> None:
 
 
 def _stored_file(name: str, content: bytes) -> StoredFile:
-    name, content = _safe_name(name), schema.pictures.without_position(content)
+    name = _safe_name(name)
+    content = schema.pictures.without_position(content)
     digest = hashlib.sha256(content).hexdigest()
     _given.pop(digest, None)  # move it to the end, as the most recent
     _given[digest] = content
@@ -186,19 +188,18 @@ def _stored_file(name: str, content: bytes) -> StoredFile:
     return StoredFile(name, content_type_of(content, name), len(content), digest)
 
 
-def _safe_name(given: str) -> str:
+def _safe_name(original: str) -> str:
     """Make a file name safe for URLs: keep only letters, combining marks, digits and "_.-"."""
-    name = unicodedata.normalize("NFC", PurePath(given.replace("\\", "/")).name)
-    kept = (
-        character
-        if unicodedata.category(character)[0] in "LMN" or character in f"_.-{_JOINERS}"
-        else " "
-        for character in name
-    )
-    name = "-".join("".join(kept).split())
-    stem, ending = name.rsplit(".", 1) if "." in name else (name, "")
-    ending = f".{ending}"[: _MAX_NAME // 2].rstrip(".")
-    return (stem.strip("-.") or "file")[: _MAX_NAME - len(ending)] + ending
+    name = unicodedata.normalize("NFC", PurePath(original.replace("\\", "/")).name)
+    characters = []
+    for character in name:
+        is_allowed = unicodedata.category(character)[0] in "LMN" or character in f"_.-{_JOINERS}"
+        characters.append(character if is_allowed else " ")
+    name = "-".join("".join(characters).split())
+    stem, extension = name.rsplit(".", 1) if "." in name else (name, "")
+    extension = f".{extension}"[: _MAX_NAME // 2].rstrip(".")
+    stem = stem.strip("-.") or "file"
+    return stem[: _MAX_NAME - len(extension)] + extension
 
 
 def content_type_of(content: bytes, name: str) -> str:
@@ -206,8 +207,11 @@ def content_type_of(content: bytes, name: str) -> str:
     if content.startswith(b"%PDF-"):
         return "application/pdf"
     guessed, compression = mimetypes.guess_type(name)
-    picture = schema.pictures.picture_type(content)
-    return picture or (not compression and guessed) or "application/octet-stream"
+    if picture := schema.pictures.picture_type(content):
+        return picture
+    if guessed and not compression:
+        return guessed
+    return "application/octet-stream"
 
 
 def check_image(file: StoredFile) -> None:
@@ -244,8 +248,10 @@ def load_file(raw: Any) -> StoredFile:
     if isinstance(raw, str):
         return file_of(raw)
     try:
-        name, content_type = require_text(raw["name"]), require_text(raw["content_type"])
-        size, digest = require_integer(raw["size"]), require_text(raw["digest"])
+        name = require_text(raw["name"])
+        content_type = require_text(raw["content_type"])
+        size = require_integer(raw["size"])
+        digest = require_text(raw["digest"])
     except (LookupError, TypeError) as error:
         raise SchemaError(noop("is not a file")) from error
     if not re.fullmatch(r"[0-9a-f]{64}", digest) or not 0 < size <= MAX_FILE_BYTES:
@@ -263,7 +269,9 @@ class FileWidget(forms.FileInput):
 
     def format_value(self, value: Any) -> Any:
         """Format a stored file as JSON; leave a submitted string unchanged."""
-        return json.dumps(asdict(value)) if isinstance(value, StoredFile) else value or ""
+        if isinstance(value, StoredFile):
+            return json.dumps(asdict(value))
+        return value or ""
 
     def value_from_datadict(self, data: Any, files: Any, name: str) -> Any:
         return files.get(name) or data.get(name)
@@ -274,20 +282,21 @@ class FileWidget(forms.FileInput):
     def render(self, name: str, value: Any, attrs: Any = None, renderer: Any = None) -> SafeString:
         text = self.format_value(value)
         try:
-            shown = file_preview(file_of(text)) if text else ""
+            preview = file_preview(file_of(text)) if text else ""
         except ValidationError:
-            text = shown = ""
-        chosen = super().render(name, None, attrs, renderer)
+            text = preview = ""
+        file_input = super().render(name, None, attrs, renderer)
         # The hidden input must come last. The last submitted value wins, and the file input submits
         # an empty value if no file is chosen.
-        kept = format_html('<input type="hidden" name="{}" value="{}">', name, text)
-        return format_html("{} {}{}", shown, chosen, kept)
+        hidden_input = format_html('<input type="hidden" name="{}" value="{}">', name, text)
+        return format_html("{} {}{}", preview, file_input, hidden_input)
 
 
 def file_preview(file: StoredFile) -> SafeString:
     """A thumbnail of an image, or a link to any other file. It need not be stored yet."""
     is_stored = given_content(file.digest) is None
-    url, text = file.url if is_stored else file.data_url, file.described()
+    url = file.url if is_stored else file.data_url
+    text = file.described()
     if is_stored and url.startswith("data:"):  # do not inline it: a page may show many files
         return format_html("{}", text)
     if file.content_type in schema.pictures.PICTURE_TYPES:

@@ -16,9 +16,10 @@ from .setting import Setting
 
 def setting_name(flag: str) -> str:
     """Return a flag's setting name: `new-checkout` is NEW_CHECKOUT, unless declared verbatim."""
-    found = flag if flag in declared() else re.sub(r"\W", "_", flag).upper()
-    found = found if found[:1].isalpha() else f"FLAG_{found}"
-    return present_names().get(found, found)
+    name = flag if flag in declared() else re.sub(r"\W", "_", flag).upper()
+    if not name[:1].isalpha():
+        name = f"FLAG_{name}"
+    return present_names().get(name, name)
 
 
 def declared_name(flag: str) -> str:

@@ -51,10 +51,13 @@ _NOT_STORABLE: Final = {
 }
 
 
-def is_factory(given: object) -> TypeGuard[Factory]:
-    if get_origin(given) is not None:  # Optional[int] is callable, and list[int] a type in 3.10
+def is_factory(declared_type: object) -> TypeGuard[Factory]:
+    # Optional[int] is callable, and list[int] is a type in Python 3.10.
+    if get_origin(declared_type) is not None:
         return False
-    return issubclass(given, forms.Field) if isinstance(given, type) else callable(given)
+    if isinstance(declared_type, type):
+        return issubclass(declared_type, forms.Field)
+    return callable(declared_type)
 
 
 def kind_of_factory(factory: Factory, default: object) -> str:
@@ -67,23 +70,23 @@ def kind_of_factory(factory: Factory, default: object) -> str:
             raise SchemaError(f"has the values of {type(field).__name__}: {problem}")
     is_empty = default is None or (default == "" and not field.required)
     if is_empty and isinstance(field, forms.TypedChoiceField):
-        found: str | None = _kind_of_choices(field)
+        kind_name: str | None = _kind_of_choices(field)
     elif default is None:
-        found = next(
+        kind_name = next(
             (name for field_class, name in _KINDS_OF_FIELDS if isinstance(field, field_class)), None
         )
     elif isinstance(default, list | dict) and _is_plain_text(field):
-        found = kind_of_value(default)
+        kind_name = kind_of_value(default)
     else:
-        found = kind_of_value(cleaned_if_valid(factory, default))
-    if found == "str" and not default and _makes_list(field):
-        found = "list"
-    if found is None:
+        kind_name = kind_of_value(cleaned_if_valid(factory, default))
+    if kind_name == "str" and not default and _makes_list(field):
+        kind_name = "list"
+    if kind_name is None:
         raise SchemaError(
             f"has a {type(field).__name__} and the default {default!r}, which do not determine how "
             "its values are stored: give another default, or register_kind() their type"
         )
-    return found
+    return kind_name
 
 
 def _kind_of_choices(field: forms.TypedChoiceField | forms.TypedMultipleChoiceField) -> str:
@@ -100,17 +103,23 @@ def _kind_of_choices(field: forms.TypedChoiceField | forms.TypedMultipleChoiceFi
 
 def kind_with_field(factory: Factory, name: str) -> Kind:
     """Return the named kind, with this form field for editing and cleaning."""
-    kind, sample = KINDS[name], sample_field(factory)
-    if name == "list" and isinstance(sample, forms.TypedMultipleChoiceField):
-        kind = with_typed_items(kind) if _kind_of_choices(sample) in ITEM_KINDS else kind
+    kind = KINDS[name]
+    sample = sample_field(factory)
+    if (
+        name == "list"
+        and isinstance(sample, forms.TypedMultipleChoiceField)
+        and _kind_of_choices(sample) in ITEM_KINDS
+    ):
+        kind = with_typed_items(kind)
 
     def build(*, nullable: bool, **options: Any) -> forms.Field:
         field: Any = _make_field(factory)
         if kind.stored == "json" and _is_plain_text(field):
             # A plain text field would turn a list into its `str()`.
             return kind.field(nullable=nullable, widget=field.widget, **options)
-        required = options.pop("required") and not isinstance(field, forms.BooleanField)
-        field.required = field.widget.is_required = field.required and required
+        may_be_required = options.pop("required") and not isinstance(field, forms.BooleanField)
+        field.required = field.required and may_be_required
+        field.widget.is_required = field.required
         if nullable and hasattr(field, "empty_value"):
             field.empty_value = None
         options["help_text"] = options["help_text"] or field.help_text
@@ -118,9 +127,9 @@ def kind_with_field(factory: Factory, name: str) -> Kind:
         for option, value in options.items():
             setattr(field, option, value)
         # Run these validators after the field's own, so that they get a value of the right type.
-        found: Any = setting_field(field, last=validators)
-        found.holds_container = name in {"list", "dict"}
-        return cast("forms.Field", found)
+        converted: Any = setting_field(field, last=validators)
+        converted.holds_container = name in {"list", "dict"}
+        return cast("forms.Field", converted)
 
     accepts = (*kind.accepts, list, tuple, dict) if kind.stored == "json" else kind.accepts
     # Earlier releases stored a string for a list or dict with such a field.
@@ -154,15 +163,14 @@ def is_none_when_empty(factory: Factory, kind_name: str) -> bool:
 def cleaned(field: forms.Field, value: object, kind_name: str = "str") -> Any:
     """Clean the value. A field that accepts only strings gets the string that it would display."""
     if isinstance(field, forms.MultiValueField):
-        return _compressed(field, _whole_value(value, kind_name))
+        return _clean_in_parts(field, _parse_as_kind(value, kind_name))
     if isinstance(field, forms.MultipleChoiceField):
         if value and isinstance(value, str) and _takes_only_lists(field):
             value = [value]  # a single key, which the widget shows as selected
-        return field.clean(_whole_value(value, kind_name))
+        return field.clean(_parse_as_kind(value, kind_name))
     if isinstance(field, forms.JSONField) and value in ([], (), {}):
-        return field.clean(
-            field.prepare_value(value)
-        )  # the field would treat an empty list or dict as missing input
+        # The field would treat an empty list or dict as missing input.
+        return field.clean(field.prepare_value(value))
     try:
         return field.clean(value)
     except (AttributeError, TypeError):
@@ -171,7 +179,7 @@ def cleaned(field: forms.Field, value: object, kind_name: str = "str") -> Any:
         return field.clean(str(field.prepare_value(value)))
 
 
-def _whole_value(value: object, name: str) -> object:
+def _parse_as_kind(value: object, name: str) -> object:
     """Parse a string as the named kind, for a form field that does not accept strings."""
     kind = KINDS[name]
     if not isinstance(value, str) or kind.stored in {"text", "json"}:
@@ -179,11 +187,11 @@ def _whole_value(value: object, name: str) -> object:
     return setting_field(kind.field(nullable=False)).clean(value)
 
 
-def _compressed(field: forms.MultiValueField, value: object) -> Any:
+def _clean_in_parts(field: forms.MultiValueField, value: object) -> Any:
     """Clean the value with a MultiValueField, by splitting it into a part for each input."""
     try:
-        is_divided = isinstance(value, list | tuple)
-        parts = value if is_divided else field.widget.decompress(field.prepare_value(value))
+        is_split = isinstance(value, list | tuple)
+        parts = value if is_split else field.widget.decompress(field.prepare_value(value))
     except (AttributeError, TypeError, ValueError) as error:
         raise ValidationError(_("Enter each part of the value."), code="invalid") from error
     return field.clean(parts)
@@ -228,18 +236,21 @@ def _make_field(factory: Factory) -> forms.Field:
 
 def _is_plain_text(field: forms.Field | None) -> bool:
     """Whether the field returns the string as it was typed."""
-    given = forms.Field if field is None else type(field)
-    return given.to_python is forms.CharField.to_python and given.clean is forms.Field.clean
+    field_class = forms.Field if field is None else type(field)
+    return (
+        field_class.to_python is forms.CharField.to_python
+        and field_class.clean is forms.Field.clean
+    )
 
 
-def reads_own_format(given: object, text: str) -> bool:
+def reads_own_format(declared_type: object, text: str) -> bool:
     """Whether the type is a custom field that parses this non-JSON string into a list or dict.
 
     A string that starts like JSON is treated as malformed JSON, and must not be split into items.
     """
-    if not is_factory(given) or text.lstrip().startswith(("[", "{", '"', "'")):
+    if not is_factory(declared_type) or text.lstrip().startswith(("[", "{", '"', "'")):
         return False
-    field = sample_field(given)
+    field = sample_field(declared_type)
     is_text = isinstance(field, forms.CharField) and not isinstance(field, forms.JSONField)
     return is_text and not _is_plain_text(field)
 
@@ -248,8 +259,8 @@ def _takes_only_lists(field: forms.MultipleChoiceField) -> bool:
     """Whether the field cleans like Django's own. A project's subclass may also accept a string."""
     methods = ("clean", "to_python", "prepare_value")
     classes = [base for base in type(field).__mro__ if base is not SettingField]
-    own = [base for base in classes if not base.__module__.startswith("django.forms.")]
-    return not any(method in vars(base) for base in own for method in methods)
+    custom_classes = [base for base in classes if not base.__module__.startswith("django.forms.")]
+    return not any(method in vars(base) for base in custom_classes for method in methods)
 
 
 def _makes_list(field: forms.Field) -> bool:

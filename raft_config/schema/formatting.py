@@ -75,11 +75,11 @@ def _display_json(setting: Setting, value: object) -> str:
 
 def _display_items(setting: Setting, values: Sequence[object]) -> str:
     labels = setting_labels(setting)
-    texts = [_item(setting, value, labels) for value in values]
+    texts = [_display_item(setting, value, labels) for value in values]
     return written_items(setting, labels).on_one_line(texts)
 
 
-def _item(setting: Setting, item: object, labels: Labels) -> str:
+def _display_item(setting: Setting, item: object, labels: Labels) -> str:
     """Format one list item so that it cannot be mistaken for several."""
     plain = plain_value(item)
     if labels:
@@ -167,16 +167,18 @@ def written_text(
             return write(setting, value)
     if not reveals_unknown():
         return MASK
-    return shorten(_raw(inner), length) if length else _raw(inner)
+    return shorten(_display_raw(inner), length) if length else _display_raw(inner)
 
 
-def _raw(text: str) -> str:
+def _display_raw(text: str) -> str:
     """Format an encoded value that no declaration can decode."""
     try:
-        found = parse_json(text)
+        content = parse_json(text)
     except SchemaError:
         return shorten(text, MAX_UNREADABLE)
-    return _json(found["value"] if isinstance(found, dict) and "value" in found else found)
+    if isinstance(content, dict) and "value" in content:
+        return _json(content["value"])
+    return _json(content)
 
 
 def plain_in_words(value: object) -> str:

@@ -326,7 +326,7 @@ def with_typed_items(kind: Kind) -> Kind:
     """Return a copy of a list or dict kind that supports items tagged with their type."""
     load = kind.reads["json"]
     return replace(
-        kind, dump=_dumped, reads={**kind.reads, "json": lambda raw: loaded_items(load(raw))}
+        kind, dump=_dump_items, reads={**kind.reads, "json": lambda raw: loaded_items(load(raw))}
     )
 
 
@@ -334,21 +334,21 @@ class Encoder(json.JSONEncoder):
     """Encodes JSON for display, with tagged items, in a form that is also valid input."""
 
     def default(self, o: Any) -> Any:
-        return _dumped(o) if isinstance(o, _TYPES) else super().default(o)
+        return _dump_items(o) if isinstance(o, _TYPES) else super().default(o)
 
 
-def _dumped(value: Any, depth: int = 0) -> Any:
+def _dump_items(value: Any, depth: int = 0) -> Any:
     if depth > MAX_JSON_DEPTH:  # `require_json` refuses it
         return value
     if isinstance(value, dict):
-        return {key: _dumped(inner, depth + 1) for key, inner in value.items()}
+        return {key: _dump_items(inner, depth + 1) for key, inner in value.items()}
     if isinstance(value, list | tuple):
-        return [_dumped(inner, depth + 1) for inner in value]
-    name = next(
-        (PYTHON_TYPES[python_type] for python_type in _TYPES if isinstance(value, python_type)),
-        None,
-    )
-    return value if name is None else {TYPE: name, VALUE: BUILTIN[name].dump(value)}
+        return [_dump_items(inner, depth + 1) for inner in value]
+    for python_type in _TYPES:
+        if isinstance(value, python_type):
+            name = PYTHON_TYPES[python_type]
+            return {TYPE: name, VALUE: BUILTIN[name].dump(value)}
+    return value
 
 
 def loaded_items(raw: Any) -> Any:
@@ -357,5 +357,7 @@ def loaded_items(raw: Any) -> Any:
     if not isinstance(raw, dict):
         return raw
     if raw.keys() == {TYPE, VALUE} and raw[TYPE] in ITEM_KINDS:
-        return BUILTIN[raw[TYPE]].reads[raw[TYPE]](raw[VALUE])
+        name = raw[TYPE]
+        read = BUILTIN[name].reads[name]
+        return read(raw[VALUE])
     return {key: loaded_items(inner) for key, inner in raw.items()}

@@ -64,10 +64,10 @@ class Labels:
 
     @cached_property
     def _pairs_by_label(self) -> dict[str, list[tuple[Any, str]]]:
-        found = defaultdict(list)
+        pairs = defaultdict(list)
         for key, label in self._pairs:
-            found[label.strip().casefold()].append((key, label))
-        return found
+            pairs[label.strip().casefold()].append((key, label))
+        return pairs
 
 
 def member_labels(enum: type[Enum]) -> Labels:

@@ -55,10 +55,10 @@ def parse_items(setting: Codec[Any], text: str) -> list[Any] | None:
     labels = setting_labels(setting)
     items = written_items(setting, labels)
     if items is _CHOSEN:
-        found = [_key_or_text(labels, cell) for cell in items.parse(text)]
+        values = [_key_or_text(labels, cell) for cell in items.parse(text)]
     else:
-        found = items.parse(text)
-    return None if setting.nullable and not found else found
+        values = items.parse(text)
+    return None if setting.nullable and not values else values
 
 
 def _key_or_text(labels: Labels, text: str) -> Any:

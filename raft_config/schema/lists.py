@@ -152,10 +152,13 @@ class Items:
 
     def _read(self, raw: Any) -> Any:
         """Decode an item in this type's stored form. Raises one of _UNREADABLE."""
-        is_typed = isinstance(raw, dict) and raw.keys() == {TYPE, VALUE}
-        stored = raw[TYPE] if is_typed else _JSON_KINDS.get(type(raw), "")
+        if isinstance(raw, dict) and raw.keys() == {TYPE, VALUE}:
+            stored, content = raw[TYPE], raw[VALUE]
+        else:
+            stored = _JSON_KINDS.get(type(raw), "")
+            content = raw
         read = BUILTIN[str(self.kind)].reads["text" if stored == "str" else stored]
-        item = read(raw[VALUE] if is_typed else raw)
+        item = read(content)
         return self.enum(item).value if self.enum else item
 
     def _read_as_input(self, raw: Any, clean: Callable[[Any], Any]) -> Any:
@@ -172,17 +175,18 @@ class Items:
 
     # -- programs
 
-    def clean(self, given: Sequence[Any], zone: dt.tzinfo | None = None) -> list[Any]:
+    def clean(self, items: Sequence[Any], zone: dt.tzinfo | None = None) -> list[Any]:
         """Clean each item like a single setting of its type. Raises ValidationError."""
-        clean, found = self._cleaner(zone), []
-        for number, item in enumerate(given, 1):
+        clean = self._cleaner(zone)
+        cleaned = []
+        for number, item in enumerate(items, 1):
             try:
-                found.append(clean(item))
+                cleaned.append(clean(item))
             except ValidationError as error:  # noqa: PERF203 - the first one ends the loop
-                raise _at(_("Item %(number)d: %(problem)s"), number, error) from error
-        return found
+                raise _error_at(_("Item %(number)d: %(problem)s"), number, error) from error
+        return cleaned
 
-    def converted(self, given: Sequence[Any], texts: Sequence[str | None] = ()) -> list[Any]:
+    def converted(self, items: Sequence[Any], texts: Sequence[str | None] = ()) -> list[Any]:
         """Convert items from a file or from JSON, which lack types such as dates, to the item type.
 
         `texts` holds the items as they were written, for a format that does not distinguish "17"
@@ -190,19 +194,22 @@ class Items:
         is declared.
         """
         if self.kind is None or not (texts or self.kind in ITEM_KINDS):
-            return list(given)
-        clean, found = self._cleaner(), list(given)
-        for place, item in enumerate(texts or given):
+            return list(items)
+        clean = self._cleaner()
+        converted = list(items)
+        for position, item in enumerate(texts or items):
             with suppress(ValidationError):
-                found[place] = clean(item)
-        return found
+                converted[position] = clean(item)
+        return converted
 
-    def strangers(self, given: Sequence[Any]) -> list[Any]:
+    def strangers(self, items: Sequence[Any]) -> list[Any]:
         """Return the items whose type differs from that of the default's items."""
         if self.kind is None or self.is_declared or self.enum:
             return []
-        usual = (int, float) if self.kind in ("int", "float") else (type_of_kind(self.kind),)
-        return [item for item in plain_value(list(given)) if type(item) not in usual]
+        expected_types = (
+            (int, float) if self.kind in ("int", "float") else (type_of_kind(self.kind),)
+        )
+        return [item for item in plain_value(list(items)) if type(item) not in expected_types]
 
     def _cleaner(self, zone: dt.tzinfo | None = None) -> Callable[[Any], Any]:
         name = "str" if self.kind in (None, CHOICE) else str(self.kind)
@@ -224,7 +231,7 @@ class Items:
                 raise ValidationError(_("The value %(problem)s.") % {"problem": problem % facts})
             return field.clean(item)
 
-        return _choosing(self.enum, clean) if self.enum else clean
+        return _enum_cleaner(self.enum, clean) if self.enum else clean
 
     # -- people
 
@@ -240,20 +247,20 @@ class Items:
         if is_empty_word(text):
             return []
         clean = self._cleaner(zone)
-        found: list[Any] = []
-        require_room_for_items(len(list(islice(re.finditer(r"\S.*", text), most_items() + 1))))
+        items: list[Any] = []
+        require_room_for_items(_count_matches(r"\S.*", text))
         for number, line in enumerate(re.split(r"\r\n?|\n", text), 1):
             try:
-                cells = self._cells(line.strip().strip(_INVISIBLE).strip(), len(found))
-                found += [self._parsed(cell, clean) for cell in cells]
+                cells = self._cells(line.strip().strip(_INVISIBLE).strip(), len(items))
+                items += [self._parse_cell(cell, clean) for cell in cells]
             except ValidationError as error:  # noqa: PERF203 - the first one ends the loop
                 raise at_line(number, error) from error
-        return found
+        return items
 
-    def _parsed(self, cell: str, clean: Callable[[Any], Any]) -> Any:
+    def _parse_cell(self, cell: str, clean: Callable[[Any], Any]) -> Any:
         try:  # a column of ids may be long, and the form field is slow
-            is_whole = self.kind == "int" and re.fullmatch(r"[0-9]{1,18}", cell)
-            return clean(int(cell) if is_whole and not self.enum else cell)
+            is_integer = self.kind == "int" and re.fullmatch(r"[0-9]{1,18}", cell)
+            return clean(int(cell) if is_integer and not self.enum else cell)
         except ValidationError as error:
             if self.kind == "int" and not (self.is_declared or self.enum):
                 # A list with an inferred type has always accepted fractions.
@@ -261,14 +268,16 @@ class Items:
                     return parse_float(cell)
             if getattr(error, "code", None) == "ambiguous":  # the message already quotes the input
                 raise
-            raise ValidationError(f"{_('“%s”') % cell}: {' '.join(error.messages)}") from error
+            quoted_cell = _("“%s”") % cell
+            problem = " ".join(error.messages)
+            raise ValidationError(f"{quoted_cell}: {problem}") from error
 
     def _cells(self, line: str, count: int) -> list[str]:
         """Split a line into items and unquote them. `count` is the number of items so far."""
         if not re.search(_HAS_MARKS, line):
             return self._unquoted(line, line) if line else []
-        ends = re.finditer(rf"[^{_SEPARATORS}\s]\s?[{_SEPARATORS}]", line)
-        require_room_for_items(count + len(list(islice(ends, most_items() + 1))))
+        item_end = rf"[^{_SEPARATORS}\s]\s?[{_SEPARATORS}]"
+        require_room_for_items(count + _count_matches(item_end, line))
         cells = list(re.finditer(_CELL, line))
         if any(cell["end"] == "\t" for cell in cells):
             raise ValidationError(_("This has several columns. Paste only one."))
@@ -279,17 +288,18 @@ class Items:
         if self._may_be_one_duration(line):
             parts = [part.strip() for part in line.split(",")]
             raise _two_meanings(line, " ".join(parts), ", ".join(map(_quoted, parts)))
-        found = []
+        items = []
         for cell in cells:
-            if cell["bare"] is None:
-                quoted = cell["quoted"]
-                found.append(cell["doubled"].replace('""', '"') if quoted is None else quoted)
+            if cell["quoted"] is not None:
+                items.append(cell["quoted"])
+            elif cell["doubled"] is not None:
+                items.append(cell["doubled"].replace('""', '"'))
             elif bare := cell["bare"].strip():
                 # A URL has no spaces, so a separator that is followed by one is not a part of it.
                 is_closed = not cell["end"] or line.startswith(" ", cell.end())
                 stands_alone = self.kind == "url" and is_closed
-                found += self._unquoted(bare, bare if stands_alone else line)
-        return found
+                items += self._unquoted(bare, bare if stands_alone else line)
+        return items
 
     def _is_one_value(self, text: str) -> bool:
         """Whether the comma is part of one valid value, as in `2,50` or `1 day, 2:00:00`."""
@@ -305,7 +315,7 @@ class Items:
     def _may_be_one_duration(self, line: str) -> bool:
         """Whether the line could also mean a single duration, like `1 hour, 30 minutes`."""
         parts = line.split(",")
-        return self.kind == "timedelta" and len(parts) > 1 and _is_falling(parts)
+        return self.kind == "timedelta" and len(parts) > 1 and _has_decreasing_units(parts)
 
     def _unquoted(self, text: str, line: str) -> list[str]:
         if text.startswith('"') and line.count('"') == 1:
@@ -324,7 +334,7 @@ class Items:
             self._require_one_text(text, line)
         elif self.kind == "timedelta":
             parts = re.split(_BETWEEN_DURATIONS, text)
-            if len(parts) > 1 and not _is_falling(parts):
+            if len(parts) > 1 and not _has_decreasing_units(parts):
                 raise _two_meanings(text, _quoted(text), ", ".join(map(_quoted, parts)))
         # In `2,50; 3,75` and `1,5h, 2h`, the comma within an item does not look like a separator.
         if (";" in line or self.kind == "timedelta") and self._is_one_value(text):
@@ -357,9 +367,11 @@ class Items:
         """Rewrite an environment variable for `parse`: each unquoted comma separates items."""
         if self.kind in _FREE_TEXT or self.kind == "url":
             separator = "\n"
+        elif self.kind == "timedelta":
+            separator = " ; "
         else:
-            separator = " ; " if self.kind == "timedelta" else ", "
-        return re.sub(_QUOTED_ITEM_OR_COMMA, lambda found: found["item"] or separator, text)
+            separator = ", "
+        return re.sub(_QUOTED_ITEM_OR_COMMA, lambda match: match["item"] or separator, text)
 
     def on_one_line(self, texts: Sequence[str]) -> str:
         """Join formatted items. Quote each one if `parse` could read the result as one item."""
@@ -395,10 +407,13 @@ def items_of(item_type: Any, default: object, enum: type[Enum] | None) -> Items:
     if item_type is None:
         items = default if isinstance(default, list | tuple) else ()
         kinds = {kind_of_value(item) for item in items}
-        kind = kinds.pop() if len(kinds) == 1 else "int" if kinds == {"int", "float"} else None
+        if kinds == {"int", "float"}:
+            kinds = {"int"}  # an inferred "int" also accepts fractions
+        kind = kinds.pop() if len(kinds) == 1 else None
         return Items(kind, enum) if kind in SIMPLE_KINDS else Items()
     kind = item_type if isinstance(item_type, str) else PYTHON_TYPES.get(item_type)
-    kind = kind_of_enum(enum) if enum else kind
+    if enum:
+        kind = kind_of_enum(enum)
     if kind not in SIMPLE_KINDS:
         raise SchemaError(
             f"has items of the type {item_type!r}, which a list cannot check. Give an Enum, or one "
@@ -437,18 +452,21 @@ class ListField(JSONField):
 
     def __init__(self, items: Items, *, nullable: bool, **options: Any) -> None:
         super().__init__(**{**options, "required": False}, encoder=Encoder)
-        self.items, self.empty_values = items, [None] if nullable else []
+        self.items = items
+        self.empty_values = [None] if nullable else []
 
     def to_python(self, value: Any) -> Any:
         if not isinstance(value, str) or is_json(value):
             return self.with_clean_items(super().to_python(value))
-        return self.items.parse(value) or (None if self.empty_values else [])
+        items = self.items.parse(value)
+        is_nullable = bool(self.empty_values)
+        return None if is_nullable and not items else items
 
     def with_clean_items(self, value: Any) -> Any:
         return self.items.clean(value) if isinstance(value, list | tuple) else value
 
 
-def _choosing(enum: type[Enum], clean: Callable[[Any], Any]) -> Callable[[Any], Any]:
+def _enum_cleaner(enum: type[Enum], clean: Callable[[Any], Any]) -> Callable[[Any], Any]:
     """Wrap `clean` so that it accepts only the values or labels of the Enum's members."""
     labels = member_labels(enum)
 
@@ -465,11 +483,17 @@ def _choosing(enum: type[Enum], clean: Callable[[Any], Any]) -> Callable[[Any], 
     return choose
 
 
-def _is_falling(durations: Sequence[str]) -> bool:
+def _has_decreasing_units(durations: Sequence[str]) -> bool:
     """Whether the strings could be parts of one duration, because their units decrease."""
     parts = [duration_parts(text.strip()) for text in durations]
     units = [unit for part in parts for _amount, unit in part]
     return all(parts) and all(first > second for first, second in pairwise(units))
+
+
+def _count_matches(pattern: str, text: str) -> int:
+    """Count the matches, but stop as soon as there are more than a list can hold."""
+    matches = islice(re.finditer(pattern, text), most_items() + 1)
+    return len(list(matches))
 
 
 def _quoted(text: str) -> str:
@@ -477,10 +501,10 @@ def _quoted(text: str) -> str:
 
 
 def at_line(number: int, error: ValidationError) -> ValidationError:
-    return _at(_("Line %(number)d: %(problem)s"), number, error)
+    return _error_at(_("Line %(number)d: %(problem)s"), number, error)
 
 
-def _at(place: str, number: int, error: ValidationError) -> ValidationError:
+def _error_at(place: str, number: int, error: ValidationError) -> ValidationError:
     facts = {"number": number, "problem": " ".join(error.messages)}
     return ValidationError(place, code=REPEATS_A_PART, params=facts)
 

@@ -40,19 +40,23 @@ def reveals_unknown() -> bool:
 
 def without_value(error: ValidationError, value: object) -> ValidationError:
     """Replace the error messages that contain any part of the value."""
-    hidden = {""} if getattr(error, "code", None) == REPEATS_A_PART else set(_leaves(value))
-    messages: list[Any] = [
-        _("The value is not valid. It is a secret, so it is not repeated here.")
-        if any(secret in message for secret in hidden)
-        else message
-        for message in error.messages
-    ]
+    hides_all = getattr(error, "code", None) == REPEATS_A_PART
+    secrets = set() if hides_all else set(_leaves(value))
+    messages: list[Any] = []
+    for message in error.messages:
+        if hides_all or any(secret in message for secret in secrets):
+            messages.append(
+                _("The value is not valid. It is a secret, so it is not repeated here.")
+            )
+        else:
+            messages.append(message)
     return ValidationError(messages, code="invalid")
 
 
 def _leaves(value: object) -> Iterator[str]:
     """Yield every part of the value that a message could contain, at any depth."""
-    parts, seen = [value], set()
+    parts = [value]
+    seen = set()
     while parts:
         part = parts.pop()
         if isinstance(part, Mapping | list | tuple):

@@ -34,10 +34,10 @@ PICTURE_TYPES: Final = frozenset({*_SIGNATURES, SVG})
 
 def picture_type(content: bytes) -> str | None:
     """One of PICTURE_TYPES, or None for other content."""
-    found = next(
-        (image_format for image_format, form in _SIGNATURES.items() if form.match(content)), None
-    )
-    return found or (SVG if _is_svg(content) else None)
+    for content_type, signature in _SIGNATURES.items():
+        if signature.match(content):
+            return content_type
+    return SVG if _is_svg(content) else None
 
 
 def _is_svg(content: bytes) -> bool:
@@ -55,13 +55,15 @@ def _is_svg(content: bytes) -> bool:
 @lru_cache(maxsize=4)  # one save validates its values several times
 def is_whole_picture(content: bytes) -> bool:
     """Whether the image is complete. Without Pillow, only its beginning and end are checked."""
-    found = picture_type(content)
-    if found is None or found == SVG:
-        return found == SVG
-    return _has_its_end(content, found) and _can_be_decoded(content, found)
+    content_type = picture_type(content)
+    if content_type is None:
+        return False
+    if content_type == SVG:
+        return True
+    return _has_valid_end(content, content_type) and _can_be_decoded(content, content_type)
 
 
-def _has_its_end(content: bytes, content_type: str) -> bool:
+def _has_valid_end(content: bytes, content_type: str) -> bool:
     # Pillow alone is not enough: many projects tell it to accept truncated files.
     match content_type:
         case "image/png":
@@ -80,8 +82,9 @@ def _has_its_end(content: bytes, content_type: str) -> bool:
             at = content.find(b"mdat") - 4
             return at > 0 and at + int.from_bytes(content[at : at + 4], "big") <= len(content)
         case _:  # an icon's header has the size and offset of its first image
-            size, place = (int.from_bytes(content[at : at + 4], "little") for at in (14, 18))
-            return 0 < size <= len(content) - place
+            size = int.from_bytes(content[14:18], "little")
+            offset = int.from_bytes(content[18:22], "little")
+            return 0 < size <= len(content) - offset
 
 
 def _can_be_decoded(content: bytes, content_type: str) -> bool:
@@ -120,31 +123,36 @@ _XMP_POSITION: Final = re.compile(
 def without_position(content: bytes) -> bytes:
     """Remove a photo's GPS data. Everything else stays, such as its orientation and colours."""
     if _OTHER_PHOTOS.match(content) or _EXIF.match(content):
-        return _erased(content)
+        return _erase_location(content)
     if not _SIGNATURES["image/png"].match(content):
         return content
-    chunks, at = [content[:8]], 8
+    chunks = [content[:8]]
+    at = 8
     while at < len(content):
         end = at + 12 + int.from_bytes(content[at : at + 4], "big")
-        chunk, at = content[at:end], end
+        chunk = content[at:end]
+        at = end
         body = chunk[4:-4]
         if re.match(rb"[tzi][ET]XtRaw profile type (exif|APP1|xmp)", body):
             continue  # ImageMagick's compressed copy, which no browser reads
-        if body.startswith((b"eXIf", b"iTXt")) and (erased := _erased(body)) != body:
-            chunk = chunk[:4] + erased + zlib.crc32(erased).to_bytes(4, "big")
+        if body.startswith((b"eXIf", b"iTXt")):
+            erased = _erase_location(body)
+            if erased != body:
+                chunk = chunk[:4] + erased + zlib.crc32(erased).to_bytes(4, "big")
         chunks.append(chunk)
     return b"".join(chunks)
 
 
-def _erased(content: bytes) -> bytes:
+def _erase_location(content: bytes) -> bytes:
     """Overwrite the GPS location in place, so that all offsets in the file stay valid."""
-    data = bytearray(_XMP_POSITION.sub(lambda found: found[1] + b" " * len(found[2]), content))
-    for found in islice(_EXIF.finditer(content), _MAX_EXIF_BLOCKS):
-        tiff, before = memoryview(data)[found.start() :], content[: found.start()][-10:]
+    data = bytearray(_XMP_POSITION.sub(lambda match: match[1] + b" " * len(match[2]), content))
+    for match in islice(_EXIF.finditer(content), _MAX_EXIF_BLOCKS):
+        tiff = memoryview(data)[match.start() :]
+        before = content[: match.start()][-10:]
         if before.startswith(b"\xff\xe1"):  # a JPEG segment: stop before the image data
             tiff = tiff[: int.from_bytes(before[2:4], "big") - 8]
         with suppress(struct.error):  # the TIFF signature matched by chance
-            _erase_gps(tiff, "<" if found[0].startswith(b"II") else ">")
+            _erase_gps(tiff, "<" if match[0].startswith(b"II") else ">")
     return bytes(data)
 
 

@@ -43,15 +43,15 @@ def register_kind(name: str, kind: Kind, python_type: type | None = None) -> Non
 
 def kind_named(name: str, *, has_choices: bool) -> str:
     """The key in KINDS."""
-    found = name.lower()
-    if found in {"choice", "choices"} and not has_choices:
-        raise SchemaError(f"has the type {found!r} and no choices")
-    if found == "choice":
+    key = name.lower()
+    if key in {"choice", "choices"} and not has_choices:
+        raise SchemaError(f"has the type {key!r} and no choices")
+    if key == "choice":
         return "str"
-    if found not in _kinds:
+    if key not in _kinds:
         known = (*KINDS, *(spec for spec in get_config().fields if isinstance(spec, str)))
         raise SchemaError(f"has the type {name!r}, which is unknown. {did_you_mean(name, known)}")
-    return found
+    return key
 
 
 def kind_of_type(python_type: object) -> str:
@@ -65,26 +65,26 @@ def kind_of_type(python_type: object) -> str:
     return _types[python_type]
 
 
-def item_type_of(given: object) -> object:
+def item_type_of(declared_type: object) -> object:
     """`int` for `list[int]` and `list[int] | None`, "email" for "list[email]"; otherwise None."""
-    if isinstance(given, str):
-        found = re.fullmatch(r"list\[(\w+)\]", given.lower())
-        return found and found[1]
-    given = without_none(given)
-    if get_origin(given) is not list:
+    if isinstance(declared_type, str):
+        match = re.fullmatch(r"list\[(\w+)\]", declared_type.lower())
+        return match[1] if match else None
+    declared_type = without_none(declared_type)
+    if get_origin(declared_type) is not list:
         return None
-    return get_args(given)[0] if len(get_args(given)) == 1 else given
+    return get_args(declared_type)[0] if len(get_args(declared_type)) == 1 else declared_type
 
 
 def is_registered(python_type: type) -> bool:
     return python_type in _types
 
 
-def without_none(given: object) -> object:
+def without_none(declared_type: object) -> object:
     """`int` for `int | None` and `Optional[int]`; anything else as it is."""
-    is_union = get_origin(given) in (Union, UnionType)
-    others = [argument for argument in get_args(given) if argument is not NoneType]
-    return others[0] if is_union and len(others) == 1 else given
+    is_union = get_origin(declared_type) in (Union, UnionType)
+    others = [argument for argument in get_args(declared_type) if argument is not NoneType]
+    return others[0] if is_union and len(others) == 1 else declared_type
 
 
 def kind_of_value(value: object) -> str | None:
@@ -94,13 +94,16 @@ def kind_of_value(value: object) -> str | None:
         return "text"
     # Custom types first: one may be a subclass of ours.
     ordered = sorted(_types, key=lambda python_type: python_type in PYTHON_TYPES)
-    return next(
-        (_types[python_type] for python_type in ordered if isinstance(value, python_type)), None
-    )
+    for python_type in ordered:
+        if isinstance(value, python_type):
+            return _types[python_type]
+    return None
 
 
 def type_of_kind(name: str) -> type | None:
     """The Python type of its values, where that is known."""
-    found = next((python_type for python_type, kind in _types.items() if kind == name), None)
+    for python_type, kind_name in _types.items():
+        if kind_name == name:
+            return python_type
     by_storage = {"text": str, "file": StoredFile}
-    return by_storage.get(_kinds[name].stored) if found is None else found
+    return by_storage.get(_kinds[name].stored)

@@ -26,7 +26,7 @@ from .strict_json import is_same_value
 
 logger = logging.getLogger("raft_config")
 
-Found = TypeVar("Found")
+Entry = TypeVar("Entry")
 
 
 def own(value: Any) -> Any:
@@ -45,18 +45,18 @@ def _copy(value: Any) -> Any:
 def is_same_given(first: Any, second: Any) -> bool:
     """Whether two values are the same, with their conditions if they have any."""
     parts = (
-        [given.value, given.cases] if isinstance(given, Conditional) else [given]
-        for given in (first, second)
+        [value.value, value.cases] if isinstance(value, Conditional) else [value]
+        for value in (first, second)
     )
     return is_same_value(*parts)
 
 
 def stored_name_of(name: str, texts: Mapping[str, object]) -> str | None:
     """The name that a setting is stored under: its own, or a former one. None if it is not set."""
-    return next(
-        (candidate for candidate in (name, *declared()[name].renamed_from) if candidate in texts),
-        None,
-    )
+    for candidate in (name, *declared()[name].renamed_from):
+        if candidate in texts:
+            return candidate
+    return None
 
 
 def setting_of(stored_name: str) -> Setting | None:
@@ -69,11 +69,16 @@ def declared_salt(name: str) -> str:
     return (name, *declared()[name].renamed_from)[-1]
 
 
-def resolve(given: Mapping[str, Found]) -> dict[str, Found]:
+def resolve(entries: Mapping[str, Entry]) -> dict[str, Entry]:
     """Return the entries under the current names of their settings; drop undeclared ones."""
-    renamed = {name for former, name in present_names().items() if former in given}
-    names = (name for name in declared() if name in given or name in renamed)
-    return {name: given[stored] for name in names if (stored := stored_name_of(name, given))}
+    renamed = {name for former, name in present_names().items() if former in entries}
+    resolved = {}
+    for name in declared():
+        if name not in entries and name not in renamed:
+            continue
+        if stored_name := stored_name_of(name, entries):
+            resolved[name] = entries[stored_name]
+    return resolved
 
 
 def environment_values() -> dict[str, Any]:
@@ -81,21 +86,23 @@ def environment_values() -> dict[str, Any]:
 
     An invalid variable is ignored, and one warning is logged. The system checks report it too.
     """
-    found = {}
+    values = {}
     for name, setting in declared().items():
         if not setting.is_set_in_environment:
             continue
         try:
-            found[name] = setting.environment_value()
+            values[name] = setting.environment_value()
         except ValidationError as error:
             problem = " ".join(error.messages)
             if _problems.begins(name, problem):
                 logger.warning(
                     "The environment variable %s is not used for the setting %s, which keeps its "
                     "stored value or default: %s",
-                    *(setting.env, name, problem),
+                    setting.env,
+                    name,
+                    problem,
                 )
-    return found
+    return values
 
 
 _problems: Final = OngoingProblems()
@@ -112,15 +119,17 @@ def clean_each(values: Mapping[str, Any]) -> dict[str, tuple[Any, str]]:
 
     Raises a ValidationError with all errors, keyed by setting name.
     """
-    settings, found, errors = declared(), {}, {}
+    settings = declared()
+    cleaned = {}
+    errors = {}
     for name, value in values.items():
         try:
-            found[name] = settings[name].clean_with_text(value)
+            cleaned[name] = settings[name].clean_with_text(value)
         except ValidationError as error:  # noqa: PERF203 - all problems are reported together
             errors[name] = error
     if errors:
         raise ValidationError(errors)
-    return found
+    return cleaned
 
 
 def clean_together(
@@ -139,17 +148,20 @@ def clean_together(
     everybody. A roll-out's value will eventually apply to everybody, so new conditions are checked
     against it too.
     """
-    checks = list(_checks(changed))
+    checks = list(_applicable_checks(changed))
     if not checks:
         return
     present = in_force()
     before = {name: for_everybody(value) for name, value in present.items()}
     after = {**before, **{name: for_everybody(value) for name, value in changed.items()}}
-    new_cases = list(_cases(changed))
+    new_cases = list(_distinct_cases(changed))
     for case in ({}, *new_cases):
         _check_together(checks, {**after, **case})
-    others: list[tuple[dict[str, Any], dict[str, Any]]] = [(case, {}) for case in _cases(present)]
-    others += [({name: value}, case) for name, value in rolled_out().items() for case in new_cases]
+    # Pairs of an existing value that some visitors get, and a new case to combine it with.
+    others: list[tuple[dict[str, Any], dict[str, Any]]] = []
+    others += [(case, {}) for case in _distinct_cases(present)]
+    for name, value in rolled_out().items():
+        others += [({name: value}, case) for case in new_cases]
     for other, case in others:
         if other.keys() & changed.keys():
             continue
@@ -157,21 +169,21 @@ def clean_together(
             _check_together(checks, {**after, **other, **case})
         except ValidationError:
             # An inconsistency that already existed must not block unrelated changes.
-            if _fits(checks, {**before, **other}):
+            if _passes_checks(checks, {**before, **other}):
                 raise
 
 
-def _cases(values: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
+def _distinct_cases(values: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
     """Yield each distinct conditional value, as {setting name: value}."""
     for name, value in values.items():
-        cases = value.cases if isinstance(value, Conditional) else ()
-        yield from (
-            {name: case_value}
-            for case_value in {repr(case_value): case_value for _text, case_value in cases}.values()
-        )
+        if not isinstance(value, Conditional):
+            continue
+        by_repr = {repr(case_value): case_value for _text, case_value in value.cases}
+        for case_value in by_repr.values():
+            yield {name: case_value}
 
 
-def _fits(
+def _passes_checks(
     checks: Iterable[Callable[[Mapping[str, Any]], object]], values: Mapping[str, Any]
 ) -> bool:
     try:
@@ -182,24 +194,28 @@ def _fits(
 
 
 def _check_together(
-    checks: Iterable[Callable[[Mapping[str, Any]], object]], in_question: Mapping[str, Any]
+    checks: Iterable[Callable[[Mapping[str, Any]], object]], values: Mapping[str, Any]
 ) -> None:
     errors: dict[str, list[ValidationError]] = {}
     for check in checks:
         try:
-            check({name: own(value) for name, value in in_question.items()})
+            check({name: own(value) for name, value in values.items()})
         except ValidationError as error:  # noqa: PERF203 -- all of them are reported at once
             error.update_error_dict(errors)
-    for name, found in errors.items():
+    for name, setting_errors in errors.items():
         setting = declared().get(name)
         if setting is not None and setting.is_secret:  # the errors may contain its value
-            errors[name] = without_value(ValidationError(found), in_question.get(name)).error_list
+            masked = without_value(ValidationError(setting_errors), values.get(name))
+            errors[name] = masked.error_list
     if errors:
         raise ValidationError(errors)
 
 
-def _checks(changed: Mapping[str, Any]) -> Iterator[Callable[[Mapping[str, Any]], object]]:
-    if (check := project_clean()) is not None:
+def _applicable_checks(
+    changed: Mapping[str, Any],
+) -> Iterator[Callable[[Mapping[str, Any]], object]]:
+    check = project_clean()
+    if check is not None:
         yield check
     for owner in registry.classes:
         has_check = getattr_static(owner, "clean") is not getattr_static(Settings, "clean")
@@ -209,5 +225,5 @@ def _checks(changed: Mapping[str, Any]) -> Iterator[Callable[[Mapping[str, Any]]
 
 def project_clean() -> Callable[..., Any] | None:
     """RAFT_CONFIG["CLEAN"], imported. Raises ConfigurationError."""
-    given = get_config().clean
-    return None if given is None else load_callable(given, name_of("CLEAN"))
+    clean = get_config().clean
+    return None if clean is None else load_callable(clean, name_of("CLEAN"))

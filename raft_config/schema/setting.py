@@ -231,9 +231,9 @@ class Setting(Codec[T]):
     def __post_init__(self) -> None:
         # A single name would be read as a sequence of letters.
         for name in ("renamed_from", "on_change"):
-            given = getattr(self, name)
-            several = (given,) if isinstance(given, str) or callable(given) else tuple(given)
-            object.__setattr__(self, name, several)
+            option = getattr(self, name)
+            values = (option,) if isinstance(option, str) or callable(option) else tuple(option)
+            object.__setattr__(self, name, values)
 
     def __repr__(self) -> str:
         default = repr(MASK) if self.is_secret else repr(self.default)
@@ -252,8 +252,8 @@ class Setting(Codec[T]):
     @property
     def lacks_item_type(self) -> bool:
         """Whether this is a list for which neither `type` nor the default gives an item type."""
-        given = schema.registry.without_none(self.type)
-        is_plain = given in (None, list, tuple, "list") and self.kind_name == "list"
+        declared_type = schema.registry.without_none(self.type)
+        is_plain = declared_type in (None, list, tuple, "list") and self.kind_name == "list"
         return is_plain and not self.default
 
     @property
@@ -322,8 +322,8 @@ def _explaining_unknown_options(construct: Callable[..., None]) -> Callable[...,
     options = [field.name for field in fields(Setting)]
 
     @wraps(construct)
-    def checked(*arguments: Any, **given: Any) -> None:
-        for name in given.keys() - options:
+    def checked(*arguments: Any, **keywords: Any) -> None:
+        for name in keywords.keys() - options:
             if re.match("min|max|[gl][te]$|range|regex|pattern", name):
                 hint = (
                     "For limits, give Django's validators, such as "
@@ -333,7 +333,7 @@ def _explaining_unknown_options(construct: Callable[..., None]) -> Callable[...,
             else:
                 hint = f"Its options are {', '.join(options)}."
             raise TypeError(f"Setting has no option {name!r}. {hint}")
-        construct(*arguments, **given)
+        construct(*arguments, **keywords)
 
     return checked
 

@@ -26,7 +26,7 @@ _MOST_LEVELS: Final = 2 * MAX_JSON_DEPTH
 
 def require_room(value: object) -> None:
     """Raise ValidationError if the value cannot fit in a log entry. Counting stops at the limit."""
-    left = get_config().timing.max_command_bytes
+    remaining_bytes = get_config().timing.max_command_bytes
     level = [value.value, *value.cases] if isinstance(value, Conditional) else [value]
     for _depth in range(_MOST_LEVELS):
         below: list[object] = []
@@ -34,14 +34,15 @@ def require_room(value: object) -> None:
             if isinstance(part, str):
                 # Count only half: a string is quick to encode, and the later error can then state
                 # its exact size.
-                left -= len(part) // 2
+                remaining_bytes -= len(part) // 2
             elif isinstance(part, list | tuple | dict):
-                left -= _LEAST_ITEM_BYTES * len(part)
+                remaining_bytes -= _LEAST_ITEM_BYTES * len(part)
                 below += [*part, *part.values()] if isinstance(part, dict) else part
-            if left < 0:
+            if remaining_bytes < 0:
                 raise _too_large()
-        if not (level := below):
+        if not below:
             return
+        level = below
     problem = _("The value %(problem)s.") % {"problem": localized_message(too_deep())}
     raise ValidationError(problem, code="invalid")
 

@@ -77,7 +77,8 @@ def require_json(value: object, depth: int = 0) -> None:
         for inner in (min(value), max(value)) if are_numbers else value:
             require_json(inner, depth + 1)
     elif value is not None:
-        _SCALARS.get(type(value), _require_scalar)(value)
+        check = _SCALARS.get(type(value), _require_scalar)
+        check(value)
 
 
 def too_deep() -> SchemaError:
@@ -104,8 +105,8 @@ def require_text(value: object) -> str:
     """Return the value if it is a string that every database can store and every browser show."""
     if not isinstance(value, str):
         raise SchemaError(noop("must be text"))
-    is_half = not value.isascii() and re.search(r"[\ud800-\udfff]", value)
-    if is_half or "\0" in value:
+    has_surrogate = not value.isascii() and re.search(r"[\ud800-\udfff]", value)
+    if has_surrogate or "\0" in value:
         raise SchemaError(noop("contains a NUL or an incomplete character"))
     return value
 
@@ -137,21 +138,24 @@ _SCALARS: Final[dict[type, Callable[[object], object]]] = {
 
 def parse_json(text: str) -> Any:
     try:
-        found = _DECODER.decode(text)
+        value = _DECODER.decode(text)
     except RecursionError as error:
         raise too_deep() from error
     # ValueError: invalid JSON, or an integer with thousands of digits. TypeError: not a string.
     except (ValueError, TypeError) as error:
         raise SchemaError(noop("is not valid JSON")) from error
-    require_json(found)
-    return found
+    require_json(value)
+    return value
 
 
 def typed_text(stored: str, raw: Any, cases: Sequence[tuple[str, Any]] = (), salt: str = "") -> str:
     """Encode a value for the log, with its type and its conditional values."""
-    conditional = {"if": [list(case) for case in cases]} if cases else {}
-    salted = {SALT: salt} if cases and salt else {}
-    return _stored_text({**salted, **conditional, "type": stored, "value": raw})
+    content = {"type": stored, "value": raw}
+    if cases:
+        content["if"] = [list(case) for case in cases]
+        if salt:
+            content[SALT] = salt
+    return _stored_text(content)
 
 
 def _stored_text(content: dict[str, Any]) -> str:
@@ -195,21 +199,21 @@ def parse_typed(text: str) -> tuple[Any, Any]:
 
 def parse_cases(text: str) -> tuple[Any, Any, list[tuple[str, Any]]]:
     """Like `parse_typed`, but also return each condition with its raw value."""
-    found = parse_json(text)
-    if not isinstance(found, dict) or found.keys() - {"if", SALT, ROLLOUT} != {"type", "value"}:
+    content = parse_json(text)
+    if not isinstance(content, dict) or content.keys() - {"if", SALT, ROLLOUT} != {"type", "value"}:
         raise SchemaError(noop("is not of the form that raft_config writes"))
     try:
-        cases = [(require_text(condition), raw) for condition, raw in found.get("if", [])]
+        cases = [(require_text(condition), raw) for condition, raw in content.get("if", [])]
     except (TypeError, ValueError) as error:
         raise SchemaError(noop("is not of the form that raft_config writes")) from error
-    return found["type"], found["value"], cases
+    return content["type"], content["value"], cases
 
 
 def _no_duplicates(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    found = dict(pairs)
-    if len(found) != len(pairs):
+    content = dict(pairs)
+    if len(content) != len(pairs):
         raise SchemaError(noop("has a duplicate key"))
-    return found
+    return content
 
 
 # Reused, because json.loads and json.dumps would build a new one for each call, which doubles the

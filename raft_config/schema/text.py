@@ -91,8 +91,8 @@ def parse_boolean(text: str) -> bool:
 def parse_integer(text: str) -> int:
     """Also accepts `20.0`, which is how spreadsheets write a whole number."""
     text = text.strip()
-    if found := re.fullmatch(_AMBIGUOUS_NUMBER, text):
-        whole, rest = found.groups()
+    if match := re.fullmatch(_AMBIGUOUS_NUMBER, text):
+        whole, rest = match.groups()
         if int(rest) == 0:
             raise _ambiguous(text, whole + rest, whole)
     return int(re.sub(r"\.0*$", "", _with_point(text)))
@@ -111,11 +111,11 @@ def parse_decimal(text: str) -> Decimal:
 
 def _number(text: str) -> str:
     text = text.strip()
-    if found := re.fullmatch(_AMBIGUOUS_NUMBER, text):
-        whole, rest = found.groups()
+    if match := re.fullmatch(_AMBIGUOUS_NUMBER, text):
+        whole, rest = match.groups()
         raise _ambiguous(text, whole + rest, write(Decimal(f"{whole}.{rest}".rstrip("0"))))
-    found = re.fullmatch(_CLEAR_FRACTION, text)
-    return found[1] if found else _with_point(text)
+    match = re.fullmatch(_CLEAR_FRACTION, text)
+    return match[1] if match else _with_point(text)
 
 
 def _with_point(text: str) -> str:
@@ -123,23 +123,23 @@ def _with_point(text: str) -> str:
 
 
 def parse_date(text: str) -> dt.date:
-    return _matching(_DAY, text, dateparse.parse_date)
+    return _parse_if_matching(_DAY, text, dateparse.parse_date)
 
 
 def parse_time(text: str) -> dt.time:
-    return _matching(_CLOCK, text, dateparse.parse_time)
+    return _parse_if_matching(_CLOCK, text, dateparse.parse_time)
 
 
 def parse_datetime(text: str, zone: dt.tzinfo | None = None) -> dt.datetime:
     """Parse ISO 8601. A value without an offset is in `zone`, or else in the site's TIME_ZONE."""
-    found = _matching(rf"{_DAY}([T ]{_CLOCK}({_ZONE})?)?", text, dateparse.parse_datetime)
-    if timezone.is_naive(found):
+    moment = _parse_if_matching(rf"{_DAY}([T ]{_CLOCK}({_ZONE})?)?", text, dateparse.parse_datetime)
+    if timezone.is_naive(moment):
         zone = zone or timezone.get_default_timezone()
-        first, second = (found.replace(tzinfo=zone, fold=fold) for fold in (0, 1))
+        first, second = (moment.replace(tzinfo=zone, fold=fold) for fold in (0, 1))
         if first.utcoffset() != second.utcoffset():  # the clocks change in this hour
             raise _ambiguous(text, first.isoformat(), second.isoformat())
-        found = first
-    return as_site_datetime(found)
+        moment = first
+    return as_site_datetime(moment)
 
 
 def parse_duration(text: str) -> dt.timedelta:
@@ -149,24 +149,24 @@ def parse_duration(text: str) -> dt.timedelta:
         raise _ambiguous(text, *meanings)
     try:
         if text and not re.sub(_PART, "", text):
-            return dt.timedelta(
-                seconds=sum(
-                    float(number) * _UNITS[unit] for number, unit in re.findall(_PART, text)
-                )
-            )
-        found = dateparse.parse_duration(_number(text))
+            parts = re.findall(_PART, text)
+            seconds = sum(float(number) * _UNITS[unit] for number, unit in parts)
+            return dt.timedelta(seconds=seconds)
+        duration = dateparse.parse_duration(_number(text))
     except ArithmeticError as error:
         raise ValueError(text) from error
-    if found is None or not text:  # Django reads an empty string as 0 seconds
+    if duration is None or not text:  # Django reads an empty string as 0 seconds
         raise ValueError(text)
-    return found
+    return duration
 
 
 def amount_and_unit(duration: dt.timedelta) -> tuple[Decimal, str]:
     """The duration in the largest unit in which it is a whole number; otherwise in seconds."""
     seconds = Decimal(duration // dt.timedelta(microseconds=1)) / _SECOND
-    unit = next((unit for unit in "dhm" if seconds and not seconds % seconds_in(unit)), "s")
-    return seconds / seconds_in(unit), unit
+    for unit in ("d", "h", "m"):
+        if seconds != 0 and seconds % seconds_in(unit) == 0:
+            return seconds / seconds_in(unit), unit
+    return seconds, "s"
 
 
 def seconds_in(unit: str) -> int:
@@ -185,13 +185,13 @@ def as_earlier_duration(text: str) -> str:
 
 def _two_durations(text: str) -> tuple[str, str] | None:
     """For an ambiguous duration, return what a person may mean and what Django reads; else None."""
-    if found := re.fullmatch(_SHORT_CLOCK, text):
-        before, large, small = found.groups()
+    if match := re.fullmatch(_SHORT_CLOCK, text):
+        before, large, small = match.groups()
         if before:
             return f"{before}{large}:{small}:00", f"{before}0:{large}:{small}"
         return f"{int(large)}h{int(small)}m", f"{int(large)}m{int(small)}s"
-    if found := re.fullmatch(_DAYS_AND_NUMBER, text):
-        return f"{found[1]}{found[2]}:00:00", f"{found[1]}0:00:{found[2]}"
+    if match := re.fullmatch(_DAYS_AND_NUMBER, text):
+        return f"{match[1]}{match[2]}:00:00", f"{match[1]}0:00:{match[2]}"
     return None
 
 
@@ -221,14 +221,14 @@ def parse_lines(text: str) -> str:
     return text.replace("\r\n", "\n")
 
 
-def _matching(pattern: str, text: str, parse: Callable[[str], Moment | None]) -> Moment:
+def _parse_if_matching(pattern: str, text: str, parse: Callable[[str], Moment | None]) -> Moment:
     # Check the pattern first: Python and Django accept more forms, which vary by version, and drop
     # the time zone of a time.
     text = text.strip()
-    found = parse(text) if re.fullmatch(pattern, text) else None
-    if found is None:
+    parsed = parse(text) if re.fullmatch(pattern, text) else None
+    if parsed is None:
         raise ValueError(text)
-    return found
+    return parsed
 
 
 def _ambiguous(text: str, first: str, second: str) -> ValidationError:
@@ -250,10 +250,10 @@ def write(value: Any) -> str:
         text = str(value)
         return f"{text}0" if re.fullmatch(_FRACTION, text) else text
     if isinstance(value, dt.datetime):
-        is_aware = timezone.is_aware(value)
-        return (
-            timezone.localtime(value, timezone.get_default_timezone()) if is_aware else value
-        ).isoformat()
+        moment = value
+        if timezone.is_aware(moment):
+            moment = timezone.localtime(moment, timezone.get_default_timezone())
+        return moment.isoformat()
     if isinstance(value, dt.timedelta):
         return duration_string(value)
     return str(value)
@@ -333,7 +333,7 @@ def read_time(text: str) -> dt.time:
 def read_datetime(text: str, zone: dt.tzinfo | None = None) -> dt.datetime:
     """Like `parse_datetime`, but also accept `read_date`'s forms, and `UTC` or `UTC+01:00`."""
     text = _with_iso_date(text.strip())
-    text = re.sub(_UTC, lambda found: found[1] or "Z", text)
+    text = re.sub(_UTC, lambda match: match[1] or "Z", text)
     return parse_datetime(text, zone)
 
 
@@ -357,8 +357,8 @@ def duration_parts(text: str) -> list[tuple[Decimal, dt.timedelta]]:
     if re.sub(_AMOUNT_AND_UNIT, "", text):
         return []
     try:
-        found = re.findall(_AMOUNT_AND_UNIT, text)
-        return [_duration_part(amount, word) for amount, word in found]
+        pairs = re.findall(_AMOUNT_AND_UNIT, text)
+        return [_duration_part(amount, word) for amount, word in pairs]
     except ValueError:
         return []
 
@@ -396,18 +396,18 @@ def _unit_names(ngettext: Callable[[str, str, int], str], count: int) -> dict[st
 
 def _with_iso_date(text: str) -> str:
     """Rewrite the date at the start of the string. Raises ValidationError for `03/04/2030`."""
-    if found := re.match(_YEAR_FIRST, text):
-        year, month, day = found.groups()
-    elif found := re.match(_DAY_FIRST, text):
-        day, month, year = found.groups()
-    elif found := re.match(_WITH_SLASHES, text):
-        first, second, year = found.groups()
+    if match := re.match(_YEAR_FIRST, text):
+        year, month, day = match.groups()
+    elif match := re.match(_DAY_FIRST, text):
+        day, month, year = match.groups()
+    elif match := re.match(_WITH_SLASHES, text):
+        first, second, year = match.groups()
         month, day = sorted([first.zfill(2), second.zfill(2)])
         if 0 < int(month) < int(day) <= _MONTHS:
-            raise _ambiguous(found[0], f"{year}-{month}-{day}", f"{year}-{day}-{month}")
+            raise _ambiguous(match[0], f"{year}-{month}-{day}", f"{year}-{day}-{month}")
     else:
         return text
-    return f"{year}-{month}-{day}{text[found.end() :]}"
+    return f"{year}-{month}-{day}{text[match.end() :]}"
 
 
 def _empty_word_in(catalog: Any) -> str:

@@ -35,24 +35,25 @@ def stubs() -> str:
 
 
 def _annotation(setting: Setting) -> str:
-    found = _type_of_values(setting)
-    return f"{found} | None" if setting.nullable and found != "Any" else found
+    annotation = _type_of_values(setting)
+    return f"{annotation} | None" if setting.nullable and annotation != "Any" else annotation
 
 
 def _type_of_values(setting: Setting) -> str:
     if setting.enum:
-        name = _name_of(setting.enum)
+        name = _type_name(setting.enum)
         return f"list[{name}]" if setting.kind.stored == "json" else name
     if setting.checks_items:
-        return f"list[{_name_of(type_of_kind(str(setting.items.kind)))}]"
+        return f"list[{_type_name(type_of_kind(str(setting.items.kind)))}]"
     if setting.kind_name == "choices":
         known = setting.default if are_lazy(setting.choices) else choice_keys(setting.choices)
-        keys = {type(key) for key in known or ()}
-        return f"list[{_name_of(keys.pop() if len(keys) == 1 else None)}]"
-    return _name_of(type_of_kind(setting.kind_name))
+        key_types = {type(key) for key in known or ()}
+        key_type = key_types.pop() if len(key_types) == 1 else None
+        return f"list[{_type_name(key_type)}]"
+    return _type_name(type_of_kind(setting.kind_name))
 
 
-def _name_of(python_type: type | None) -> str:
+def _type_name(python_type: type | None) -> str:
     """Return the type's name for an annotation, as "module:name" if it needs an import."""
     if python_type is None or "<locals>" in python_type.__qualname__:
         return "Any"

@@ -49,9 +49,11 @@ def labels_of(
     names: Iterable[str], limit: int | None = None, label: Callable[[str], str] = label_of
 ) -> str:
     """Join the labels of several settings. An ellipsis replaces those after the first `limit`."""
-    given = list(names)
-    labels = [label(name) for name in given[:limit]]
-    return ", ".join([*labels, "…"] if len(labels) < len(given) else labels)
+    names = list(names)
+    labels = [label(name) for name in names[:limit]]
+    if len(labels) < len(names):
+        labels.append("…")
+    return ", ".join(labels)
 
 
 def shorten(text: str, length: int) -> str:

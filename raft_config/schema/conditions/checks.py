@@ -13,7 +13,7 @@ from operator import ge, gt, le, lt
 from typing import Final
 
 from ...exceptions import SchemaError, noop
-from .comparisons import ORDERS, TEXTS, is_limit, is_surely
+from .comparisons import ORDERS, TEXTS, holds_in_any_reading, is_limit
 from .conditional import ALL, NEGATED, QUOTED, SHARE, Clause, Condition, parse_condition
 
 MAX_PARTS: Final = 50
@@ -51,29 +51,36 @@ def distinct_conditions(texts: Iterable[str]) -> list[str]:
 
     Raises SchemaError if one is invalid or unreachable.
     """
-    found = _parsed(texts)
+    conditions = _parse_all(texts)
     # In a long list, each condition names a user, a site or a country, and can only shadow a
     # condition that names the same one. So index each condition by its rarest operand, or by None
     # if it has no such operand.
-    filed: defaultdict[str | None, list[int]] = defaultdict(list)
-    for place, condition in enumerate(found):
+    positions: defaultdict[str | None, list[int]] = defaultdict(list)
+
+    def frequency(operands: frozenset[str]) -> int:
+        return sum(len(positions[operand]) for operand in operands)
+
+    for position, condition in enumerate(conditions):
         _check_alone(condition)
-        named = [clause.folded for clause in condition.comparisons if clause.operator in _IS]
-        names = {name for operands in named for name in operands}
+        operand_sets = [clause.folded for clause in condition.comparisons if clause.operator in _IS]
+        names = {name for operands in operand_sets for name in operands}
         names |= {name.split("-")[0] for name in names}  # "de" includes "de-ch"
-        earlier = {position for name in (None, *names) for position in filed[name][-_COMPARED:]}
-        _check_after([found[position] for position in sorted(earlier)], condition)
-        rarest = min(named, key=lambda names: sum(len(filed[name]) for name in names), default=None)
+        earlier_positions: set[int] = set()
+        for name in (None, *names):
+            earlier_positions.update(positions[name][-_COMPARED:])
+        _check_after([conditions[earlier] for earlier in sorted(earlier_positions)], condition)
+        rarest = min(operand_sets, key=frequency, default=None)
         for name in rarest or [None]:
-            filed[name].append(place)
-    return [str(problem) for problem in found]
+            positions[name].append(position)
+    return [str(condition) for condition in conditions]
 
 
-def _parsed(texts: Iterable[str]) -> list[Condition]:
-    found: list[Condition] = []
+def _parse_all(texts: Iterable[str]) -> list[Condition]:
+    conditions: list[Condition] = []
     parts = 0
     for text in texts:
-        if _OR.search(re.sub(rf"(?<!\\)(?:{QUOTED})", "_", text)):
+        outside_quotes = re.sub(rf"(?<!\\)(?:{QUOTED})", "_", text)
+        if _OR.search(outside_quotes):
             raise SchemaError(
                 noop(
                     "has the condition “%(text)s”. For “or”, write two conditions, or one like "
@@ -81,9 +88,10 @@ def _parsed(texts: Iterable[str]) -> list[Condition]:
                 ),
                 text=text,
             )
-        found.append(parse_condition(text))
-        parts += len(found[-1].clauses)
-        if len(found[-1].clauses) > MAX_PARTS:
+        condition = parse_condition(text)
+        conditions.append(condition)
+        parts += len(condition.clauses)
+        if len(condition.clauses) > MAX_PARTS:
             problem = noop(
                 "has a condition of more than %(limit)d parts; list many values as “user is one of "
                 "ann, bob”"
@@ -95,7 +103,7 @@ def _parsed(texts: Iterable[str]) -> list[Condition]:
                 "is one of ann, bob”"
             )
             raise SchemaError(problem, limit=MAX_PARTS_IN_ALL)
-    return found
+    return conditions
 
 
 def _check_alone(condition: Condition) -> None:
@@ -108,7 +116,8 @@ def _check_alone(condition: Condition) -> None:
                 ),
                 text=clause,
             )
-    if len({clause.operands[1:] for clause in condition.clauses if clause.attribute == SHARE}) > 1:
+    share_bases = {clause.operands[1:] for clause in condition.clauses if clause.attribute == SHARE}
+    if len(share_bases) > 1:
         problem = noop("has the condition “%(text)s”, which has two shares; keep one")
         raise SchemaError(problem, text=condition)
     if condition.share == 0:
@@ -160,27 +169,29 @@ def _implies(clause: Clause, operator: str, other: Clause) -> bool:
     own, others = clause.folded, other.folded
     match clause.operator, operator:
         case ("is" | "is one of", "is" | "is one of"):
-            is_language = clause.attribute == "language"
-            found = all(
-                operand in others or (is_language and operand.split("-")[0] in others)
-                for operand in own
-            )
+            unlisted = own - others
+            if clause.attribute == "language":  # "de" includes "de-ch"
+                is_implied = all(operand.split("-")[0] in others for operand in unlisted)
+            else:
+                is_implied = not unlisted
         case ("is" | "is one of", "is not"):
-            found = clause.attribute in _SINGLE and own.isdisjoint(others)
-        case (given, "starts with" | "ends with" | "contains") if given in {*_IS, operator}:
-            if given in _IS and clause.lookup.networks:  # a network matches more than its own text
+            is_implied = clause.attribute in _SINGLE and own.isdisjoint(others)
+        case (_, "starts with" | "ends with" | "contains") if clause.operator in {*_IS, operator}:
+            # A network matches more than its own text.
+            if clause.operator in _IS and clause.lookup.networks:
                 return False
-            found = all(any(TEXTS[operator](operand, part) for part in others) for operand in own)
+            matches = TEXTS[operator]
+            is_implied = all(any(matches(operand, part) for part in others) for operand in own)
         case ("is not", "is not"):
-            found = own >= others
-        case (given, _) if {ORDERS.get(given), ORDERS.get(operator)} in _SAME_DIRECTION:
+            is_implied = own >= others
+        case _ if {ORDERS.get(clause.operator), ORDERS.get(operator)} in _SAME_DIRECTION:
             # The clause's limit must satisfy the other comparison. If the clause itself is strict,
             # the two limits may also be equal.
-            within = {gt: "at least", lt: "at most"}.get(ORDERS[given], operator)
-            found = is_surely(clause.operands[0], within, other.operands[0])
+            limit_operator = {gt: "at least", lt: "at most"}.get(ORDERS[clause.operator], operator)
+            is_implied = holds_in_any_reading(clause.operands[0], limit_operator, other.operands[0])
         case _:
-            found = (clause.operator, clause.operands) == (operator, other.operands)
-    return found
+            is_implied = (clause.operator, clause.operands) == (operator, other.operands)
+    return is_implied
 
 
 def _excludes(clause: Clause, other: Clause) -> bool:

@@ -74,7 +74,8 @@ def is_true(value: Any) -> bool:
     """Whether an attribute is true. Strings such as "no" count as false."""
     if value is True or value is False:
         return value
-    value = value.value if isinstance(value, Enum) else value
+    if isinstance(value, Enum):
+        value = value.value
     try:
         return parse_boolean(str(value)) if isinstance(value, str | Promise) else bool(value)
     except ValueError:
@@ -92,7 +93,7 @@ def text_of(value: Any, *, is_exact: bool = False) -> str:
     return text if is_exact else text.casefold()
 
 
-def key_of(instance: Model) -> Any:
+def comparison_key(instance: Model) -> Any:
     """Return the instance's primary key, or `str(instance)` if that is a number or it has no key.
 
     "room is 12" means the room named 12, not the one with that primary key.
@@ -103,7 +104,7 @@ def key_of(instance: Model) -> Any:
     return instance.pk
 
 
-def instant_of(moment: dt.date) -> dt.datetime:
+def to_utc(moment: dt.date) -> dt.datetime:
     """Convert to a UTC datetime. A naive one is in the site's time zone; a date means midnight."""
     if not isinstance(moment, dt.datetime):
         moment = dt.datetime.combine(moment, dt.time())
@@ -112,12 +113,12 @@ def instant_of(moment: dt.date) -> dt.datetime:
     return moment.astimezone(dt.timezone.utc)
 
 
-def day_of(moment: dt.date) -> dt.date:
+def site_date(moment: dt.date) -> dt.date:
     """Return the date of `moment` in the site's time zone."""
-    return instant_of(moment).astimezone(timezone.get_default_timezone()).date()
+    return to_utc(moment).astimezone(timezone.get_default_timezone()).date()
 
 
-def duration_of(operand: str) -> dt.timedelta:
+def parse_duration_operand(operand: str) -> dt.timedelta:
     """Parse a duration. A bare number means days, as in earlier releases. Raises ValueError."""
     if re.fullmatch(_NUMBER, operand):
         return dt.timedelta(days=float(operand))
@@ -134,7 +135,7 @@ def is_in_order(value: Any, operator: str, limit: str) -> bool | None:
         by_name = is_in_order(name, operator, limit) if is_limit(name) else None
         if by_name is not None:
             return by_name
-        value = key_of(value)
+        value = comparison_key(value)
     try:
         return ORDERS[operator](*_comparable(value, operator, limit))
     except UNREADABLE:
@@ -160,7 +161,7 @@ def has_tag(operand: str) -> bool:
     return bool(version and version["tag"])
 
 
-def is_surely(limit: str, operator: str, other: str) -> bool:
+def holds_in_any_reading(limit: str, operator: str, other: str) -> bool:
     """Whether the comparison holds however the two limits are parsed.
 
     For example, 2.10 is above 2.9 as a version, but not as a number.
@@ -173,19 +174,22 @@ def is_surely(limit: str, operator: str, other: str) -> bool:
 
 def _comparable(value: Any, operator: str, limit: str) -> tuple[Any, Any]:
     if not isinstance(value, dt.date | dt.time | dt.timedelta | int | float | Decimal):
-        value = _parsed_like(str(value).strip(), limit)
+        value = _parse_like_limit(str(value).strip(), limit)
     if isinstance(value, dt.date):
         return _comparable_moments(value, operator, limit)
     if isinstance(value, dt.time):
         return value.replace(tzinfo=None), parse_time(limit)
     if isinstance(value, dt.timedelta):
-        return (value.days, int(limit)) if limit.isdecimal() else (value, duration_of(limit))
+        if limit.isdecimal():
+            return value.days, int(limit)
+        return value, parse_duration_operand(limit)
     if isinstance(value, str) or re.match(r"(?i)v|\d+\.\d+\.", limit):
-        return _version(str(value)), _version(limit)
-    return Decimal(int(value) if isinstance(value, bool) else str(value)), parse_decimal(limit)
+        return _version_key(str(value)), _version_key(limit)
+    number = Decimal(int(value) if isinstance(value, bool) else str(value))
+    return number, parse_decimal(limit)
 
 
-def _parsed_like(text: str, limit: str) -> Any:
+def _parse_like_limit(text: str, limit: str) -> Any:
     """Parse the string as the limit's type. It stays a string if both may be versions."""
     if re.match(_YEAR_FIRST, limit):
         return parse_datetime(text)
@@ -196,28 +200,36 @@ def _parsed_like(text: str, limit: str) -> Any:
     if is_time(limit):
         if re.fullmatch(_NUMBER, text):  # a bare number has no unit
             raise ValueError(text)
-        return duration_of(text)
-    return Decimal(text) if "-" in (text[:1], limit[:1]) else text
+        return parse_duration_operand(text)
+    if text.startswith("-") or limit.startswith("-"):  # no version is negative
+        return Decimal(text)
+    return text
 
 
 def _comparable_moments(moment: dt.date, operator: str, limit: str) -> tuple[Any, Any]:
     if re.fullmatch(r"\d{4}", limit):
-        return day_of(moment).year, int(limit)
+        return site_date(moment).year, int(limit)
     if operator == "at most":  # a date as the limit includes that whole day
         with suppress(ValueError):
-            return day_of(moment), parse_date(limit)
-    return instant_of(moment), instant_of(parse_datetime(limit))
+            return site_date(moment), parse_date(limit)
+    return to_utc(moment), to_utc(parse_datetime(limit))
 
 
 @lru_cache(maxsize=2048)
-def _version(text: str) -> tuple[object, ...]:
+def _version_key(text: str) -> tuple[object, ...]:
     """Return a version's sort key: 2.0 equals 2, and 2.0-rc1 precedes it. Raises ValueError."""
-    found = re.fullmatch(_VERSION, text)
-    if found is None:
+    match = re.fullmatch(_VERSION, text)
+    if match is None:
         raise ValueError(text)
-    numbers = [int(part) for part in found["numbers"].split(".")]
+    numbers = [int(part) for part in match["numbers"].split(".")]
     while numbers and numbers[-1] == 0:
         numbers.pop()
-    preview = re.findall(r"\d+|[a-z]+", (found["preview"] or "").lower())
-    parts = [(0, int(part)) if part.isdigit() else (1, _STAGES.get(part, part)) for part in preview]
-    return numbers, not preview, parts
+    preview = re.findall(r"\d+|[a-z]+", (match["preview"] or "").lower())
+    preview_key: list[tuple[int, int | str]] = []
+    for part in preview:
+        if part.isdigit():  # numbers sort before labels
+            preview_key.append((0, int(part)))
+        else:
+            preview_key.append((1, _STAGES.get(part, part)))
+    is_release = not preview
+    return numbers, is_release, preview_key

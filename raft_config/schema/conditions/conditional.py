@@ -205,31 +205,34 @@ class Clause:
         is_negated = self.operator in NEGATIONS
         return self._matches(visitor.attribute(self.attribute), operator) is not is_negated
 
-    def _matches(self, found: Any, operator: str) -> bool:
+    def _matches(self, attribute: Any, operator: str) -> bool:
         if not self.operands:
-            return has_value(found) if operator == HAS_VALUE else is_true(found)
-        values = _values_in(found)
+            return has_value(attribute) if operator == HAS_VALUE else is_true(attribute)
+        values = _values_in(attribute)
         if operator in ORDERS:
             return any(self._is_in_order(value) for value in values)
         if operator in EQUALITIES:
             return any(map(self.lookup.include, values))
         # The list [15] does not contain 5.
-        has_members = operator == "contains" and isinstance(found, _SEVERAL)
-        return any(
-            self.lookup.include(value)
-            if has_members and isinstance(value, int | float | Decimal)
-            else self.lookup.occur_in(value, operator)
-            for value in values
-        )
+        has_members = operator == "contains" and isinstance(attribute, _SEVERAL)
+        for value in values:
+            if has_members and isinstance(value, int | float | Decimal):
+                is_match = self.lookup.include(value)
+            else:
+                is_match = self.lookup.occur_in(value, operator)
+            if is_match:
+                return True
+        return False
 
     def _is_in_order(self, value: Any) -> bool:
-        found = [is_in_order(value, self.operator, limit) for limit in self.operands]
+        results = [is_in_order(value, self.operator, limit) for limit in self.operands]
         # Do not warn about a string, which may be anything that a client sent. Any other type that
         # cannot be compared points to a mistake in the condition.
-        if None in found and not isinstance(value, str) and _logged.begins(str(self)):
+        is_mistake = None in results and not isinstance(value, str)
+        if is_mistake and _logged.begins(str(self)):
             text = "The condition “%s” never holds: it cannot be compared with a value of type %s."
             logger.warning(text, self, type(value).__name__)
-        return any(found)
+        return any(results)
 
 
 @dataclass(frozen=True)
@@ -245,12 +248,13 @@ class Condition:
         """Describe the condition with a value: “For staff: on”, “If country is CH: on”."""
         from .localized import all_of, clause_phrase  # noqa: PLC0415 - only needed for display
 
-        visitors = all_of(
-            _("%s of visitors") % clause
-            if clause.is_share and not self.share_of
-            else clause_phrase(clause)
-            for clause in self.clauses
-        )
+        phrases = []
+        for clause in self.clauses:
+            if clause.is_share and not self.share_of:
+                phrases.append(_("%s of visitors") % clause)
+            else:
+                phrases.append(clause_phrase(clause))
+        visitors = all_of(phrases)
         if self.clauses[0].operands and not self.clauses[0].is_share:
             return _("If %(condition)s: %(value)s") % {"condition": visitors, "value": value}
         return _("For %(visitors)s: %(value)s") % {"visitors": visitors, "value": value}
@@ -264,10 +268,10 @@ class Condition:
     @cached_property
     def share_of(self) -> str:
         """The attribute that the share is based on; "" for a share of the visitors themselves."""
-        return next(
-            ("".join(clause.operands[1:]) for clause in self.clauses if clause.attribute == SHARE),
-            "",
-        )
+        for clause in self.clauses:
+            if clause.attribute == SHARE:
+                return clause.operands[1] if len(clause.operands) > 1 else ""
+        return ""
 
     @cached_property
     def attributes(self) -> frozenset[str]:
@@ -290,33 +294,36 @@ class Condition:
         """Return the id to hash for the share, or "". If there are several, use the lowest."""
         if not self.share_of:
             return visitor.visitor_id
-        found = _values_in(visitor.attribute(self.share_of))
-        return min((text_of(value, is_exact=self.share_of in EXACT) for value in found), default="")
+        values = _values_in(visitor.attribute(self.share_of))
+        is_exact = self.share_of in EXACT
+        return min((text_of(value, is_exact=is_exact) for value in values), default="")
 
     def place_of(self, visitor: VisitorFacts, salt: str) -> float:
         """Return the visitor's position from 0 to 100, or infinity if there is no id.
 
         Positions are evenly distributed, and differ for each salt.
         """
-        known_by = self.id_of(visitor)
-        if not known_by:
+        hashed_id = self.id_of(visitor)
+        if not hashed_id:
             return math.inf
-        digest = hashlib.sha256(f"{salt}:{known_by}".encode()).digest()
+        digest = hashlib.sha256(f"{salt}:{hashed_id}".encode()).digest()
         return int.from_bytes(digest[:8], "big") / 2**64 * ALL
 
 
 def parse_condition(text: str) -> Condition:
     """Parse a condition. Raises SchemaError."""
-    return (_parse_long if len(text) > _LONG_CONDITION else _parse_short)(text)
+    if len(text) > _LONG_CONDITION:
+        return _parse_long(text)
+    return _parse_short(text)
 
 
 def _parse(text: str) -> Condition:
     clauses: list[Clause] = []
-    at = 0
-    while at < len(text) or not clauses:
-        found = re.compile(_CLAUSE).match(text, at)
-        clause = found and _clause(found)
-        if found is None or clause is None:
+    position = 0
+    while position < len(text) or not clauses:
+        match = re.compile(_CLAUSE).match(text, position)
+        clause = _build_clause(match) if match else None
+        if match is None or clause is None:
             raise SchemaError(
                 noop(
                     "has a condition that cannot be read: “%(text)s”. Write it like “staff”, "
@@ -331,7 +338,7 @@ def _parse(text: str) -> Condition:
             clauses.append(Clause(clause.operands[-1]))
             clause = Clause(SHARE, "", clause.operands[:1])
         clauses.append(clause)
-        at = found.end()
+        position = match.end()
     return Condition(tuple(clauses))
 
 
@@ -380,14 +387,15 @@ class Conditional:
     def for_nodes(self) -> Conditional | None:
         """A copy with the conditions that test only the node; None if there are none."""
         try:
-            cases = [
-                (text, value)
-                for text, condition, value in self.rules
-                if condition.attributes - {SHARE} == {NODE}
-                and (condition.share is None or condition.share_of)
-            ]
+            rules = self.rules
         except SchemaError:  # written by a later release
             return None
+        cases = []
+        for text, condition, value in rules:
+            tests_only_node = condition.attributes - {SHARE} == {NODE}
+            is_share_of_visitors = condition.share is not None and not condition.share_of
+            if tests_only_node and not is_share_of_visitors:
+                cases.append((text, value))
         return Conditional(self.value, cases, self.salt) if cases else None
 
     @property
@@ -421,11 +429,12 @@ class Conditional:
         for text, condition, value in self.rules:
             if not condition.is_meant_for(visitor):
                 continue
-            share, of = condition.share, condition.share_of
-            if share is None or (share >= ALL and not of):
+            share = condition.share
+            basis = condition.share_of
+            if share is None or (share >= ALL and not basis):
                 return text, value
-            taken[of] = taken.get(of, 0.0) + share
-            if condition.place_of(visitor, salt) < taken[of]:
+            taken[basis] = taken.get(basis, 0.0) + share
+            if condition.place_of(visitor, salt) < taken[basis]:
                 return text, value
         return "", self.value
 
@@ -442,23 +451,28 @@ def for_everybody(value: Any) -> Any:
     return value.value if isinstance(value, Conditional) else value
 
 
-def _clause(found: re.Match[str]) -> Clause | None:
+def _build_clause(match: re.Match[str]) -> Clause | None:
     """Build a clause from a match of `_CLAUSE`. Return None if it is invalid."""
-    if found["share"]:
-        share = Decimal(found["share"].replace(",", "."))
+    if match["share"]:
+        share = Decimal(match["share"].replace(",", "."))
         if share > ALL:
             raise SchemaError(
                 noop("has a condition for more than %(all)d %% of the visitors"), all=ALL
             )
-        return Clause(SHARE, "", (f"{share.normalize():f}", *(found["of"] or "").lower().split()))
-    typed = " ".join((found["operator"] or found["test"] or "").lower().split())
+        percentage = f"{share.normalize():f}"
+        if match["of"]:
+            return Clause(SHARE, "", (percentage, match["of"].lower()))
+        return Clause(SHARE, "", (percentage,))
+    typed = match["operator"] or match["test"] or ""
+    typed = " ".join(typed.lower().split())
     operator = _OPERATORS.get(typed) or _WITHOUT_OPERANDS.get(typed, "")
     try:
-        operands = tuple(map(_unquoted, re.findall(_OPERAND, found["operands"] or "")))
-        operator = NEGATED[operator] if found["negated"] else operator
+        operands = tuple(map(_unquoted, re.findall(_OPERAND, match["operands"] or "")))
+        if match["negated"]:
+            operator = NEGATED[operator]
     except (KeyError, ValueError):
         return None
-    return Clause(found["attribute"].lower(), operator, operands)
+    return Clause(match["attribute"].lower(), operator, operands)
 
 
 def _unquoted(text: str) -> str:
@@ -476,5 +490,5 @@ def _quoted(operand: str) -> str:
 
 
 def _values_in(attribute: Any) -> list[Any]:
-    several = attribute if isinstance(attribute, _SEVERAL) else [attribute]
-    return [value for value in several if value is not None]
+    values = attribute if isinstance(attribute, _SEVERAL) else [attribute]
+    return [value for value in values if value is not None]

@@ -78,7 +78,9 @@ def all_of(phrases: Iterable[str]) -> str:
 
 
 def clause_phrase(clause: Clause) -> str:
-    name, operator, operands = clause.attribute, clause.operator, clause.operands
+    name = clause.attribute
+    operator = clause.operator
+    operands = clause.operands
     if clause.is_share:
         share = f"{operands[0]} %"
         if len(operands) == 1:
@@ -87,9 +89,11 @@ def clause_phrase(clause: Clause) -> str:
         return _("%(share)s of %(attribute)s") % facts
     if people := _PEOPLE.get((name, operator)):
         return str(people)
-    name = _IN_A_SENTENCE.get(name, name)
-    if operator in {"", "not"}:
-        return _("not %s") % name if operator else str(name)
+    name = str(_IN_A_SENTENCE.get(name, name))
+    if not operator:
+        return name
+    if operator == "not":
+        return _("not %s") % name
     return f"{name} {COMPARISONS[operator]} {clause.listed}".rstrip()
 
 

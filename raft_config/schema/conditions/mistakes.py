@@ -47,7 +47,10 @@ def meant_by(clause: Clause, operand: str) -> str:
             _as_list,
             *guesses,
         ]
-    return next((str(meant) for guess in guesses if (meant := guess(clause, operand))), "")
+    for guess in guesses:
+        if meant := guess(clause, operand):
+            return str(meant)
+    return ""
 
 
 def is_pattern(operand: str) -> bool:
@@ -66,9 +69,11 @@ def _as_kind_of_user(clause: Clause, operand: str) -> Clause | None:
     if clause.attribute != "user":
         return None
     if kind := _KINDS_OF_USERS.get(operand.lower().removeprefix("a ")):
-        return _with_sign_of(clause, parse_condition(kind).clauses[0])
+        return _negate_like(clause, parse_condition(kind).clauses[0])
     group = re.fullmatch(r"(?:in|member of) (?:the )?group (.+)", operand, re.IGNORECASE)
-    return group and Clause("group", clause.operator, (group[1],))
+    if group is None:
+        return None
+    return Clause("group", clause.operator, (group[1],))
 
 
 def _as_presence(clause: Clause, operand: str) -> Clause | None:
@@ -77,7 +82,7 @@ def _as_presence(clause: Clause, operand: str) -> Clause | None:
         return None
     present = "" if clause.attribute in FLAGS else HAS_VALUE
     meant = Clause(clause.attribute, present if word in _PRESENT else OPPOSITES[present])
-    return _with_sign_of(clause, meant)
+    return _negate_like(clause, meant)
 
 
 def _as_comparison(clause: Clause, operand: str) -> Clause | None:
@@ -86,23 +91,26 @@ def _as_comparison(clause: Clause, operand: str) -> Clause | None:
         return Clause(clause.attribute, clause.operator, (operand.removesuffix(":semver"),))
     spaced = re.sub(r"^[<>]=?", r"\g<0> ", operand)
     spaced = re.sub(r"(?i)^(contain|start|end)(ing)? ", r"\1s ", spaced)
+    if " " not in spaced:
+        return None
     with suppress(SchemaError):
-        meant = (
-            parse_condition(f"{clause.attribute} {spaced}").clauses[0] if " " in spaced else None
-        )
-        if meant and meant.operands and meant.operator not in EQUALITIES:
+        meant = parse_condition(f"{clause.attribute} {spaced}").clauses[0]
+        if meant.operands and meant.operator not in EQUALITIES:
             is_valid = meant.operator not in ORDERS or is_limit(meant.operands[0])
-            return _with_sign_of(clause, meant) if is_valid else None
+            return _negate_like(clause, meant) if is_valid else None
     return None
 
 
 def _as_range(clause: Clause, operand: str) -> Condition | None:
-    found = re.fullmatch(_RANGE, operand, re.IGNORECASE)
-    limits = [limit for limit in found.groups() if limit] if found else []
-    if not (limits and all(map(is_limit, limits))) or clause.operator == "is not":
+    match = re.fullmatch(_RANGE, operand, re.IGNORECASE)
+    if match is None:
         return None
-    pairs = zip(("at least", "at most"), limits, strict=True)
-    return Condition(tuple(Clause(clause.attribute, order, (limit,)) for order, limit in pairs))
+    lower, upper = (limit for limit in match.groups() if limit)
+    if not (is_limit(lower) and is_limit(upper)) or clause.operator == "is not":
+        return None
+    at_least = Clause(clause.attribute, "at least", (lower,))
+    at_most = Clause(clause.attribute, "at most", (upper,))
+    return Condition((at_least, at_most))
 
 
 def _as_list(clause: Clause, operand: str) -> Clause | None:
@@ -113,15 +121,16 @@ def _as_list(clause: Clause, operand: str) -> Clause | None:
     if not (is_enclosed or re.search(rf"{opening}|[\n;]|^[\[{{]", operand)):
         return None
     listed = re.sub(opening, "", "\n".join(clause.operands))
-    parts = tuple(filter(None, (part.strip(" \r[]{}()'") for part in re.split(r"[\n;]", listed))))
-    return _with_sign_of(clause, Clause(clause.attribute, "is one of", parts))
+    stripped = [part.strip(" \r[]{}()'") for part in re.split(r"[\n;]", listed)]
+    parts = tuple(part for part in stripped if part)
+    return _negate_like(clause, Clause(clause.attribute, "is one of", parts))
 
 
 def _as_pattern(clause: Clause, operand: str) -> Clause | None:
     """Convert a wildcard or regular expression to one of our comparisons, if possible."""
     is_equality = clause.operator in EQUALITIES
     if not is_equality and "/" in operand and network_in(operand):
-        return _with_sign_of(clause, Clause(clause.attribute, "is", (operand,)))
+        return _negate_like(clause, Clause(clause.attribute, "is", (operand,)))
     if is_equality and re.fullmatch(r"@\w+(\.\w+)+", operand):
         operand = f"*{operand}"
     operand = re.sub(r"^(v?[\d.]+\.)x$", r"\1*", operand)  # the version 2.x
@@ -131,14 +140,24 @@ def _as_pattern(clause: Clause, operand: str) -> Clause | None:
     if re.search(_REGEX, text):
         text = re.sub(r"\.[*+]", "*", text).replace("\\.", ".")
         text = f"*{text}*".replace("*^", "").replace("$*", "")
-    found = re.fullmatch(r"([*%]*)([^*%\\|()\[\]^$/]+)([*%]*)", text)
-    if found is None or found[2] == operand:
+    match = re.fullmatch(r"([*%]*)([^*%\\|()\[\]^$/]+)([*%]*)", text)
+    if match is None:
         return None
-    operator = (("is", "starts with"), ("ends with", "contains"))[bool(found[1])][bool(found[3])]
-    return _with_sign_of(clause, Clause(clause.attribute, operator, (found[2],)))
+    leading_wildcard, literal, trailing_wildcard = match.groups()
+    if literal == operand:
+        return None
+    if leading_wildcard and trailing_wildcard:
+        operator = "contains"
+    elif leading_wildcard:
+        operator = "ends with"
+    elif trailing_wildcard:
+        operator = "starts with"
+    else:
+        operator = "is"
+    return _negate_like(clause, Clause(clause.attribute, operator, (literal,)))
 
 
-def _with_sign_of(typed: Clause, meant: Clause) -> Clause:
+def _negate_like(typed: Clause, meant: Clause) -> Clause:
     """Return `meant`, negated if `typed` is negated."""
     is_negated = typed.operator in NEGATIONS
     return replace(meant, operator=OPPOSITES[meant.operator]) if is_negated else meant

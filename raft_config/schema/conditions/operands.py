@@ -1,11 +1,8 @@
 """Looks up a value among a clause's operands, in constant time.
 
 A list may name thousands of tenants. It is parsed once for each type of value that is compared with
-it. `Operands._forms_of` alone decides which operands match a value: for "is", for "is not", and
-when a value is added to a list or removed from it.
-
-`Operands._forms_of` alone decides which operands match a value: for "is", for "is not", and when a
-value is added to a list or removed from it.
+it. `Operands._matching_forms` alone decides which operands match a value: for "is", for "is not",
+and when a value is added to a list or removed from it.
 """
 
 from __future__ import annotations
@@ -24,7 +21,14 @@ from uuid import UUID
 from django.db.models import Model
 
 from ..text import parse_boolean, parse_date, parse_datetime, parse_decimal, parse_time
-from .comparisons import UNREADABLE, day_of, duration_of, instant_of, key_of, text_of
+from .comparisons import (
+    UNREADABLE,
+    comparison_key,
+    parse_duration_operand,
+    site_date,
+    text_of,
+    to_utc,
+)
 
 Parser = Callable[[str], Hashable]
 Network = ipaddress.IPv4Network | ipaddress.IPv6Network
@@ -52,8 +56,8 @@ class Operands:
     def include(self, value: Any) -> bool:
         """Whether the value equals an operand, in any spelling, or is within an operand's range."""
         try:
-            for parse, form, _is_same in self._forms_of(value):
-                if form in self._read_by(parse):
+            for parse, form, _is_same in self._matching_forms(value):
+                if form in self._parsed_operands(parse):
                     return True
         except UNREADABLE:
             return False
@@ -64,30 +68,30 @@ class Operands:
         unwanted: defaultdict[Parser, set[Hashable]] = defaultdict(set)
         for value in values:
             with suppress(*UNREADABLE):
-                for parse, form, is_same in self._forms_of(value):
+                for parse, form, is_same in self._matching_forms(value):
                     if is_same:
                         unwanted[parse].add(form)
         kept = list(self._operands)
         for parse, forms in unwanted.items():
-            if not forms.isdisjoint(self._read_by(parse)):
-                kept = [operand for operand in kept if _parsed(parse, operand) not in forms]
+            if not forms.isdisjoint(self._parsed_operands(parse)):
+                kept = [operand for operand in kept if _try_parse(parse, operand) not in forms]
         return tuple(kept)
 
     def occur_in(self, value: Any, operator: str) -> bool:
         """Whether the value "starts with", "ends with" or "contains" one of the operands."""
         return any(
             part in self.texts
-            for text in self._texts_of(value)
-            for part in self._parts_of(text, operator)
+            for text in self._spellings(value)
+            for part in self._substrings(text, operator)
         )
 
     @cached_property
     def networks(self) -> frozenset[Network]:
         """The operands that are networks or IPv6 addresses, both of which have many spellings."""
-        found = map(_network, self._operands)
-        return frozenset(network for network in found if network is not None)
+        candidates = map(_network, self._operands)
+        return frozenset(network for network in candidates if network is not None)
 
-    def _forms_of(self, value: Any) -> Iterator[Form]:
+    def _matching_forms(self, value: Any) -> Iterator[Form]:
         """Yield each form of operand that would match the value. Raises one of `UNREADABLE`."""
         text = text_of(value, is_exact=self._is_exact)
         yield self._as_text, text, _SAME
@@ -96,35 +100,39 @@ class Operands:
             if len(text) in _UUID_LENGTHS and not self._is_exact:
                 yield _uuid_digits, text.replace("-", ""), _SAME
         elif isinstance(value, Enum):
-            yield from self._forms_of(str(value))  # "Plan.PRO", as earlier releases compared
-            yield from self._forms_of(value.value)
+            yield from self._matching_forms(str(value))  # "Plan.PRO", as earlier releases compared
+            yield from self._matching_forms(value.value)
         elif isinstance(value, Model):
-            yield from self._forms_of(key_of(value))
+            yield from self._matching_forms(comparison_key(value))
         else:
             yield from _typed_forms(value)
         if self.networks or text.startswith(_IPV4_AS_IPV6):
             yield from self._address_forms(text)
 
-    def _texts_of(self, value: Any) -> list[str]:
+    def _spellings(self, value: Any) -> list[str]:
         # Earlier releases compared only what `str` gives for a member, such as "Plan.PRO".
         forms = (value, str(value)) if isinstance(value, Enum) else (value,)
         return [text_of(form, is_exact=self._is_exact) for form in forms]
 
-    def _read_by(self, parse: Parser) -> frozenset[Hashable]:
+    def _parsed_operands(self, parse: Parser) -> frozenset[Hashable]:
         if parse not in self._parsed:
-            found = {_parsed(parse, operand) for operand in self._operands}
-            self._parsed[parse] = frozenset(found - {None})
+            parsed = {_try_parse(parse, operand) for operand in self._operands}
+            self._parsed[parse] = frozenset(parsed - {None})
         return self._parsed[parse]
 
-    def _parts_of(self, text: str, operator: str) -> Iterator[str]:
+    def _substrings(self, text: str, operator: str) -> Iterator[str]:
         """Yield the substrings of `text` that could match an operand."""
         if operator == "contains" and len(self.texts) < len(text):  # fewer operands than positions
             yield from (operand for operand in self.texts if operand in text)
             return
         for length in self._lengths:
             last = len(text) - length
-            starts = {"starts with": [0], "ends with": [last]}.get(operator, range(last + 1))
-            yield from (text[start : start + length] for start in starts)
+            if operator == "starts with":
+                yield text[:length]
+            elif operator == "ends with":
+                yield text[last : last + length]
+            else:
+                yield from (text[start : start + length] for start in range(last + 1))
 
     @cached_property
     def _lengths(self) -> frozenset[int]:
@@ -164,27 +172,27 @@ def _typed_forms(value: Any) -> Iterator[Form]:
     elif isinstance(value, float | Decimal):
         yield _number, Decimal(str(value)), _SAME
     elif isinstance(value, dt.date):
-        day = day_of(value)
+        day = site_date(value)
         yield parse_date, day, _RANGE if isinstance(value, dt.datetime) else _SAME
         yield _number, day.year, _RANGE
-        yield _instant, instant_of(value), _SAME
+        yield _instant, to_utc(value), _SAME
     elif isinstance(value, dt.time):
         yield parse_time, value.replace(tzinfo=None), _SAME
     elif isinstance(value, dt.timedelta):
         yield _number, value.days, _RANGE
-        yield duration_of, value, _SAME
+        yield parse_duration_operand, value, _SAME
     elif isinstance(value, UUID):
         yield _uuid_digits, value.hex, _SAME
 
 
-def _parsed(parse: Parser, operand: str) -> Hashable:
+def _try_parse(parse: Parser, operand: str) -> Hashable:
     """Parse the operand. Return None if it is not of the parser's type."""
     try:
-        found = parse(operand)
-        hash(found)  # the Decimal "sNaN" cannot be put into a set
+        parsed = parse(operand)
+        hash(parsed)  # the Decimal "sNaN" cannot be put into a set
     except UNREADABLE:
         return None
-    return found
+    return parsed
 
 
 def _network(operand: str) -> Network | None:
@@ -202,4 +210,4 @@ def _number(operand: str) -> int | Decimal:
 def _instant(operand: str) -> dt.datetime | None:
     if ":" not in operand:  # a whole day
         return None
-    return instant_of(parse_datetime(operand))
+    return to_utc(parse_datetime(operand))

@@ -23,7 +23,7 @@ def redundant_rules(conditional: Conditional) -> dict[Condition, Condition | Non
         rules = [(condition, repr(value)) for _text, condition, value in conditional.rules]
     except SchemaError:  # a preview runs before validation, which reports the error
         return {}
-    found: dict[Condition, Condition | None] = {}
+    redundant: dict[Condition, Condition | None] = {}
     needed: list[tuple[Condition, str]] = []
     for condition, value in reversed(rules):
         for later, later_value in needed[:MAX_COMPARED]:
@@ -32,11 +32,11 @@ def redundant_rules(conditional: Conditional) -> dict[Condition, Condition | Non
             if later_value != value:
                 break
             if later.share in (None, ALL) and not later.share_of and is_within(condition, later):
-                found[condition] = later
+                redundant[condition] = later
                 break
         else:
             if value == base and len(needed) <= MAX_COMPARED:
-                found[condition] = None
-        if condition not in found:
+                redundant[condition] = None
+        if condition not in redundant:
             needed.insert(0, (condition, value))
-    return dict(reversed(found.items()))
+    return dict(reversed(redundant.items()))

@@ -24,32 +24,39 @@ def flag_summary(flag: Conditional) -> str:
         cases.pop()
     if not cases:
         return _("On for everybody") if flag.value else _("Off for everybody")
-    others = audiences([text for text, value in cases if value != flag.value])
-    line = (_("On, except for %s") if flag.value else _("On for %s")) % others
-    if spared := [text for text, value in cases if value == flag.value]:
-        text = (
-            _("%(line)s, but on for %(who)s") if flag.value else _("%(line)s, but not for %(who)s")
-        )
-        return text % {"line": line, "who": audiences(spared)}
-    return line
+    differing = [text for text, value in cases if value != flag.value]
+    exceptions = [text for text, value in cases if value == flag.value]
+    if flag.value:
+        line = _("On, except for %s") % audiences(differing)
+        with_exceptions = _("%(line)s, but on for %(who)s")
+    else:
+        line = _("On for %s") % audiences(differing)
+        with_exceptions = _("%(line)s, but not for %(who)s")
+    if not exceptions:
+        return line
+    return with_exceptions % {"line": line, "who": audiences(exceptions)}
 
 
-def cases_summary(whole: Conditional, write: Callable[[Any], str]) -> str:
+def cases_summary(conditional: Conditional, write: Callable[[Any], str]) -> str:
     """Summarise a conditional value. With many or long values, only the base value is shown."""
-    values = [whole.value, *(value for _text, value in whole.cases)]
-    if len(whole.cases) > MAX_NAMED or any(len(write(value)) > MAX_BESIDE for value in values):
+    values = [conditional.value, *(value for _text, value in conditional.cases)]
+    has_many = len(conditional.cases) > MAX_NAMED
+    if has_many or any(len(write(value)) > MAX_BESIDE for value in values):
         line = ngettext(
             "%(value)s, and another value for %(who)s",
             "%(value)s, and other values for %(who)s",
-            len(whole.cases),
+            len(conditional.cases),
         )
-        who = audiences([text for text, _value in whole.cases])
-        return line % {"value": write(whole.value), "who": who}
+        who = audiences([text for text, _value in conditional.cases])
+        return line % {"value": write(conditional.value), "who": who}
     cases = (
         _("%(value)s for %(who)s") % {"value": write(value), "who": audiences([text])}
-        for text, value in whole.cases
+        for text, value in conditional.cases
     )
-    return _("%(cases)s, else %(value)s") % {"cases": ", ".join(cases), "value": write(whole.value)}
+    return _("%(cases)s, else %(value)s") % {
+        "cases": ", ".join(cases),
+        "value": write(conditional.value),
+    }
 
 
 def audiences(conditions: Sequence[str]) -> str:
