@@ -26,18 +26,18 @@ def notice_api_requests() -> None:
     construct = Request.__init__
 
     @wraps(construct)
-    def construct_and_note(self: Any, request: Any, *args: Any, **options: Any) -> None:
+    def construct_and_register(self: Any, request: Any, *args: Any, **options: Any) -> None:
         construct(self, request, *args, **options)
-        vars(request)[_WRAPPERS] = (*api_requests_of(request), self)
+        vars(request)[_WRAPPERS] = (*wrapping_api_requests(request), self)
         listeners = vars(request).get(_LISTENERS, [])
         for listener in list(listeners):
             if listener(self):
                 listeners.remove(listener)
 
-    Request.__init__ = construct_and_note  # type: ignore[method-assign]
+    Request.__init__ = construct_and_register  # type: ignore[method-assign]
 
 
-def api_requests_of(request: Any) -> Sequence[Any]:
+def wrapping_api_requests(request: Any) -> Sequence[Any]:
     """Return the DRF requests that wrap this Django request, oldest first."""
     return getattr(request, "__dict__", {}).get(_WRAPPERS, ())  # type: ignore[no-any-return]
 
@@ -53,7 +53,7 @@ def with_api_attributes(request: Any) -> Any:
 
     DRF's own request is not returned, because accessing its `user` would authenticate too early.
     """
-    wrappers = api_requests_of(request)
+    wrappers = wrapping_api_requests(request)
     if not wrappers:
         return request
     merged = SimpleLazyObject(lambda: request)

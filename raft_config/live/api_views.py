@@ -32,7 +32,7 @@ from rest_framework.exceptions import APIException, AuthenticationFailed
 
 from ..compat import authenticate, take_over_api_request
 from ..conf import get_config
-from .api_requests import api_requests_of, notice_api_requests, on_api_request
+from .api_requests import notice_api_requests, on_api_request, wrapping_api_requests
 
 logger = logging.getLogger("raft_config")
 
@@ -92,14 +92,15 @@ class ApiCall:
     def leads_straight_to_initial(self) -> bool:
         """Whether only Django's and DRF's own code runs before `initial()`."""
         first = inspect.unwrap(
-            self.function, stop=lambda found: not _module_of(found).startswith(_HARMLESS_WRAPPERS)
+            self.function,
+            stop=lambda wrapper: not _module_name(wrapper).startswith(_HARMLESS_WRAPPERS),
         )
         if self.instance is None:
-            if _module_of(first) not in _MODULES_OF_AS_VIEW:
+            if _module_name(first) not in _MODULES_OF_AS_VIEW:
                 return False
             first = self.view_class.dispatch
         steps = (first, self.view_class.initialize_request, self.view_class.get_parser_context)
-        return all(_module_of(step).startswith("rest_framework.") for step in steps)
+        return all(_module_name(step).startswith("rest_framework.") for step in steps)
 
     def check_early(self) -> HttpResponseBase | None:
         """Check the flag without calling the view. Returns and raises like `flags._Check.run`."""
@@ -122,14 +123,14 @@ class ApiCall:
         attributes = vars(self.request)
         before = {name: value for name, value in attributes.items() if name in {"user", "auth"}}
         try:
-            return self._ask_stand_in()
+            return self._check_with_stand_in()
         finally:
             # A decorator in between, such as login_required, must not see DRF's user.
             attributes.pop("user", None)
             attributes.pop("auth", None)
             attributes.update(before)
 
-    def _ask_stand_in(self) -> bool:
+    def _check_with_stand_in(self) -> bool:
         api_request = self._early_request() or self._make_early_request()
         api_request.user = api_request.user  # authenticates, and sets the Django request's user
         if self.has_flag(api_request):
@@ -144,7 +145,7 @@ class ApiCall:
 
     def _early_request(self) -> Any:
         """Return the stand-in's DRF request, which all flags of the view share, or None."""
-        for api_request in api_requests_of(self.request):
+        for api_request in wrapping_api_requests(self.request):
             view = api_request.parser_context.get("view")
             if isinstance(view, self.view_class) and hasattr(view, _IS_STAND_IN):
                 return api_request
@@ -206,7 +207,7 @@ class ApiCall:
             )
 
 
-def _module_of(function: Any) -> str:
+def _module_name(function: Any) -> str:
     """Return the name of the module that contains the function's code.
 
     `__module__` is unreliable, because `functools.wraps` copies it from the wrapped function.

@@ -27,23 +27,23 @@ from .cache import Layer, state
 
 _layers: Final[list[tuple[str, Layer, bool]]] = []
 """The active layers, oldest first, as (setting name, layer, whether a mock created it)."""
-_of_pytest: Final[list[Callable[[], None]]] = []
+_pytest_cleanups: Final[list[Callable[[], None]]] = []
 """The cleanup callbacks that `end_test` runs."""
 
 
 def patch(name: str, value: Any) -> None:
     """Replace a value until `unpatch`. Raises ValidationError."""
     # Add an empty layer first, because a mock calls `unpatch` even if the assignment failed.
-    empty = _add(name, {}, is_patch=True)
-    _add(name, {name: value}, is_patch=True)
-    _remove(empty)
+    empty = _add_layer(name, {}, is_patch=True)
+    _add_layer(name, {name: value}, is_patch=True)
+    _remove_layer(empty)
 
 
 def unpatch(name: str) -> None:
     """Undo the last `patch` of a setting, and the assignments to the setting since then."""
     for assigned_name, layer, is_patch in reversed(_layers.copy()):
         if assigned_name == name:
-            _remove(layer)
+            _remove_layer(layer)
             if is_patch:
                 return
 
@@ -59,16 +59,18 @@ def assign(name: str, value: Any) -> bool:
     if case is None and "PYTEST_CURRENT_TEST" not in os.environ:
         return False
     is_patched = any(assigned_name == name for assigned_name, _layer, _is_patch in _layers)
-    if not (is_patched or declared()[name].approval) and _is_emptied_afterwards(alias, case):
+    if not (is_patched or declared()[name].approval) and _is_flushed_afterwards(alias, case):
         return False
-    add_cleanup(partial(_remove, _add(name, {name: value}, is_patch=False)))
+    layer = _add_layer(name, {name: value}, is_patch=False)
+    add_cleanup(partial(_remove_layer, layer))
     return True
 
 
 def end_test() -> None:
     """Undo the assignments of a pytest test, which has no `addCleanup`."""
-    while _of_pytest:
-        _of_pytest.pop()()
+    while _pytest_cleanups:
+        cleanup = _pytest_cleanups.pop()
+        cleanup()
 
 
 def _running_case() -> tuple[type[unittest.TestCase] | None, Callable[[Callable[[], None]], None]]:
@@ -83,10 +85,10 @@ def _running_case() -> tuple[type[unittest.TestCase] | None, Callable[[Callable[
             case = frame.f_locals.get("cls")
             if isinstance(case, type) and issubclass(case, unittest.TestCase):
                 return case, case.addClassCleanup
-    return None, _of_pytest.append
+    return None, _pytest_cleanups.append
 
 
-def _is_emptied_afterwards(alias: str, case: type[unittest.TestCase] | None) -> bool:
+def _is_flushed_afterwards(alias: str, case: type[unittest.TestCase] | None) -> bool:
     if is_real_database(alias):
         return False
     if case is not None:
@@ -97,12 +99,12 @@ def _is_emptied_afterwards(alias: str, case: type[unittest.TestCase] | None) -> 
     return False
 
 
-def _add(name: str, values: Layer, *, is_patch: bool) -> Layer:
+def _add_layer(name: str, values: Layer, *, is_patch: bool) -> Layer:
     layer = state.add_layer(values)
     _layers.append((name, layer, is_patch))
     return layer
 
 
-def _remove(layer: Layer) -> None:
+def _remove_layer(layer: Layer) -> None:
     _layers[:] = [assignment for assignment in _layers if assignment[1] is not layer]
     state.remove_layer(layer)

@@ -18,10 +18,10 @@ from ..process.queries import query_in_thread
 from ..schema.callables import load_callable
 from ..schema.conditions.conditional import NODE
 
-Found = TypeVar("Found")
+Result = TypeVar("Result")
 
 
-def query(function: Callable[..., Found], *arguments: Any) -> Found:
+def query(function: Callable[..., Result], *arguments: Any) -> Result:
     """Call a function that may query the database.
 
     In a coroutine, Django forbids that, so the function runs in a thread instead.
@@ -32,11 +32,12 @@ def query(function: Callable[..., Found], *arguments: Any) -> Found:
         return query_in_thread(DEFAULT_DB_ALIAS, partial(copy_context().run, function, *arguments))
 
 
-def attributes_from(function: object, key: str, about: object) -> dict[str, Any]:
+def attributes_from(function: object, key: str, subject: object) -> dict[str, Any]:
     """Return the attributes that the function in RAFT_CONFIG[key] gives for a request or user."""
-    if function is None or about is None:
+    if function is None or subject is None:
         return {}
-    return lower_names(load_callable(function, name_of(key))(about))
+    get_attributes = load_callable(function, name_of(key))
+    return lower_names(get_attributes(subject))
 
 
 def lower_names(attributes: Mapping[str, Any]) -> dict[str, Any]:
@@ -60,7 +61,9 @@ def evaluated(attribute: Any) -> Any:
 def language_spellings(language: str) -> list[str]:
     """Return both spellings of a language code, and its base language: de-ch, de_ch and de."""
     code = language.replace("_", "-")
-    return [code, code.replace("-", "_"), code.partition("-")[0]] if "-" in code else [code]
+    if "-" not in code:
+        return [code]
+    return [code, code.replace("-", "_"), code.partition("-")[0]]
 
 
 def _groups(user: Any) -> list[str]:

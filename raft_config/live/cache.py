@@ -97,7 +97,8 @@ def on_load(call: Callable[[], None]) -> None:
 
 def latest() -> Loaded:
     """Return the latest values that this node has applied, ignoring any pin."""
-    refresher, settings = refresher_of(get_config()), declared()
+    refresher = refresher_of(get_config())
+    settings = declared()
     try:
         stored = refresher.stored()
     except AppRegistryNotReady:
@@ -105,7 +106,7 @@ def latest() -> Loaded:
             "A setting is read while Django is still loading the apps, so its default is used. "
             "Read it in a function, not when a module is imported."
         )
-        warnings.warn(text, RuntimeWarning, stacklevel=_level_of_reader())
+        warnings.warn(text, RuntimeWarning, stacklevel=_reader_stacklevel())
         stored = None
     except NoTestDatabaseError:
         stored = None
@@ -118,10 +119,17 @@ def latest() -> Loaded:
     loaded = state.loaded
     if loaded is not None and loaded.stored is stored.values and loaded.declared is settings:
         return loaded
-    found = _decoded(settings, resolve({name: value.text for name, value in stored.values.items()}))
-    loaded = state.loaded = Loaded(
-        refresher, stored.words, stored.token, stored.version, settings, stored.values, **found
+    texts = resolve({name: value.text for name, value in stored.values.items()})
+    loaded = Loaded(
+        refresher=refresher,
+        words=stored.words,
+        token=stored.token,
+        version=stored.version,
+        declared=settings,
+        stored=stored.values,
+        **_decode_values(settings, texts),
     )
+    state.loaded = loaded
     for call in _load_listeners:
         call()
     return loaded
@@ -132,9 +140,12 @@ def may_have_conditions(names: Collection[str], recent: RecentApplies) -> bool:
 
     No other values are loaded, so the cost of a write does not grow with the number of settings.
     """
-    config, settings = get_config(), declared()
+    config = get_config()
+    settings = declared()
     refresher = refresher_of(config)
-    file, token, loaded = refresher.file, refresher.token(), state.loaded
+    file = refresher.file
+    token = refresher.token()
+    loaded = state.loaded
     if (
         loaded
         and loaded.token == token
@@ -149,13 +160,14 @@ def may_have_conditions(names: Collection[str], recent: RecentApplies) -> bool:
     published = file.words[VERSION]
     current = (file, recent.conditions_token(token))
     checked_at, checked = state.without_conditions
-    checked = checked if checked_at == current else set()
+    if checked_at != current:
+        checked = set()
     if stored_names <= checked:
         return False
     try:
         query = partial(queries.stored_settings, config.database, stored_names)
         identity, stored = query_committed(
-            config, query, lambda found: found[0].version >= published
+            config, query, lambda result: result[0].version >= published
         )
     except Exception:  # noqa: BLE001 - `latest` reports the error and provides a fallback
         return True
@@ -174,7 +186,7 @@ def shows(index: int) -> bool:
     return latest().version >= index
 
 
-def _level_of_reader() -> int:
+def _reader_stacklevel() -> int:
     """The `stacklevel` of the project's line that reads a setting."""
     modules = (frame.f_globals.get("__name__", "") for frame, _ in walk_stack(currentframe()))
     return len(list(takewhile(lambda name: name.startswith("raft_config."), modules)))
@@ -182,44 +194,54 @@ def _level_of_reader() -> int:
 
 def _defaults(refresher: Refresher, settings: Mapping[str, Setting]) -> Loaded:
     """Return the declared defaults, for reads while nothing can be loaded. Never cached."""
-    found = _decoded(settings, {})
-    return Loaded(refresher, refresher.file.words, 0, 0, settings, {}, is_complete=False, **found)
+    decoded = _decode_values(settings, {})
+    return Loaded(
+        refresher=refresher,
+        words=refresher.file.words,
+        token=0,
+        version=0,
+        declared=settings,
+        stored={},
+        is_complete=False,
+        **decoded,
+    )
 
 
 @hides_secrets
-def _decoded(settings: Mapping[str, Setting], texts: Mapping[str, str]) -> dict[str, Any]:
+def _decode_values(settings: Mapping[str, Setting], texts: Mapping[str, str]) -> dict[str, Any]:
     """Compute the fields of `Loaded` from the environment, the encoded values and the defaults."""
-    fixed = environment_values()
-    found = {name: setting.default for name, setting in settings.items()}
+    from_environment = environment_values()
+    values = {name: setting.default for name, setting in settings.items()}
     conditional: dict[str, Conditional] = {}
     off: dict[str, Any] = {}
     unreadable: dict[str, SchemaError] = {}
     for name, text in texts.items():
-        if name in fixed:
+        if name in from_environment:
             continue
         try:
             if is_off(text):
-                off[name] = found[name]  # it is off even if its value cannot be decoded
-                found[name] = settings[name].decode(text)
+                off[name] = values[name]  # it is off even if its value cannot be decoded
+                values[name] = settings[name].decode(text)
                 off[name] = settings[name].decode_given(text)
                 continue
             # A secret cannot have conditions, but the setting may have been declared secret after
             # its conditions were stored.
             if settings[name].secret or not has_conditions(text):
-                found[name] = settings[name].decode(text)
+                values[name] = settings[name].decode(text)
                 continue
-            conditional[name] = _same_as_before(name, text, settings) or (
-                settings[name].decode_given(text)
-            )
-            found[name] = conditional[name].value
+            cached = _cached_conditional(name, text, settings)
+            conditional[name] = cached or settings[name].decode_given(text)
+            values[name] = conditional[name].value
         except SchemaError as error:
             logger.warning("Setting %s: %s; its default is used", name, error)
             unreadable[name] = error.with_traceback(None)
-    found |= fixed
-    return {"values": found, "conditional": conditional, "off": off, "unreadable": unreadable}
+    values |= from_environment
+    return {"values": values, "conditional": conditional, "off": off, "unreadable": unreadable}
 
 
-def _same_as_before(name: str, text: str, settings: Mapping[str, Setting]) -> Conditional | None:
+def _cached_conditional(
+    name: str, text: str, settings: Mapping[str, Setting]
+) -> Conditional | None:
     """Reuse the decoded value if its text is unchanged. Every change reloads all the settings."""
     before = state.loaded
     if before is None or before.declared is not settings or name not in before.conditional:

@@ -19,7 +19,7 @@ from django.db.models import Model
 from django.utils.functional import LazyObject
 
 from ..compat import lazy_target, loaded_relations, loaded_session, project_context_values
-from .api_requests import api_requests_of
+from .api_requests import wrapping_api_requests
 
 MAX_ITEMS: Final = 500
 """A larger container, such as an uploaded table, is not watched: it would slow every read."""
@@ -30,8 +30,8 @@ _SCALARS: Final = frozenset({str, int, bool, bytes, float, tuple, type(None)})
 class Fingerprint:
     """A record of one object's attributes, for detecting later assignments."""
 
-    def __init__(self, found: object) -> None:
-        self._containers = _containers_of(found)
+    def __init__(self, watched: object) -> None:
+        self._containers = _live_containers(watched)
         self._items = self._current_items()
 
     def has_changed(self) -> bool:
@@ -49,12 +49,16 @@ class DeepFingerprint(Fingerprint):
     """A fingerprint of a user and a request, their attributes' contents, and context variables."""
 
     def __init__(self, user: object, request: object) -> None:
-        objects = (user, request, *api_requests_of(request))
-        outer = [container for found in objects for container in _containers_of(found)]
-        inner = {id(found): found for container in outer for found in _with_relations(container)}
-        self._containers = outer + [
-            container for found in inner.values() for container in _containers_of(found)
-        ]
+        self._containers = []
+        for watched in (user, request, *wrapping_api_requests(request)):
+            self._containers += _live_containers(watched)
+        # Go one level deeper, and watch each object only once.
+        inner = {}
+        for container in self._containers:
+            for item in _with_relations(container):
+                inner[id(item)] = item
+        for item in inner.values():
+            self._containers += _live_containers(item)
         self._items = self._current_items()
 
     def _current_items(self) -> list[object]:
@@ -63,16 +67,16 @@ class DeepFingerprint(Fingerprint):
 
 def _with_relations(container: Collection[Any]) -> list[object]:
     """Return the container's items and their cached related objects, such as a user's profile."""
-    found = [_target(item) for item in container if type(item) not in _SCALARS]
-    models = [item for item in found if issubclass(type(item), Model)]
-    return [*found, *(related for model in models for related in loaded_relations(model))]
+    items = [_target(item) for item in container if type(item) not in _SCALARS]
+    models = [item for item in items if issubclass(type(item), Model)]
+    return [*items, *(related for model in models for related in loaded_relations(model))]
 
 
 def _target(value: Any) -> Any:
     return lazy_target(value, evaluates=False) if issubclass(type(value), LazyObject) else value
 
 
-def _containers_of(value: Any) -> list[Collection[Any]]:
+def _live_containers(value: Any) -> list[Collection[Any]]:
     """Return live views of the items or attributes of `value`.
 
     This bypasses attribute access on proxies, which might run a query.

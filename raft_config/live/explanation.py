@@ -67,7 +67,8 @@ def explain(name: str, visitor: Visitor) -> Explanation:
     """The value of a declared setting for this visitor, and its reason."""
     with pinned() as loaded:
         source = Reader().source(name)
-        if (conditional := loaded.conditional.get(name)) is not None:
+        conditional = loaded.conditional.get(name)
+        if conditional is not None:
             return replace(explain_conditions(name, conditional, visitor), source=source)
         reasons = {
             "environment": _("the environment variable %s of this node") % declared()[name].env,
@@ -91,23 +92,40 @@ def explain_conditions(name: str, conditional: Conditional, visitor: Visitor) ->
         visitor.has_failed = True
     if visitor.has_failed:
         failure = _("the conditions cannot be decided; the log of this node says why")
-        failed = (Verdict(text, decides=False, reason=failure) for text, _each in conditional.cases)
+        failed = (
+            Verdict(text, decides=False, reason=failure) for text, _value in conditional.cases
+        )
         return Explanation(value, "cluster", failure, verdicts=tuple(failed))
     skipped = _Check(holds=False, reason=_("an earlier condition decides"))
     checks += [skipped] * (len(conditional.rules) - len(checks))
-    cases = list(zip(conditional.rules, checks, strict=True))
-    found = tuple(Verdict(rule[0], check.holds is True, check.reason) for rule, check in cases)
-    usual = next((rule[2] for rule, check in cases if check.holds), conditional.value)
-    open_rules = [rule for rule, check in cases if check.holds is None]
-    is_certain = all(repr(rule[2]) == repr(usual) for rule in open_rules)
+    verdicts = []
+    open_rules = []  # those that may or may not hold
+    usual = conditional.value  # the value if none of them does
+    for rule, check in zip(conditional.rules, checks, strict=True):
+        text, _condition, rule_value = rule
+        verdicts.append(Verdict(text, decides=check.holds is True, reason=check.reason))
+        if check.holds:  # true of one rule at most
+            usual = rule_value
+        elif check.holds is None:
+            open_rules.append(rule)
+    is_certain = all(repr(other) == repr(usual) for _text, _condition, other in open_rules)
     if not is_certain:
-        reason = _uncertain(declared()[name], open_rules, usual, visitor)
+        reason = _describe_uncertainty(declared()[name], open_rules, usual, visitor)
     elif deciding:
         reason = _("condition “%s”") % phrase(parse_condition(deciding))
+    elif open_rules:
+        reason = _("the same for every condition")
     else:
-        reason = _("the same for every condition") if open_rules else _("no condition holds")
-    assumed = tuple(_assumptions(conditional, visitor))
-    return Explanation(value, "cluster", reason, deciding, found, is_certain, assumed)
+        reason = _("no condition holds")
+    return Explanation(
+        value=value,
+        source="cluster",
+        reason=reason,
+        condition=deciding,
+        verdicts=tuple(verdicts),
+        is_certain=is_certain,
+        assumed=tuple(_assumptions(conditional, visitor)),
+    )
 
 
 def _checks(conditional: Conditional, visitor: Visitor, salt: str) -> Iterator[_Check]:
@@ -115,11 +133,17 @@ def _checks(conditional: Conditional, visitor: Visitor, salt: str) -> Iterator[_
     taken: defaultdict[str, float] = defaultdict(float)
     perhaps: defaultdict[str, float] = defaultdict(float)  # shares of conditions that may hold
     for _text, condition, _value in conditional.rules:
-        check, of = _check_comparisons(condition, visitor), condition.share_of
-        if check.holds is not False and condition.share and (of or condition.share < ALL):
-            share = _check_share(condition, visitor, salt, taken[of], perhaps[of])
-            (taken if check.holds else perhaps)[of] += condition.share
-            check = share if check.holds or share.holds is False else check
+        check = _check_comparisons(condition, visitor)
+        basis = condition.share_of
+        if check.holds is not False and condition.share and (basis or condition.share < ALL):
+            share_check = _check_share(condition, visitor, salt, taken[basis], perhaps[basis])
+            if check.holds:
+                taken[basis] += condition.share
+                check = share_check
+            else:  # the comparisons may or may not hold
+                perhaps[basis] += condition.share
+                if share_check.holds is False:
+                    check = share_check
         yield check
         if check.holds:
             return
@@ -132,15 +156,13 @@ def _check_comparisons(condition: Condition, visitor: Visitor) -> _Check:
         if _is_unknown(clause.attribute, visitor):
             unknown.add(clause.attribute)
         elif not holds:
-            facts = {"condition": clause_phrase(clause), "who": _who(visitor)}
+            facts = {"condition": clause_phrase(clause), "who": _visitor_name(visitor)}
             return _Check(
                 holds=False, reason=_("“%(condition)s” does not hold for %(who)s") % facts
             )
-    return (
-        _unavailable(unknown)
-        if unknown
-        else _Check(holds=True, reason=_("it holds for %s") % _who(visitor))
-    )
+    if unknown:
+        return _unavailable(unknown)
+    return _Check(holds=True, reason=_("it holds for %s") % _visitor_name(visitor))
 
 
 def _check_share(
@@ -150,23 +172,27 @@ def _check_share(
 
     Earlier shares cover the positions up to `start`, and may cover `perhaps` percent more.
     """
-    of, who, end = condition.share_of, _who(visitor), start + (condition.share or 0)
-    place = condition.place_of(visitor, salt)
-    if of and _is_unknown(of, visitor):
-        return _unavailable({of})
-    if place == math.inf and of:
+    basis = condition.share_of
+    who = _visitor_name(visitor)
+    end = start + (condition.share or 0)
+    position = condition.place_of(visitor, salt)
+    if basis and _is_unknown(basis, visitor):
+        return _unavailable({basis})
+    if position == math.inf and basis:
         return _Check(
-            holds=False, reason=_("%(who)s has no %(attribute)s") % {"who": who, "attribute": of}
+            holds=False, reason=_("%(who)s has no %(attribute)s") % {"who": who, "attribute": basis}
         )
-    if place == math.inf or end <= place < end + perhaps:
+    if position == math.inf or end <= position < end + perhaps:
         return _Check(None, _("it depends on who the visitor is"))
-    if of:
-        who = _("the %(attribute)s of %(who)s") % {"who": who, "attribute": of}
+    if basis:
+        who = _("the %(attribute)s of %(who)s") % {"who": who, "attribute": basis}
     # Rounded down, with as many decimals as the share has: 49.7 must not become 50.
-    scale = 10 ** len(f"{end:g}".partition(".")[2])
-    facts = {"who": who, "place": f"{math.floor(place * scale) / scale:g} %"}
+    decimals = len(f"{end:g}".partition(".")[2])
+    scale = 10**decimals
+    rounded = math.floor(position * scale) / scale
+    facts = {"who": who, "place": f"{rounded:g} %"}
     facts["share"] = f"{start:g}\N{EN DASH}{end:g} %" if start else f"{end:g} %"
-    if place < end:
+    if position < end:
         return _Check(holds=True, reason=_("%(who)s is at %(place)s, within %(share)s") % facts)
     return _Check(holds=False, reason=_("%(who)s is at %(place)s, outside %(share)s") % facts)
 
@@ -183,20 +209,21 @@ def _unavailable(attributes: Iterable[str]) -> _Check:
     return _Check(None, _("add %s to find out") % missing)
 
 
-def _who(visitor: Visitor) -> str:
+def _visitor_name(visitor: Visitor) -> str:
     return str(visitor.attribute("user") or _("this visitor"))
 
 
-def _uncertain(
+def _describe_uncertainty(
     setting: Setting[Any], rules: Iterable[tuple[str, Condition, Any]], usual: Any, visitor: Visitor
 ) -> str:
     """Describe an uncertain result: "Cannot tell: on if ada is in Beta testers; else off"."""
     cases = []
     for _text, condition, value in rules:
         clause, *others = condition.clauses
-        facts = {"value": display(setting, value), "who": _who(visitor)}
+        facts = {"value": display(setting, value), "who": _visitor_name(visitor)}
         if not others and (clause.attribute, clause.operator) == ("group", "is"):
-            text, facts["group"] = _("%(value)s if %(who)s is in %(group)s"), clause.listed
+            text = _("%(value)s if %(who)s is in %(group)s")
+            facts["group"] = clause.listed
         else:
             text = _("%(value)s if “%(condition)s” holds for %(who)s")
             facts["condition"] = phrase(condition)
@@ -210,8 +237,8 @@ def _assumptions(conditional: Conditional, visitor: Visitor) -> Iterator[str]:
     if missing & USER_ATTRIBUTES.keys() and not visitor.attribute("user"):
         yield _("not logged in")
     for name in sorted(missing & {"language", "site", NODE}):
-        if found := visitor.attribute(name):
-            first = found[0] if isinstance(found, list) else found
+        if attribute := visitor.attribute(name):
+            first = attribute[0] if isinstance(attribute, list) else attribute
             yield clause_phrase(Clause(name, "is", (str(first),)))
 
 

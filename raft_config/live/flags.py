@@ -31,7 +31,10 @@ class FlagVisitor(Visitor):
     def visitor_id(self) -> str:
         if self._targeting_key:
             return self._targeting_key
-        return super().visitor_id or ("" if self._around is None else self._around.visitor_id)
+        own_id = super().visitor_id
+        if own_id or self._around is None:
+            return own_id
+        return self._around.visitor_id
 
     def refresh(self) -> None:
         super().refresh()

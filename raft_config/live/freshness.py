@@ -100,8 +100,8 @@ class Freshness:
         return self.verdict is not Verdict.BEHIND or self.is_last_resort
 
     def with_reasons(self, *more: Reason) -> Freshness:
-        found = {*self.reasons, *more}
-        return replace(self, reasons=tuple(reason for reason in Reason if reason in found))
+        reasons = {*self.reasons, *more}
+        return replace(self, reasons=tuple(reason for reason in Reason if reason in reasons))
 
 
 _last: Final[WeakKeyDictionary[Node, tuple[NodeState, Freshness]]] = WeakKeyDictionary()
@@ -115,32 +115,34 @@ def freshness() -> Freshness:
 
     Raises ConfigurationError.
     """
-    node, loaded = get_node(), latest()
+    node = get_node()
+    loaded = latest()
     if not loaded.is_complete:
         return Freshness((Reason.DATABASE,), has_values=False)
     before = _last.get(node)
     try:
-        state, found = loaded.refresher.query(partial(_judge_row, node))
+        state, result = loaded.refresher.query(partial(_read_own_freshness, node))
     except (DatabaseFailure, TimeoutError):
         return _without_database(node, loaded)
     # Entries are committed a moment before this process learns of them.
     was_in_service = before is not None and before[1].verdict is not Verdict.BEHIND
-    if not (was_in_service or found.verdict is Verdict.BEHIND or shows(state.last_applied)):
-        found = found.with_reasons(Reason.CATCHING_UP)
+    if not (was_in_service or result.verdict is Verdict.BEHIND or shows(state.last_applied)):
+        result = result.with_reasons(Reason.CATCHING_UP)
     if loaded.refresher.problem is not None:
-        found = found.with_reasons(Reason.DATABASE)
+        result = result.with_reasons(Reason.DATABASE)
     if loaded.lacks_key:
-        found = found.with_reasons(Reason.KEY_MISSING)
-    found = _with_evidence(node, state, found)
-    _last[node] = state, found
-    return found
+        result = result.with_reasons(Reason.KEY_MISSING)
+    result = _with_peer_evidence(node, state, result)
+    _last[node] = state, result
+    return result
 
 
-def _judge_row(node: Node) -> tuple[NodeState, Freshness]:
+def _read_own_freshness(node: Node) -> tuple[NodeState, Freshness]:
     """Return the node's state, and its freshness according to its own database alone."""
     stored, is_halted = node.storage.load_with_halt()
-    state, now = stored or node.first_state(), node.clock()
-    found = {
+    state = stored or node.first_state()
+    now = node.clock()
+    symptoms = {
         Reason.COPY: node.copies.standing(state, may_query=False) is not Standing.ORIGINAL,
         Reason.HALTED: is_halted,
         Reason.DISAGREEMENT: (
@@ -150,14 +152,20 @@ def _judge_row(node: Node) -> tuple[NodeState, Freshness]:
     since = None
     # The only voter cannot miss a change. It elects itself when it is first used.
     if not (state.is_only_voter and state.leader_id in (None, state.node_id)):
-        contact_at, lag = contact_of(state, now), state.lag
+        contact_at = contact_of(state, now)
+        lag = state.lag
         silence = allowed_silence(state, node.config.timing, now) + LATE_SECONDS
         is_member = bool(state.configuration.members) and not node.is_removed(state)
         is_new = is_member and not state.has_caught_up
-        since = _start_of(lag, node) if lag else contact_at or node.journal.lost_contact_at()
+        if lag:
+            since = _last_current_at(lag, node)
+        elif contact_at:
+            since = contact_at
+        else:
+            since = node.journal.lost_contact_at()
         # A halted node lags too, but perhaps all nodes have halted at the same entry.
         is_stuck = lag is not None and _is_late(since, now) and not (is_halted or is_new)
-        found |= {
+        symptoms |= {
             Reason.DATABASE: node.storage.writes.fault() is not None,
             # A node that cannot write, or has no driver, still names its last leader. So check the
             # time of the last contact instead.
@@ -168,13 +176,13 @@ def _judge_row(node: Node) -> tuple[NodeState, Freshness]:
             Reason.NOT_FOLLOWING: is_stuck,
             Reason.OTHER_CLUSTER: _has_lost_member(node, state, silent_since=now - silence),
         }
-    reasons = [reason for reason, is_so in found.items() if is_so]
+    reasons = [reason for reason, applies in symptoms.items() if applies]
     # There is no record of when the values of two nodes began to differ.
-    is_dated = bool({*reasons} - {Reason.DISAGREEMENT, Reason.OTHER_CLUSTER})
-    return state, Freshness(since=since if is_dated else None).with_reasons(*reasons)
+    has_start_time = bool({*reasons} - {Reason.DISAGREEMENT, Reason.OTHER_CLUSTER})
+    return state, Freshness(since=since if has_start_time else None).with_reasons(*reasons)
 
 
-def _start_of(lag: Lag, node: Node) -> float | None:
+def _last_current_at(lag: Lag, node: Node) -> float | None:
     """When the node was last known to be current; None if it never was, or that is not known."""
     if lag.since == NO_CONTACT:
         return node.journal.lost_contact_at()
@@ -195,34 +203,38 @@ def _without_database(node: Node, loaded: Loaded) -> Freshness:
     """
     state, before = _last.get(node) or (node.latest.seen, Freshness())
     age = loaded.age_seconds
-    since = before.since or (node.clock() - age if math.isfinite(age) else None)
+    if before.since:
+        since = before.since
+    elif math.isfinite(age):
+        since = node.clock() - age
+    else:
+        since = None
     kept = EVIDENCE.intersection(before.reasons)
-    found = Freshness(since=since, has_values=loaded.version > 0).with_reasons(
-        Reason.DATABASE, *kept
-    )
-    return found if state is None else _with_evidence(node, state, found)
+    result = Freshness(since=since, has_values=loaded.version > 0)
+    result = result.with_reasons(Reason.DATABASE, *kept)
+    return result if state is None else _with_peer_evidence(node, state, result)
 
 
-def _with_evidence(node: Node, state: NodeState, found: Freshness) -> Freshness:
+def _with_peer_evidence(node: Node, state: NodeState, result: Freshness) -> Freshness:
     """If the problem persists, check whether peers have newer values and are still reachable."""
-    has_lost_contact = not {Reason.DATABASE, Reason.NO_LEADER}.isdisjoint(found.reasons)
-    is_lasting = Reason.HALTED in found.reasons or (
-        has_lost_contact and _is_late(found.since, node.clock())
+    has_lost_contact = not {Reason.DATABASE, Reason.NO_LEADER}.isdisjoint(result.reasons)
+    is_lasting = Reason.HALTED in result.reasons or (
+        has_lost_contact and _is_late(result.since, node.clock())
     )
     # In a copied database, the members belong to the original site, so do not query them.
-    if not is_lasting or Reason.COPY in found.reasons:
-        return found
-    if not found.has_values or not NEVER_CURRENT.isdisjoint(found.reasons):
-        return found
-    elsewhere = node.following.furthest(state)
+    if not is_lasting or Reason.COPY in result.reasons:
+        return result
+    if not result.has_values or not NEVER_CURRENT.isdisjoint(result.reasons):
+        return result
+    furthest_peer = node.following.furthest(state)
     # Read our own index after theirs, so that the most advanced node never appears to be behind.
     version = latest().version
-    if elsewhere.last_applied > version:
-        evidence = Reason.NO_MEMBER if elsewhere.has_removed_us else Reason.NOT_FOLLOWING
-        found = found.with_reasons(evidence)
-    if found.verdict is Verdict.BEHIND and not node.following.has_better_source(state, version):
-        return replace(found, is_last_resort=True)
-    return found
+    if furthest_peer.last_applied > version:
+        evidence = Reason.NO_MEMBER if furthest_peer.has_removed_us else Reason.NOT_FOLLOWING
+        result = result.with_reasons(evidence)
+    if result.verdict is Verdict.BEHIND and not node.following.has_better_source(state, version):
+        return replace(result, is_last_resort=True)
+    return result
 
 
 def _is_late(since: float | None, now: float) -> bool:

@@ -65,9 +65,9 @@ def pinned(*, newest: bool = False) -> Iterator[Loaded]:
 
     If a version is already pinned, it is kept, unless `newest` is true.
     """
-    around = pin.get()
-    if around is not None and not newest:
-        yield around.get()
+    outer_pin = pin.get()
+    if outer_pin is not None and not newest:
+        yield outer_pin.get()
         return
     loaded = latest()
     token = pin.set(Pin(loaded))

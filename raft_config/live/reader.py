@@ -93,22 +93,24 @@ class Reader:
         """
         if not (request is None or hasattr(request, "META") or hasattr(request, "user")):
             raise TypeError(f"{request!r} is not a request. To name a user, write user=...")
-        return ContextReader(self, Visitor(request, **known) if known else visitor_of(request))
+        visitor = Visitor(request, **known) if known else visitor_of(request)
+        return ContextReader(self, visitor)
 
     def _is_switched_off(self, name: str) -> bool:
         """Whether the setting is switched off for everybody. Raises KeyError."""
         if name not in self:
-            raise KeyError(_unknown(name))
+            raise KeyError(_unknown_setting_message(name))
         return name in current().off
 
     if TYPE_CHECKING:
-        context, is_switched_off = _context, _is_switched_off
+        context = _context
+        is_switched_off = _is_switched_off
 
     def __getitem__(self, name: str) -> Any:
         overlaid = state.overlay
         if name in overlaid:
-            found = copy.deepcopy(overlaid[name])
-            return value_for_visitor(name, found) if isinstance(found, Conditional) else found
+            value = copy.deepcopy(overlaid[name])
+            return value_for_visitor(name, value) if isinstance(value, Conditional) else value
         loaded = current()
         # Inlined from `_value_in` for speed, because templates read this way.
         if name in loaded.values:
@@ -120,7 +122,7 @@ class Reader:
             return loaded.copy_of(name, loaded.for_visitor[name])
         if name in declared():  # declared after this version was pinned
             return own(declared()[name].default)
-        raise KeyError(_unknown(name))
+        raise KeyError(_unknown_setting_message(name))
 
     def latest(self, name: str) -> Any:
         """Return the latest value that this node has applied, even if an older one is pinned."""
@@ -168,11 +170,14 @@ class Reader:
     def source(self, name: str) -> str:
         """Where the value comes from: "environment", "cluster" or "default". Raises KeyError."""
         if name not in self:
-            raise KeyError(_unknown(name))
-        setting, loaded = declared()[name], current()
+            raise KeyError(_unknown_setting_message(name))
+        setting = declared()[name]
+        loaded = current()
         if setting.is_from_environment:
             return "environment"
-        return "cluster" if loaded.index_of(name) and name not in loaded.unreadable else "default"
+        if loaded.index_of(name) and name not in loaded.unreadable:
+            return "cluster"
+        return "default"
 
     def pinned(self) -> Any:
         """A context manager, and a decorator: every read within sees one version."""
@@ -188,9 +193,9 @@ class _Reusable:
     """A reentrant context manager that threads and tasks can share."""
 
     def _enter(self, block: AbstractContextManager[T]) -> T:
-        found = block.__enter__()
+        result = block.__enter__()
         _open_blocks.set((*_open_blocks.get(), (self, block)))
-        return found
+        return result
 
     def __exit__(self, *error: object) -> None:
         blocks = list(_open_blocks.get())
@@ -205,7 +210,8 @@ class ContextReader(_Reusable):
     """Reads settings for one visitor. As a context manager, it applies to all reads inside."""
 
     def __init__(self, reader: Reader, visitor: Visitor) -> None:
-        self._reader, self._visitor = reader, visitor
+        self._reader = reader
+        self._visitor = visitor
 
     def __getitem__(self, name: str) -> Any:
         with visiting(self._visitor):
@@ -287,10 +293,9 @@ def unknown_attribute(name: str) -> AttributeError:
             f'config["NAME"], and for a given user as config.context(user=user).NAME.'
         )
         return AttributeError(f"{problem} {close_match(name, declared())}".strip(), name=None)
-    return AttributeError(_unknown(name), name=None)
+    return AttributeError(_unknown_setting_message(name), name=None)
 
 
-def _unknown(name: str) -> str:
-    return f'There is no setting {name}; declare it in RAFT_CONFIG["SETTINGS"]. ' + did_you_mean(
-        name, tuple(declared())
-    )
+def _unknown_setting_message(name: str) -> str:
+    hint = did_you_mean(name, tuple(declared()))
+    return f'There is no setting {name}; declare it in RAFT_CONFIG["SETTINGS"]. {hint}'

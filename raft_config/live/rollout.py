@@ -84,12 +84,12 @@ def widened(present: Conditional, condition: str, value: Any) -> Conditional:
 
     Conditions for other values stay, and come first. Nobody who has the new value loses it.
     """
-    kept, new = finished(present, value).cases, parse_condition(condition)
+    kept = finished(present, value).cases
+    new = parse_condition(condition)
     reached = [parse_condition(text) for text, _value in present.cases[len(kept) :]]
     covered = [earlier for earlier in reached if covers(new, earlier)]
-    if new.share not in (None, ALL) and sum(earlier.share or 0 for earlier in covered) > (
-        new.share or 0
-    ):
+    covered_share = sum(earlier.share or 0 for earlier in covered)
+    if new.share is not None and new.share != ALL and covered_share > new.share:
         # Shares add up, so a visitor who matches several may lie beyond the new share. Replace only
         # the shares with the same comparisons, or that visitor would lose the new value.
         covered = [earlier for earlier in covered if {*earlier.comparisons} == {*new.comparisons}]
@@ -104,7 +104,8 @@ def widened(present: Conditional, condition: str, value: Any) -> Conditional:
     # Shares come last, so that visitors who match another condition are in neither of the two
     # groups that the guard compares.
     ordered = sorted([*reached, new], key=lambda step: step.share is not None)
-    return replace(present, when=[*kept, *((str(step), value) for step in ordered)])
+    new_cases = [(str(step), value) for step in ordered]
+    return replace(present, when=[*kept, *new_cases])
 
 
 def finished(present: Conditional, value: Any) -> Conditional:

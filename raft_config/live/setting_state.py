@@ -174,7 +174,9 @@ class SettingState:
     @property
     def running(self) -> list[tuple[SettingState, End]]:
         """The temporary value and those that it interrupts, each with its end."""
-        return [(self, self.end), *self.end.returns.running] if self.end else []
+        if self.end is None:
+            return []
+        return [(self, self.end), *self.end.returns.running]
 
     @property
     def lasting(self) -> SettingState:
@@ -187,18 +189,25 @@ class SettingState:
 
     @cached_property
     def _comparable(self) -> str | None:
+        if not self.value_text:
+            return self.value_text
         try:
-            return self.value_text and repr(parse_cases(self.value_text))
+            return repr(parse_cases(self.value_text))
         except SchemaError:  # written by a later release
             return self.value_text
 
     @cached_property
     def _decoded(self) -> tuple[Any, SchemaError | None]:
-        setting, text = self.setting, self.value_text
-        if setting is None or text is None:
-            return (None if setting is None else setting.default), None
+        setting = self.setting
+        text = self.value_text
+        if setting is None:
+            return None, None
+        if text is None:
+            return setting.default, None
         try:
-            return (setting.decode_given if has_conditions(text) else setting.decode)(text), None
+            if has_conditions(text):
+                return setting.decode_given(text), None
+            return setting.decode(text), None
         except SchemaError as error:
             return setting.default, error.with_traceback(None)
 
@@ -207,50 +216,64 @@ def setting_state_of(
     name: str, stored: Mapping[str, Value], pending: Iterable[Pending] = ()
 ) -> SettingState:
     """Build a setting's state from the stored values and the schedule, under any of its names."""
-    setting, pending = setting_of(name), list(pending)
+    setting = setting_of(name)
     name = present_names().get(name, name)
     names = (name, *setting.renamed_from) if setting else (name,)
-    found = {candidate: stored[candidate] for candidate in names if candidate in stored}
-    stored_name = next(iter(found), None)
-    text, index = (found[stored_name].text, found[stored_name].index) if stored_name else (None, 0)
-    planned = (
-        Planned(
-            scheduled.apply_at,
-            state_in(name, _first(scheduled.texts.get(known) for known in names)),
-            scheduled.expires_at,
-            scheduled.schedule_id,
-            scheduled.note,
-            any(known in scheduled.interrupts for known in names),
-        )
-        for scheduled in pending
-        if isinstance(scheduled, PlannedChange) and not scheduled.texts.keys().isdisjoint(names)
-    )
-    requests = (
-        scheduled
-        for scheduled in pending
-        if isinstance(scheduled, ChangeRequest) and not {*scheduled.names}.isdisjoint(names)
-    )
-    ends = {
-        scheduled.schedule_id: scheduled
-        for scheduled in pending
-        if isinstance(scheduled, TemporaryEnd)
-    }
+
+    values = {candidate: stored[candidate] for candidate in names if candidate in stored}
+    stored_name = None
+    text = None
+    index = 0
+    if values:
+        stored_name = next(iter(values))  # the current name wins over a former one
+        text = values[stored_name].text
+        index = values[stored_name].index
+
+    planned = []
+    requests = []
+    ends = {}
+    for scheduled in pending:
+        if isinstance(scheduled, TemporaryEnd):
+            ends[scheduled.schedule_id] = scheduled
+        elif isinstance(scheduled, ChangeRequest) and not set(scheduled.names).isdisjoint(names):
+            requests.append(scheduled)
+        elif isinstance(scheduled, PlannedChange) and not scheduled.texts.keys().isdisjoint(names):
+            planned.append(_planned_part(scheduled, name, names))
+    planned.sort(key=lambda change: (change.at, change.schedule_id))
+    requests.sort(key=lambda request: request.number)
+
+    value_text, meanwhile_text = inner_texts(text)
     return SettingState(
-        name,
-        stored_name,
-        index,
-        text,
-        is_off(text),
-        *inner_texts(text),
-        _end_of(name, found, ends),
-        tuple(sorted(planned, key=lambda plan: (plan.at, plan.schedule_id))),
-        tuple(sorted(requests, key=lambda request: request.number)),
+        name=name,
+        stored_name=stored_name,
+        index=index,
+        text=text,
+        is_off=is_off(text),
+        value_text=value_text,
+        meanwhile_text=meanwhile_text,
+        end=_find_end(name, values, ends),
+        planned=tuple(planned),
+        requests=tuple(requests),
+    )
+
+
+def _planned_part(change: PlannedChange, name: str, names: tuple[str, ...]) -> Planned:
+    """What `change` does to the setting `name`. `names` are its current and former names."""
+    text = _first_not_none(change.texts.get(known) for known in names)
+    return Planned(
+        at=change.apply_at,
+        sets=state_in(name, text),
+        until=change.expires_at,
+        schedule_id=change.schedule_id,
+        note=change.note,
+        interrupts=any(known in change.interrupts for known in names),
     )
 
 
 def state_in(name: str, text: str | None) -> SettingState:
     """Build a state from one encoded value (None for the default), without any schedule."""
-    return setting_state_of(name, {} if text is None else {name: Value(text, 0)})
+    stored = {} if text is None else {name: Value(text, 0)}
+    return setting_state_of(name, stored)
 
 
 def before_and_after(change: Record) -> tuple[SettingState, SettingState]:
@@ -264,35 +287,41 @@ def is_take_back(change: Record) -> bool:
     return before.rollout is not None and after.value_text == before.rollout.before
 
 
-def _end_of(name: str, found: Mapping[str, Value], ends: Mapping[int, TemporaryEnd]) -> End | None:
+def _find_end(
+    name: str, values: Mapping[str, Value], ends: Mapping[int, TemporaryEnd]
+) -> End | None:
     """Return the end of the setting's temporary value, if any.
 
-    `found` maps stored names to values. Its first item is the value in use.
+    `values` maps stored names to values. Its first item is the value in use.
     """
 
     def end_under(stored_name: str) -> TemporaryEnd | None:
-        end = ends.get(found[stored_name].index)
+        end = ends.get(values[stored_name].index)
         return end if end and stored_name in end.texts else None
 
     def lasting_text(stored_name: str) -> str | None:
         end = end_under(stored_name)
-        return end.texts[stored_name] if end else inner_texts(found[stored_name].text)[0]
+        return end.texts[stored_name] if end else inner_texts(values[stored_name].text)[0]
 
+    if not values:
+        return None
     # Callers may also list a renamed value under its current name, but the scheduled end refers to
-    # only one of the two names.
-    in_use = next(iter(found.values()), None)
-    if any(value == in_use and end_under(known) for known, value in found.items()):
-        found = {
-            known: value for known, value in found.items() if value != in_use or end_under(known)
-        }
-    end = end_under(next(iter(found))) if found else None
+    # only one of the two names. Drop the copy that has no end.
+    in_use = next(iter(values.values()))
+    names_in_use = [known for known, value in values.items() if value == in_use]
+    copies = [known for known in names_in_use if not end_under(known)]
+    if copies == names_in_use:  # the value is permanent
+        return None
+    stored_names = [known for known in values if known not in copies]
+    end = end_under(stored_names[0])
     if end is None:
         return None
     # A temporary value may hide a value stored under a former name, which applies again afterwards.
-    return _chain(name, next(iter(found)), end, _first(map(lasting_text, found)), ends)
+    restored_text = _first_not_none(map(lasting_text, stored_names))
+    return _chain_ends(name, stored_names[0], end, restored_text, ends)
 
 
-def _chain(
+def _chain_ends(
     name: str,
     stored_name: str,
     end: TemporaryEnd,
@@ -300,13 +329,20 @@ def _chain(
     ends: Mapping[int, TemporaryEnd],
 ) -> End:
     """Build the `End` that restores `text`, linked to the ends of the values it interrupts."""
-    returns, later = state_in(name, text), ends.get(end.interrupts.get(stored_name, 0))
+    returns = state_in(name, text)
+    later = ends.get(end.interrupts.get(stored_name, 0))
     if later and stored_name in later.texts:
         others = {id_: other for id_, other in ends.items() if other is not end}  # prevents a cycle
-        rest = _chain(name, stored_name, later, later.texts[stored_name], others)
+        rest = _chain_ends(name, stored_name, later, later.texts[stored_name], others)
         returns = replace(returns, index=later.schedule_id, end=rest)
-    return End(end.apply_at, returns, end.schedule_id, end.note, stored_name in end.interrupts)
+    return End(
+        at=end.apply_at,
+        returns=returns,
+        schedule_id=end.schedule_id,
+        note=end.note,
+        interrupts=stored_name in end.interrupts,
+    )
 
 
-def _first(texts: Iterable[str | None]) -> str | None:
+def _first_not_none(texts: Iterable[str | None]) -> str | None:
     return next((text for text in texts if text is not None), None)

@@ -35,7 +35,7 @@ def hides_secrets(function: Function) -> Function:
             return marked(*args, **kwargs)
         except Exception as error:
             del args, kwargs  # this frame is still running, so it cannot be cleared
-            _empty_frames(error, earlier)
+            _clear_frames(error, earlier)
             raise
 
     async def call_async(*args: Any, **kwargs: Any) -> Any:
@@ -44,14 +44,14 @@ def hides_secrets(function: Function) -> Function:
             return await marked(*args, **kwargs)
         except Exception as error:
             del args, kwargs
-            _empty_frames(error, earlier)
+            _clear_frames(error, earlier)
             raise
 
     wrapper = call_async if inspect.iscoroutinefunction(function) else call
     return cast("Function", functools.wraps(function)(wrapper))
 
 
-def _empty_frames(error: BaseException, earlier: BaseException | None) -> None:
+def _clear_frames(error: BaseException, earlier: BaseException | None) -> None:
     """Clear the local variables in the tracebacks of `error` and its chained exceptions.
 
     Stop at `earlier`, the exception that the caller was already handling.
@@ -62,7 +62,8 @@ def _empty_frames(error: BaseException, earlier: BaseException | None) -> None:
     errors: list[BaseException | None] = [error]
     seen = {id(earlier)}
     while errors:
-        if (current := errors.pop()) is not None and id(current) not in seen:
+        current = errors.pop()
+        if current is not None and id(current) not in seen:
             seen.add(id(current))
             traceback.clear_frames(current.__traceback__)
             errors += [current.__cause__, current.__context__]

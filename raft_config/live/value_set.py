@@ -67,9 +67,9 @@ class Loaded:
     """For each list or dict that was read: whether a shallow copy is enough for all its values."""
 
     def __post_init__(self) -> None:
-        read = {name: self.as_read(name, value) for name, value in self.conditional.items()}
-        found = ValuesForVisitor(self.values, read) if read else self.values
-        object.__setattr__(self, "for_visitor", found)
+        conditionals = {name: self.as_read(name, value) for name, value in self.conditional.items()}
+        for_visitor = ValuesForVisitor(self.values, conditionals) if conditionals else self.values
+        object.__setattr__(self, "for_visitor", for_visitor)
 
     @property
     def age_seconds(self) -> float:
@@ -100,18 +100,22 @@ class Loaded:
 
     def stored_value(self, name: str) -> Value | None:
         """The stored value, even if it is under a former name, or no longer declared."""
-        under = stored_name_of(name, self.stored) if name in declared() else None
-        return self.stored.get(under or name)
+        stored_name = stored_name_of(name, self.stored) if name in declared() else None
+        return self.stored.get(stored_name or name)
 
     def conditions_of(self, name: str) -> Conditional | None:
         """The value with its conditions, whether they are in force or switched off."""
-        found = self.off.get(name, self.conditional.get(name))
-        return found if isinstance(found, Conditional) else None
+        value = self.off.get(name, self.conditional.get(name))
+        return value if isinstance(value, Conditional) else None
 
     def salt_for(self, name: str, value: Conditional) -> str:
         """The salt for these conditions. Reusing the current one keeps visitors in their shares."""
         present = self.conditions_of(name)
-        return value.salt or (present and present.salt) or declared_salt(name)
+        if value.salt:
+            return value.salt
+        if present and present.salt:
+            return present.salt
+        return declared_salt(name)
 
     def has_switch(self, name: str) -> bool:
         """Whether the setting can be switched off: it is a flag, or has conditions."""
@@ -120,8 +124,9 @@ class Loaded:
 
     def exactly(self, name: str, value: Any) -> Any:
         """Return what to write so that everybody gets `value`, removing existing conditions."""
-        is_plain = self.conditions_of(name) and not isinstance(value, Conditional)
-        return Conditional(value) if is_plain else value
+        if self.conditions_of(name) and not isinstance(value, Conditional):
+            return Conditional(value)
+        return value
 
     def problem_of(self, name: str) -> str:
         """Return a sentence that says why the stored value cannot be read, or an empty string."""
@@ -143,4 +148,4 @@ def _is_flat(value: Any) -> bool:
     item_types = set(map(type, value))
     if isinstance(value, dict):
         item_types.update(map(type, value.values()))
-    return not any(issubclass(found, (list, dict, tuple, Promise)) for found in item_types)
+    return not any(issubclass(item_type, (list, dict, tuple, Promise)) for item_type in item_types)

@@ -72,9 +72,9 @@ class Visitor:
     """Attributes that a condition needed, but that require a request or a user object."""
     has_failed = False
     """Whether evaluating the conditions raised an exception, which has been logged."""
-    _found_user: Any = None
+    _cached_user: Any = None
     _groups: list[str] | None = None
-    _of_project: dict[str, Any] | None = None
+    _project_cache: dict[str, Any] | None = None
     _uses_project = False
     """Whether an attribute in `_attributes` or `_values` needed a function of the project."""
     _fingerprint: Fingerprint | None = None
@@ -86,23 +86,26 @@ class Visitor:
         if user is None or isinstance(user, LazyObject):  # evaluating it may need a query
             pass
         elif isinstance(user, str):
-            known["user"], user = user, None
+            known["user"] = user
+            user = None
         elif not hasattr(user, "is_authenticated"):
             raise TypeError(f"{user!r} is not a user. Give a user object, or the name of a user.")
         self._given_user = user
         self._known = lower_names(known) if known else known
         self._attributes: dict[str, Any] = {}
-        """The attributes that were looked up for `_found_user`."""
+        """The attributes that were looked up for `_cached_user`."""
         self._values: dict[str, tuple[Conditional, str | None, Any]] = {}
 
     def value_of(self, name: str, conditional: Conditional) -> Any:
         """Return a setting's value for this visitor, cached until an attribute may have changed."""
         self.refresh()
-        known = self._values.get(name)
-        if known is not None and known[0] is conditional:
-            language = known[1]
-            if language is None or language == get_language():
-                return known[2]
+        cached = self._values.get(name)
+        if cached is not None:
+            cached_conditional, language, value = cached
+            if cached_conditional is conditional and (
+                language is None or language == get_language()
+            ):
+                return value
         language = get_language() if "language" in conditional.attributes else None
         _condition, value = self._decide(name, conditional)
         self._values[name] = (conditional, language, value)
@@ -113,14 +116,19 @@ class Visitor:
     def refresh(self) -> None:
         """Clear the cached attributes and values if the user or the request has changed."""
         fingerprint = self._fingerprint
-        if self._found_user is not self._user or (fingerprint and fingerprint.has_changed()):
+        if self._cached_user is not self._user or (fingerprint and fingerprint.has_changed()):
             self._forget()
 
     def _forget(self) -> None:
-        if self._found_user is not (user := self._user):  # as after a login in this request
-            self._found_user, self._groups = user, None
-        self._attributes, self._values, self._of_project = {}, {}, None
-        self._fingerprint, self._uses_project = None, False
+        user = self._user
+        if self._cached_user is not user:  # as after a login in this request
+            self._cached_user = user
+            self._groups = None
+        self._attributes = {}
+        self._values = {}
+        self._project_cache = None
+        self._fingerprint = None
+        self._uses_project = False
 
     def served(self) -> RequestVisitor | None:
         """Return the visitor of the request to which a roll-out's guard attributes this read."""
@@ -149,11 +157,12 @@ class Visitor:
         if name == "language":
             return language_spellings(str(self._known.get(name) or get_language() or ""))
         if name in self._known:
-            found = self._known[name] = query(evaluated, self._known[name])
-            return found
+            value = query(evaluated, self._known[name])
+            self._known[name] = value
+            return value
         if name == "site":
             return self.site
-        if self._found_user is not self._user:
+        if self._cached_user is not self._user:
             self._forget()
         if name not in self._attributes:
             try:
@@ -165,13 +174,13 @@ class Visitor:
                 self._take_fingerprint(name)
         return self._attributes[name]
 
-    def _take_fingerprint(self, found: str) -> None:
+    def _take_fingerprint(self, attribute_name: str) -> None:
         from . import change_detection  # noqa: PLC0415 - only needed with conditions
 
-        user = self._found_user
+        user = self._cached_user
         if self._uses_project:
             self._fingerprint = change_detection.DeepFingerprint(user, self._request)
-        elif self._fingerprint is None and found in USER_ATTRIBUTES:
+        elif self._fingerprint is None and attribute_name in USER_ATTRIBUTES:
             self._fingerprint = change_detection.Fingerprint(user)
 
     def is_given(self, name: str) -> bool:
@@ -192,22 +201,28 @@ class Visitor:
             self.was_identified = True
             cookies = {} if self._request is None else self._request.COOKIES
             return [
-                f"{key[4:]}={value}" for key, value in cookies.items() if key.startswith("dwf_")
+                f"{key.removeprefix('dwf_')}={value}"
+                for key, value in cookies.items()
+                if key.startswith("dwf_")
             ]
         if name == NODE and is_node_built_in():
             return get_config().node_id
         self._uses_project = True
-        found = query(self._project_attributes)
-        if name not in found and self._request is None and (get_config().context or is_only_named):
+        attributes = query(self._project_attributes)
+        if (
+            name not in attributes
+            and self._request is None
+            and (get_config().context or is_only_named)
+        ):
             self.unavailable |= {name}
-        return query(evaluated, found.get(name))
+        return query(evaluated, attributes.get(name))
 
     @property
     def _user(self) -> Any:
         # A middleware that reads settings may run before the authentication middleware.
-        return (
-            getattr(self._request, "user", None) if self._given_user is None else self._given_user
-        )
+        if self._given_user is None:
+            return getattr(self._request, "user", None)
+        return self._given_user
 
     @property
     def _logged_in(self) -> Any:
@@ -224,10 +239,11 @@ class Visitor:
             return str(username)
         if self._request is None:
             return ""
-        given = self._request.COOKIES.get(VISITOR_COOKIE, "") or self.new_id
-        if not given:
-            given = self.new_id = secrets.token_hex(16)
-        return given
+        if cookie := self._request.COOKIES.get(VISITOR_COOKIE, ""):
+            return cookie
+        if not self.new_id:
+            self.new_id = secrets.token_hex(16)
+        return self.new_id
 
     @cached_property
     def site(self) -> list[str]:
@@ -246,15 +262,17 @@ class Visitor:
 
     def _project_attributes(self) -> Mapping[str, Any]:
         """Return the attributes from CONTEXT and USER_CONTEXT. The latter takes precedence."""
-        if self._of_project is None:
+        if self._project_cache is None:
             from .api_requests import with_api_attributes  # noqa: PLC0415 - few sites need it
 
             config = get_config()
-            found = attributes_from(config.context, "CONTEXT", with_api_attributes(self._request))
+            attributes = attributes_from(
+                config.context, "CONTEXT", with_api_attributes(self._request)
+            )
             if config.user_context is not None:
-                found |= attributes_from(config.user_context, "USER_CONTEXT", self._logged_in)
-            self._of_project = found
-        return self._of_project
+                attributes |= attributes_from(config.user_context, "USER_CONTEXT", self._logged_in)
+            self._project_cache = attributes
+        return self._project_cache
 
 
 class CountedRequest(Protocol):
@@ -306,23 +324,26 @@ def example_attributes() -> dict[str, Any] | None:
     from django.contrib.auth import get_user_model  # noqa: PLC0415 - few readers need it
 
     config = get_config()
-    users = get_user_model()._default_manager if config.user_context else None  # noqa: SLF001
-    user = None if users is None else users.first() or users.model()
-    of_request = _examples_from(config.context, "CONTEXT", _any_request())
-    of_user = _examples_from(config.user_context, "USER_CONTEXT", user)
-    if of_request is None or of_user is None:
+    user = None
+    if config.user_context:
+        users = get_user_model()._default_manager  # noqa: SLF001
+        user = users.first() or users.model()
+    request_attributes = _examples_from(config.context, "CONTEXT", _dummy_request())
+    user_attributes = _examples_from(config.user_context, "USER_CONTEXT", user)
+    if request_attributes is None or user_attributes is None:
         return None
-    return of_request | of_user
+    return request_attributes | user_attributes
 
 
-def _any_request() -> HttpRequest:
+def _dummy_request() -> HttpRequest:
     from django.contrib.auth.models import AnonymousUser  # noqa: PLC0415 - needs the apps
     from django.contrib.sessions.backends.base import SessionBase  # noqa: PLC0415 - likewise
 
     request = HttpRequest()
     request.method = "GET"
     request.META = {"SERVER_NAME": "localhost", "SERVER_PORT": "80", "REMOTE_ADDR": "127.0.0.1"}
-    request.user, request.session = AnonymousUser(), SessionBase()
+    request.user = AnonymousUser()
+    request.session = SessionBase()
     return request
 
 
@@ -345,14 +366,14 @@ def is_node_built_in() -> bool:
 
 @cache
 def _has_own_node(context: object) -> bool:
-    return NODE in (_examples_from(context, "CONTEXT", _any_request()) or ())
+    return NODE in (_examples_from(context, "CONTEXT", _dummy_request()) or ())
 
 
 def has_new_forms(value: Conditional) -> bool:
     """Whether an earlier release would evaluate the conditions differently. Raises SchemaError."""
     clauses = [clause for _text, condition, _value in value.rules for clause in condition.clauses]
-    is_ours = any(clause.attribute == NODE for clause in clauses) and is_node_built_in()
-    return is_ours or any(clause.is_new for clause in clauses)
+    tests_node = any(clause.attribute == NODE for clause in clauses) and is_node_built_in()
+    return tests_node or any(clause.is_new for clause in clauses)
 
 
 current_visitor: Final[ContextVar[Visitor | None]] = ContextVar("raft_config_visitor", default=None)
@@ -394,26 +415,33 @@ def for_everybody() -> AbstractContextManager[None]:
 
 def check_attributes(values: Mapping[str, Any]) -> None:
     """Raise a ValidationError, keyed by setting name, for conditions on unknown attributes."""
-    errors: dict[str, ValidationError] = {}
     with_conditions = {
         name: value
         for name, value in values.items()
         if isinstance(value, Conditional) and value.cases
     }
-    known = attribute_names() if with_conditions else None
+    if not with_conditions:
+        return
+    known = attribute_names()
+    if known is None:  # only a real request could tell
+        return
+    errors: dict[str, ValidationError] = {}
     for name, value in with_conditions.items():
         with suppress(SchemaError):  # it is reported when the value is cleaned
-            unknown = sorted(
-                value.attributes - {SHARE, WAFFLE_COOKIE} - (known or value.attributes)
-            )
+            unknown = value.attributes - {SHARE, WAFFLE_COOKIE} - known
             if unknown:
-                text = _("Visitors have no attribute %(name)s. %(hint)s")
-                hint = did_you_mean(unknown[0], tuple(known or ()))
-                if known == frozenset(ATTRIBUTES) and not close_match(unknown[0], ATTRIBUTES):
-                    hint = _("Attributes of your own come from %s.") % name_of("CONTEXT")
-                errors[name] = ValidationError(text, "unknown", {"name": unknown[0], "hint": hint})
+                errors[name] = _unknown_attribute_error(min(unknown), known)
     if errors:
         raise ValidationError(errors)
+
+
+def _unknown_attribute_error(attribute: str, known: frozenset[str]) -> ValidationError:
+    if known == frozenset(ATTRIBUTES) and not close_match(attribute, ATTRIBUTES):
+        hint = _("Attributes of your own come from %s.") % name_of("CONTEXT")
+    else:
+        hint = did_you_mean(attribute, tuple(known))
+    text = _("Visitors have no attribute %(name)s. %(hint)s")
+    return ValidationError(text, "unknown", {"name": attribute, "hint": hint})
 
 
 def value_for_visitor(name: str, conditional: Conditional) -> Any:
@@ -431,13 +459,13 @@ def value_without_visitor(name: str, conditional: Conditional) -> Any:
     """
     if _read_without_visitor.get(name) is not conditional:
         _read_without_visitor[name] = conditional
-        _log_unavailable(name, _attributes_of_requests(conditional))
+        _log_unavailable(name, _request_only_attributes(conditional))
     if not (conditional.for_nodes and is_node_built_in()):
         return conditional.value
     return Visitor().decide(name, conditional.for_nodes)[1]
 
 
-def _attributes_of_requests(conditional: Conditional) -> frozenset[str]:
+def _request_only_attributes(conditional: Conditional) -> frozenset[str]:
     """Return the tested attributes that need a request: the site, and those from CONTEXT."""
     try:
         tested = conditional.attributes
