@@ -64,11 +64,12 @@ class Style:
     def pair(self, old: str, new: str) -> tuple[str, str]:
         """Format both values, truncated so that their first difference stays visible."""
         differing = (i for i, (a, b) in enumerate(zip(old, new, strict=False)) if a != b)
-        shared = next(differing, min(len(old), len(new)))
+        common_length = next(differing, min(len(old), len(new)))
         is_cut = max(len(old), len(new)) > self.width and not isinstance(old, SafeString)
-        if is_cut and old != new and shared > self.width // 2:
-            start = max(0, shared - SAME_BEGINNING_CHARACTERS)
-            old, new = (f"…{text[start:]}" if start else text for text in (old, new))
+        if is_cut and old != new and common_length > self.width // 2:
+            start = common_length - SAME_BEGINNING_CHARACTERS
+            if start > 0:
+                old, new = f"…{old[start:]}", f"…{new[start:]}"
         return self.value(old, OLD), self.value(new, NEW)
 
     def between(self, old: str, new: str) -> str:
@@ -87,9 +88,11 @@ class Style:
             texts = {part.kind: part.text for part in group}
             if len(texts) == 1:
                 ((kind, text),) = texts.items()
-                pieces.append(f"[{'+' if kind == NEW else '-'} {self.value(text)}]")
+                sign = "+" if kind == NEW else "-"
+                pieces.append(f"[{sign} {self.value(text)}]")
             else:
-                pieces.append(f"[{self.between(*self.pair(texts[OLD], texts[NEW]))}]")
+                old, new = self.pair(texts[OLD], texts[NEW])
+                pieces.append(f"[{self.between(old, new)}]")
         return "".join(pieces).replace("\n", "↵")
 
 
@@ -101,8 +104,9 @@ def summarize(
 ) -> str:
     """Describe the change between two encoded values of a setting. None stands for the default."""
     before, after = state_in(name, old), state_in(name, new)
-    clauses = list(_Change(before, after, style, is_temporary).clauses())
-    if more := len(clauses[style.max_clauses :]):
+    clauses = list(_Summarizer(before, after, style, is_temporary).clauses())
+    more = len(clauses) - style.max_clauses
+    if more > 0:
         text = ngettext("and %(more)s more", "and %(more)s more", more)
         clauses[style.max_clauses :] = [_Clause(text, {"more": str(more)})]
     # Only our own words get a capital letter, never a value.
@@ -119,7 +123,7 @@ class _Clause(NamedTuple):
 
 
 @dataclass(frozen=True)
-class _Shown:
+class _DisplayValue:
     """A value for display. Values are compared by `key`, because `text` may be masked."""
 
     write: Callable[[], str]
@@ -141,13 +145,13 @@ class _Shown:
 class _Side(NamedTuple):
     """The setting before or after the change."""
 
-    base: _Shown
-    rules: dict[Condition, _Shown]
+    base: _DisplayValue
+    rules: dict[Condition, _DisplayValue]
     salt: str = ""
 
 
 @dataclass(frozen=True)
-class _Change:
+class _Summarizer:
     before: SettingState
     after: SettingState
     style: Style
@@ -161,20 +165,26 @@ class _Change:
         if before.is_off and after.is_off and before.value_text == after.value_text:
             # A temporary value has ended while the setting is off. Compare the values that apply
             # while it is off, which have no rules.
-            old, new = (_Side(self._side(s.meanwhile_text).base, {}) for s in (before, after))
-        found = [*self._switch(), *self._rollout(), *self._rules(old, new), *self._base(old, new)]
+            old = _Side(self._side(before.meanwhile_text).base, {})
+            new = _Side(self._side(after.meanwhile_text).base, {})
+        clauses = [
+            *self._describe_switch(),
+            *self._describe_rollout(),
+            *self._describe_rules(old, new),
+            *self._describe_base(old, new),
+        ]
         # A preview contains only the mask of a secret, so two secrets with the same `key` may
         # differ.
-        if not found and (old.base.is_default != new.base.is_default or new.base.text == MASK):
-            found = list(self._replaced(old.base, new.base))
+        if not clauses and (old.base.is_default != new.base.is_default or new.base.text == MASK):
+            clauses = list(self._describe_replacement(old.base, new.base))
         elif new.base.is_default and old.rules and old.base.key == new.base.key:
-            found += self._back_to_default()
-        if found:
-            yield from found
+            clauses += self._back_to_default()
+        if clauses:
+            yield from clauses
         elif new.rules:
             yield _Clause(_("the same rules as before"))
         else:
-            value = self._marked(new.base, self.style.value(new.base.text))
+            value = self._mark_default(new.base, self.style.value(new.base.text))
             yield _Clause(_("%(value)s, as before"), {"value": value})
         if before.is_off and after.is_off:
             yield _Clause(_("still switched off"))
@@ -182,81 +192,91 @@ class _Change:
     def _side(self, text: str | None) -> _Side:
         setting = self.after.setting
         if text is not None:
-            found = written_text(self.after.name, text, self._decoded)
-            # If `found` is a string, it is the mask, or a value that no declaration can decode.
-            return _Side(_Shown(lambda: found, text), {}) if isinstance(found, str) else found
+            decoded = written_text(self.after.name, text, self._decoded)
+            if isinstance(decoded, str):  # the mask, or a value that no declaration can decode
+                return _Side(_DisplayValue(lambda: decoded, text), {})
+            return decoded
         if setting is None or setting.is_secret:
-            return _Side(_Shown(lambda: _("default"), ""), {})
+            return _Side(_DisplayValue(lambda: _("default"), ""), {})
         default = self._decoded(setting, setting.default).base
         return _Side(replace(default, is_default=True), {})
 
-    def _decoded(self, setting: Setting[Any], whole: Any) -> _Side:
-        def shown(value: Any) -> _Shown:
+    def _decoded(self, setting: Setting[Any], decoded: Any) -> _Side:
+        def for_display(value: Any) -> _DisplayValue:
             key = repr(value)  # because True == 1
             with suppress(SchemaError):  # a default need not be storable
                 key = repr(setting.to_json(value))
             items = value if isinstance(value, list | tuple) and not setting.is_secret else None
-            return _Shown(lambda: self.style.write(setting, value), key, items=items)
+            return _DisplayValue(lambda: self.style.write(setting, value), key, items=items)
 
-        if not isinstance(whole, Conditional):
-            return _Side(shown(whole), {})
-        rules = {condition: shown(value) for _text, condition, value in whole.rules}
-        return _Side(shown(for_everybody(whole)), rules, whole.salt if whole.has_shares else "")
+        if not isinstance(decoded, Conditional):
+            return _Side(for_display(decoded), {})
+        rules = {condition: for_display(value) for _text, condition, value in decoded.rules}
+        base = for_display(for_everybody(decoded))
+        return _Side(base, rules, salt=decoded.salt if decoded.has_shares else "")
 
-    def _switch(self) -> Iterator[_Clause]:
+    def _describe_switch(self) -> Iterator[_Clause]:
         if self.before.is_off != self.after.is_off:
             yield _Clause(_("switched off") if self.after.is_off else _("resumed"))
 
-    def _rollout(self) -> Iterator[_Clause]:
-        old, new, text = self.before.rollout, self.after.rollout, self.after.value_text
+    def _describe_rollout(self) -> Iterator[_Clause]:
+        old, new = self.before.rollout, self.after.rollout
+        new_text = self.after.value_text
         if new and new.is_paused and not (old and old.is_paused):
             yield _Clause(_("roll-out paused"))
         elif new and not old:
             # A new roll-out stores the value it started from in `before`. If that is not the
             # previous value, the roll-out is continuing after a temporary value.
-            is_back = new.step or state_in(self.after.name, new.before).value != self.before.value
-            yield _Clause(_("roll-out continued") if is_back else _("roll-out started"))
+            is_continued = (
+                new.step or state_in(self.after.name, new.before).value != self.before.value
+            )
+            yield _Clause(_("roll-out continued") if is_continued else _("roll-out started"))
         elif new and old and old.is_paused and not new.is_paused:
             yield _Clause(_("roll-out continued"))
         elif old and not new and self.is_temporary:
             yield _Clause(_("roll-out interrupted"))
-        elif old and not new and text == old.before:
+        elif old and not new and new_text == old.before:
             yield _Clause(_("roll-out taken back"))
         elif old and not new:
-            finished = old.is_finished_by(text)  # otherwise it may only be interrupted
-            yield _Clause(_("roll-out finished") if finished else _("roll-out stopped"))
+            is_finished = old.is_finished_by(new_text)  # otherwise it may only be interrupted
+            yield _Clause(_("roll-out finished") if is_finished else _("roll-out stopped"))
 
-    def _rules(self, old: _Side, new: _Side) -> Iterator[_Clause]:
+    def _describe_rules(self, old: _Side, new: _Side) -> Iterator[_Clause]:
         """Describe the new rules from top to bottom, and then the rules that were removed."""
         removed = {rule: value for rule, value in old.rules.items() if rule not in new.rules}
         edited: dict[tuple[object, str], list[Condition]] = {}
         for rule, value in removed.items():
-            edited.setdefault((_shape(rule), value.key), []).append(rule)
+            edited.setdefault((_structure(rule), value.key), []).append(rule)
         kept = []
         for rule, value in new.rules.items():
             if rule in old.rules:
                 kept.append(rule)
                 if value.key != old.rules[rule].key:
-                    who = self._who(rule)
+                    who = self._audience(rule)
                     for change in self._changes(old.rules[rule], value):
                         yield _Clause(_("for %(who)s: %(change)s"), {"who": who, "change": change})
-            elif candidates := edited.get((_shape(rule), value.key)):
-                kept.append(earlier := candidates.pop(0))
+            elif candidates := edited.get((_structure(rule), value.key)):
+                earlier = candidates.pop(0)
+                kept.append(earlier)
                 del removed[earlier]
-                yield from self._edited_list(earlier, rule) or [self._edited(earlier, rule)]
+                if list_edits := self._describe_list_edit(earlier, rule):
+                    yield from list_edits
+                else:
+                    yield self._describe_edit(earlier, rule)
             else:
-                facts = {"who": self._who(rule), "value": self.style.value(value.text, NEW)}
+                facts = {"who": self._audience(rule), "value": self.style.value(value.text, NEW)}
                 yield _Clause(_("added %(who)s: %(value)s"), facts)
         for rule in removed:
-            yield _Clause(_("removed %(what)s"), {"what": self._who(rule)})
+            yield _Clause(_("removed %(what)s"), {"what": self._audience(rule)})
         if kept != [rule for rule in old.rules if rule not in removed]:
             yield _Clause(_("rules reordered"))
         if old.salt and new.salt and old.salt != new.salt:
             yield _Clause(_("other visitors are in the shares"))
 
-    def _edited_list(self, old: Condition, new: Condition) -> list[_Clause]:
+    def _describe_list_edit(self, old: Condition, new: Condition) -> list[_Clause]:
         """Describe the items added to or removed from a rule's long list; [] for any other edit."""
-        edits = [pair for pair in zip(old.clauses, new.clauses, strict=True) if pair[0] != pair[1]]
+        pairs = zip(old.clauses, new.clauses, strict=True)
+        edits = [(before, after) for before, after in pairs if before != after]
         if len(edits) != 1:
             return []
         before, after = edits[0]
@@ -267,57 +287,59 @@ class _Change:
             return replace(after, operands=tuple(operands)).listed
 
         who = self.style.value(audience(_abridged(new, NAMED_OPERANDS)))
-        return [
-            _Clause(
-                _("for %(who)s: %(change)s"),
-                {"who": who, "change": self.style.fill(template, **facts)},
-            )
-            for template, facts in self._added_and_removed(before.operands, after.operands, listed)
-        ]
+        clauses = []
+        for template, facts in self._added_and_removed(before.operands, after.operands, listed):
+            change = self.style.fill(template, **facts)
+            clauses.append(_Clause(_("for %(who)s: %(change)s"), {"who": who, "change": change}))
+        return clauses
 
-    def _edited(self, old: Condition, new: Condition) -> _Clause:
+    def _describe_edit(self, old: Condition, new: Condition) -> _Clause:
         """Describe a rule that has the same value, but a different share or different operands."""
         if old.comparisons != new.comparisons or old.share_of != new.share_of:
             return _Clause(
-                _("rule %(change)s"), {"change": self._compared(phrase(old), phrase(new))}
+                _("rule %(change)s"), {"change": self._format_difference(phrase(old), phrase(new))}
             )
-        old_share, new_share = (
-            phrase(Condition(tuple(clause for clause in rule.clauses if clause.is_share)))
-            for rule in (old, new)
-        )
-        facts = {"change": self._compared(old_share, new_share)}
+        facts = {"change": self._format_difference(_share_phrase(old), _share_phrase(new))}
         if not new.comparisons:
             return _Clause(_("share %(change)s"), facts)
-        facts["who"] = self._who(Condition(new.comparisons))
+        facts["who"] = self._audience(Condition(new.comparisons))
         return _Clause(_("share %(change)s for %(who)s"), facts)
 
-    def _base(self, old: _Side, new: _Side) -> Iterator[_Clause]:
+    def _describe_base(self, old: _Side, new: _Side) -> Iterator[_Clause]:
         if old.base.key == new.base.key:
             return
         if not new.rules:
-            yield from self._replaced(old.base, new.base)
+            yield from self._describe_replacement(old.base, new.base)
             return
         for change in self._changes(old.base, new.base):
             yield _Clause(_("for everybody else: %(change)s"), {"change": change})
 
-    def _changes(self, old: _Shown, new: _Shown) -> list[str]:
-        return [self.style.fill(template, **facts) for template, facts in self._replaced(old, new)]
+    def _changes(self, old: _DisplayValue, new: _DisplayValue) -> list[str]:
+        return [
+            self.style.fill(template, **facts)
+            for template, facts in self._describe_replacement(old, new)
+        ]
 
-    def _replaced(self, old: _Shown, new: _Shown) -> Iterator[_Clause]:
+    def _describe_replacement(self, old: _DisplayValue, new: _DisplayValue) -> Iterator[_Clause]:
         """Describe a replaced value: both values in full if they are short, else the difference."""
-        if (old.is_long or new.is_long) and (by_item := list(self._items(old, new))):
+        by_item: list[_Clause] = []
+        if old.is_long or new.is_long:
+            by_item = list(self._describe_items(old, new))
+        if by_item:
             yield from by_item
         elif parts := _long_difference(old.text, new.text):
             yield _Clause("%(change)s", {"change": self.style.by_word(parts)})
         else:
             first, second = self.style.pair(old.text, new.text)
-            change = self.style.between(self._marked(old, first), self._marked(new, second))
+            change = self.style.between(
+                self._mark_default(old, first), self._mark_default(new, second)
+            )
             yield _Clause("%(change)s", {"change": change})
             return
         if new.is_default:
             yield from self._back_to_default()
 
-    def _items(self, old: _Shown, new: _Shown) -> Iterator[_Clause]:
+    def _describe_items(self, old: _DisplayValue, new: _DisplayValue) -> Iterator[_Clause]:
         """Describe the items added to or removed from a list.
 
         Yield nothing if the values are not lists, or if only the order differs.
@@ -339,13 +361,12 @@ class _Change:
                 written = write(items[: self.style.width])
                 yield _Clause(text, {"what": self.style.value(written, kind)})
 
-    def _compared(self, old: str, new: str) -> str:
-        parts = _long_difference(old, new)
-        return (
-            self.style.by_word(parts) if parts else self.style.between(*self.style.pair(old, new))
-        )
+    def _format_difference(self, old: str, new: str) -> str:
+        if parts := _long_difference(old, new):
+            return self.style.by_word(parts)
+        return self.style.between(*self.style.pair(old, new))
 
-    def _marked(self, value: _Shown, written: str) -> str:
+    def _mark_default(self, value: _DisplayValue, written: str) -> str:
         if not (value.is_default and self.style.marks_defaults):
             return written
         return self.style.fill(_("%(value)s (default)"), value=written)
@@ -353,7 +374,7 @@ class _Change:
     def _back_to_default(self) -> list[_Clause]:
         return [_Clause(_("back to the default"))] if self.style.marks_defaults else []
 
-    def _who(self, rule: Condition) -> str:
+    def _audience(self, rule: Condition) -> str:
         return self.style.value(audience(_abridged(rule, self.style.width)))
 
 
@@ -368,24 +389,32 @@ def _abridged(rule: Condition, length: int) -> Condition:
     return Condition(tuple(clauses))
 
 
-def _shape(rule: Condition) -> Sequence[tuple[str, str]]:
+def _share_phrase(rule: Condition) -> str:
+    """The rule's share in words, without its comparisons."""
+    shares = tuple(clause for clause in rule.clauses if clause.is_share)
+    return phrase(Condition(shares))
+
+
+def _structure(rule: Condition) -> Sequence[tuple[str, str]]:
     """The attributes and operators of a rule, which survive an edit of its share or operands."""
     return tuple((part.attribute, part.operator.removesuffix(" one of")) for part in rule.clauses)
 
 
 def _long_difference(old: str, new: str) -> list[Part]:
     """The difference between two values if they are long and similar; otherwise an empty list."""
-    parts = difference(old, new) if max(len(old), len(new)) > MAX_SHORT else []
+    if max(len(old), len(new)) <= MAX_SHORT:
+        return []
+    parts = difference(old, new)
     return parts if any(part.kind == SAME for part in parts) else []
 
 
 def _without(items: Sequence[Any], others: Sequence[Any]) -> list[Any]:
     """Return `items` minus `others`. Each of `others` removes at most one equal item."""
     counts = dict(Counter(map(repr, others)))  # because True == 1
-    found = []
+    remaining = []
     for item, key in zip(items, map(repr, items), strict=True):
         if counts.get(key):
             counts[key] -= 1
         else:
-            found.append(item)
-    return found
+            remaining.append(item)
+    return remaining

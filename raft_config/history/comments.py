@@ -75,7 +75,7 @@ SENTENCES: Final = (
 )
 """Each sentence must match the code that generates it exactly. A test checks that."""
 
-_PLACE: Final = r"%(?:\((\w+)\))?([sd])"
+_PLACEHOLDER: Final = r"%(?:\((\w+)\))?([sd])"
 _WITHIN_SENTENCE: Final = r"(?:(?!\. ).)+?"
 _NUMBER: Final = r"(\d{1,3}(?:,\d{3})*(?:\.\d+)?)( %| ms|)"
 _DURATION: Final = r"\d{1,6} (second|minute|hour|day)s?"
@@ -93,26 +93,26 @@ def comment_in_words(note: Note, name: str = "") -> str:
 def translate_generated(text: str) -> str:
     """Translate a text that the app has stored in English, up to its first unknown sentence."""
     for sentence in SENTENCES:
-        found = _pattern(sentence).match(text)
-        if found:
-            rest = text[found.end() :]
-            return _translate_sentence(sentence, found) + translate_generated(rest)
+        match = _pattern(sentence).match(text)
+        if match:
+            rest = text[match.end() :]
+            return _translate_sentence(sentence, match) + translate_generated(rest)
     return text
 
 
-def _translate_sentence(sentence: str, found: re.Match[str]) -> str:
+def _translate_sentence(sentence: str, match: re.Match[str]) -> str:
     translated = gettext(sentence)
     if translated == sentence:
-        return found[0]
-    placeholders = re.findall(_PLACE, sentence)
+        return match[0]
+    placeholders = re.findall(_PLACEHOLDER, sentence)
     facts = {}
-    for (name, kind), text in zip(placeholders, found.groups(), strict=False):
-        facts[name] = _fact(name, kind, text)
+    for (name, kind), text in zip(placeholders, match.groups(), strict=False):
+        facts[name] = _localized_argument(name, kind, text)
     if "" in facts:  # one placeholder without a name
         translated %= facts[""]
     elif facts:
         translated %= facts
-    return translated + found["end"]
+    return translated + match["end"]
 
 
 def without_undo(comment: str) -> str:
@@ -126,24 +126,29 @@ def without_undo(comment: str) -> str:
 @cache
 def _pattern(sentence: str) -> re.Pattern[str]:
     """A regex for `sentence`, with a group per placeholder and one for the separator after it."""
-    words = re.split(_PLACE, sentence)
-    pattern = "".join(
-        re.escape(text) + {"d": r"(\d{1,19})", "s": f"({_WITHIN_SENTENCE})", "": ""}[kind]
-        for text, kind in zip(words[::3], [*words[2::3], ""], strict=True)
-    )
+    pattern = ""
+    position = 0
+    for placeholder in re.finditer(_PLACEHOLDER, sentence):
+        pattern += re.escape(sentence[position : placeholder.start()])
+        is_integer = placeholder[2] == "d"
+        pattern += r"(\d{1,19})" if is_integer else f"({_WITHIN_SENTENCE})"
+        position = placeholder.end()
+    pattern += re.escape(sentence[position:])
     end = r" |\Z" if sentence.endswith((".", ":")) else r"\. |\.?\Z"
     return re.compile(f"{pattern}(?P<end>{end})")
 
 
-def _fact(name: str, kind: str, text: str) -> int | str:
+def _localized_argument(name: str, kind: str, text: str) -> int | str:
     if kind == "d":
         return int(text)
     if name == "what":
         return gettext(text)
-    if name not in _NAMES and (number := re.fullmatch(_NUMBER, text)):
-        return number_format(number[1].replace(",", ""), force_grouping=True) + number[2]
-    if name not in _NAMES and re.fullmatch(_DURATION, text):
-        return duration_in_words(parse_duration(text))
+    if name not in _NAMES:
+        if match := re.fullmatch(_NUMBER, text):
+            number, unit = match.groups()
+            return number_format(number.replace(",", ""), force_grouping=True) + unit
+        if re.fullmatch(_DURATION, text):
+            return duration_in_words(parse_duration(text))
     if name:
         return text
     return translate_generated(f"{text}.").removesuffix(".")  # the reason after "Taken back:"

@@ -41,10 +41,10 @@ def newest_page(limit: int, **filters: Any) -> Page:
     last_index = _index_that_fills_page(rows.order_by("-index"), limit)
     if last_index is not None:
         filters["after_index"] = last_index - 1
-    found = changes(limit=limit, **filters)
-    if not found or (last_index is None and len(found) < limit):
-        return Page(found, None)
-    return Page(found, found[-1].index)
+    records = changes(limit=limit, **filters)
+    if not records or (last_index is None and len(records) < limit):
+        return Page(records, None)
+    return Page(records, records[-1].index)
 
 
 def oldest_page(**filters: Any) -> Page:
@@ -53,8 +53,8 @@ def oldest_page(**filters: Any) -> Page:
     last_index = _index_that_fills_page(rows)
     if last_index is not None:
         rows = rows.filter(index__lte=last_index)
-    found = sorted(records_of(rows), key=lambda change: (change.index, change.name))
-    return Page(found, last_index)
+    records = sorted(records_of(rows), key=lambda change: (change.index, change.name))
+    return Page(records, last_index)
 
 
 def _index_that_fills_page(rows: QuerySet[ChangeRow], limit: int | None = None) -> int | None:

@@ -14,7 +14,7 @@ import json
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from datetime import datetime
-from typing import Any
+from typing import Any, Final, NamedTuple
 
 from django.db.models import Exists, Max, Min, OuterRef, Q, QuerySet, TextField, Value
 from django.db.models.functions import Coalesce, Concat, Lower, StrIndex, Substr
@@ -55,9 +55,19 @@ Texts = dict[str, str]
 Reversal = tuple[Texts, tuple[str, ...], dict[str, int]]
 """The arguments for `propose`: encoded values to set, names to reset, and expected indexes."""
 
-NameState = tuple[str | None, str | None, int]
-"""A setting's encoded value at some index, its current one, and the index that set the latter."""
+
+class NameState(NamedTuple):
+    """A setting's encoded value at some past index, and its value now. None means not set."""
+
+    past_text: str | None
+    current_text: str | None
+    current_index: int
+    """The index that set `current_text`; 0 if it is not set."""
+
+
 NameStates = Mapping[str, NameState]
+
+_NOT_SET: Final = NameState(past_text=None, current_text=None, current_index=0)
 
 
 def changes(
@@ -98,7 +108,7 @@ def changes(
         after_index=after_index,
     )
     last_index = rows.order_by("-index").values("index")[limit - 1 : limit]
-    return _found(rows.filter(index__gte=Coalesce(last_index, 0)))
+    return _load_changes(rows.filter(index__gte=Coalesce(last_index, 0)))
 
 
 def matching_rows(
@@ -118,8 +128,10 @@ def matching_rows(
     if not all(isinstance(at, datetime) for at in (since, until) if at):
         raise TypeError("Give `since` and `until` as datetimes, such as timezone.now().")
     if names is not None:
-        names = [names] if isinstance(names, str) else names
-        names = {*names, *(old for old, name in present_names().items() if name in names)}
+        if isinstance(names, str):
+            names = [names]
+        former_names = [old for old, name in present_names().items() if name in names]
+        names = {*names, *former_names}
     filters: dict[str, Any] = {
         "name__in": names,
         "user": user or None,
@@ -134,11 +146,12 @@ def matching_rows(
         rows = rows.filter(IStartsWith(Lower("user"), Lower(Value(user_prefix))))
     if text:
         stored = json.dumps(text, ensure_ascii=False)[1:-1]  # as it is written in a stored value
-        old, new = (_contains(_without_type(column), stored) for column in ("old_text", "new_text"))
+        in_old_value = _contains(_without_type("old_text"), stored)
+        in_new_value = _contains(_without_type("new_text"), stored)
         rows = rows.filter(
             _contains("name", text)
             | _contains("comment", text)
-            | Q(old | new, name__in=searched_values)
+            | Q(in_old_value | in_new_value, name__in=searched_values)
         )
     return rows
 
@@ -150,7 +163,8 @@ def _contains(column: str | Concat, text: str) -> Q:
 
 def _without_type(column: str) -> Concat:
     """The column without `"type":"text","value":`, which a search would match in every row."""
-    begin, end = (StrIndex(column, Value(marker)) for marker in ('"type":', '"value":'))
+    begin = StrIndex(column, Value('"type":'))
+    end = StrIndex(column, Value('"value":'))
     return Concat(
         Substr(column, 1, begin), Substr(column, end + len('"value":')), output_field=TextField()
     )
@@ -175,16 +189,20 @@ def latest(names: Collection[str] | None = None) -> dict[str, Change]:
     It includes changes under the former names of a setting. Maintenance is not a change.
     """
     if names is not None and len(names) == 1:  # without scanning its older changes
-        return {name: change for name in names for change in recent(name, 1)}
-    present = {old: name for old, name in present_names().items() if names is None or name in names}
-    made = _rows().exclude(origin=Origin.MAINTENANCE)
-    rows = made.filter(~Exists(made.filter(name=OuterRef("name"), index__gt=OuterRef("index"))))
+        (name,) = names
+        last = recent(name, 1)
+        return {name: last[0]} if last else {}
+    present = present_names()
+    edits = _rows().exclude(origin=Origin.MAINTENANCE)
+    later_edits = edits.filter(name=OuterRef("name"), index__gt=OuterRef("index"))
+    rows = edits.filter(~Exists(later_edits))
     if names is not None:
+        present = {old: name for old, name in present.items() if name in names}
         rows = rows.filter(name__in={*names, *present})
-    found: dict[str, Change] = {}
-    for change in _found(rows):  # the newest first
-        found.setdefault(present.get(change.name, change.name), change)
-    return found
+    last_changes: dict[str, Change] = {}
+    for change in _load_changes(rows):  # the newest first
+        last_changes.setdefault(present.get(change.name, change.name), change)
+    return last_changes
 
 
 def plans(
@@ -198,25 +216,27 @@ def plans(
     if before_index is not None:
         rows = rows.filter(index__lt=before_index)
     for plan in plans_of(rows):
-        texts = under_present_names(plan.values).items()
-        if values := {name: text for name, text in texts if names is None or name in names}:
+        values = under_present_names(plan.values)
+        if names is not None:
+            values = {name: text for name, text in values.items() if name in names}
+        if values:
             yield replace(plan, values=values)
 
 
 def under_present_names(texts: Mapping[str, str | None]) -> dict[str, str | None]:
     """Key one change's `texts` by current names. A value wins over the reset of a former name."""
     present = present_names()
-    found: dict[str, str | None] = {}
+    renamed: dict[str, str | None] = {}
     for stored_name, text in texts.items():
         name = present.get(stored_name, stored_name)
-        found[name] = found.get(name) or text
-    return found
+        renamed[name] = renamed.get(name) or text
+    return renamed
 
 
 def index_at(moment: datetime) -> int:
     """The index of the last change at or before `moment`; 0 if the history has none."""
-    found = _rows().filter(changed_at__lte=moment.timestamp()).aggregate(last=Max("index"))
-    return found["last"] or 0
+    result = _rows().filter(changed_at__lte=moment.timestamp()).aggregate(last=Max("index"))
+    return result["last"] or 0
 
 
 def oldest_index() -> int:
@@ -232,12 +252,15 @@ def _known_indexes() -> tuple[int, int]:
     if certain <= 0:
         return 0, latest
     first = ChangeRow.objects.using(database()).aggregate(first=Min("index"))["first"]
-    return certain if first is None else min(certain, int(first) - 1), latest
+    if first is None:
+        return certain, latest
+    return min(certain, int(first) - 1), latest
 
 
 def texts_at(index: int) -> Texts:
     """The encoded values just after the entry at `index`. Raises HistoryUnavailableError."""
-    return {name: text for name, (text, _, _) in _states_at(index).items() if text is not None}
+    states = _states_at(index)
+    return {name: state.past_text for name, state in states.items() if state.past_text is not None}
 
 
 def difference(from_index: int, to_index: int) -> dict[str, tuple[str | None, str | None]]:
@@ -260,12 +283,15 @@ def undoing(index: int, made: Iterable[Change] | None = None) -> Reversal:
     if not oldest < index <= latest:
         raise _unavailable(index)
     present = present_names()
-    made = _found(_rows().filter(index=index)) if made is None else made
-    names = {present.get(change.name, change.name) for change in made}
-    states = _states_at(index - 1).items()
-    return _reversal(
-        {key: state for key, state in states if present.get(key, key) in names}, index - 1
-    )
+    if made is None:
+        made = _load_changes(_rows().filter(index=index))
+    changed_names = {present.get(change.name, change.name) for change in made}
+    states = {
+        name: state
+        for name, state in _states_at(index - 1).items()
+        if present.get(name, name) in changed_names
+    }
+    return _reversal(states, index - 1)
 
 
 def restoring(index: int) -> Reversal:
@@ -285,18 +311,19 @@ def schedule_of(stored: Mapping[str, ValueRecord] | None) -> list[Scheduled]:
     """Like `scheduled`. Pass the values as `stored` to save a query if they are already loaded."""
     rows = [(row, read_scheduled(row)) for row in whole_schedule(database())]
     pending = [row for row, kind in rows if not isinstance(kind, ChangeRequest)]
-    has_ends = any(isinstance(kind, TemporaryEnd) for _each, kind in rows)
+    has_ends = any(isinstance(kind, TemporaryEnd) for _row, kind in rows)
     present = present_names()
-    if not (has_ends or any(schedule.values.keys() & present.keys() for schedule in pending)):
+    has_former_names = any(schedule.values.keys() & present.keys() for schedule in pending)
+    if not (has_ends or has_former_names):
         return pending
     if stored is None or present:  # a caller may have listed renamed settings under both names
         stored = stored_settings(database())[1]
     state = _renamed(stored, pending)
-    found = [
+    schedules = [
         replace(schedule, values=state.still_wanted(schedule))
         for schedule in state.scheduled.values()
     ]
-    return [schedule for schedule in found if schedule.values]
+    return [schedule for schedule in schedules if schedule.values]
 
 
 def whole_state() -> State:
@@ -315,7 +342,10 @@ def _renamed(stored: Mapping[str, ValueRecord], rows: Iterable[Scheduled]) -> St
 def plan_at(index: int) -> Plan | None:
     """What the entry at `index` scheduled or cancelled, under the settings' current names."""
     plan = next(plans(after_index=index - 1, before_index=index + 1), None)
-    return plan and replace(plan, replaced=(*_renamed({}, plan.replaced).scheduled.values(),))
+    if plan is None:
+        return None
+    replaced = _renamed({}, plan.replaced).scheduled.values()
+    return replace(plan, replaced=tuple(replaced))
 
 
 def plans_at(indexes: Collection[int]) -> list[Plan]:
@@ -325,37 +355,44 @@ def plans_at(indexes: Collection[int]) -> list[Plan]:
 
 def _reversal(states: NameStates, index: int) -> Reversal:
     """The changes that give each name the encoded value that it had at `index`."""
-    found = sorted(_by_present_name(states).items())
-    differing = [(name, text, at) for name, (text, present, at) in found if text != present]
-    if older := [name for name, _, at in differing if 0 < at <= index]:
+    differing = {
+        name: state
+        for name, state in sorted(_by_present_name(states).items())
+        if state.past_text != state.current_text
+    }
+    older = [name for name, state in differing.items() if 0 < state.current_index <= index]
+    if older:
         # These settings were last set at or before `index`, so only maintenance has changed their
         # encoding. Leave them alone, unless the history shows a later change: the end of a
         # temporary value may have restored a value together with its old index.
         changed = {name for name, change in latest(older).items() if change.index > index}
-        differing = [
-            difference
-            for difference in differing
-            if difference[0] not in older or difference[0] in changed
-        ]
-    texts = {name: text for name, text, _ in differing if text is not None}
-    reset = tuple(name for name, text, _ in differing if text is None)
-    return texts, reset, {name: at for name, _, at in differing}
+        for name in older:
+            if name not in changed:
+                del differing[name]
+    texts = {}
+    reset = []
+    expected = {}
+    for name, state in differing.items():
+        if state.past_text is None:
+            reset.append(name)
+        else:
+            texts[name] = state.past_text
+        expected[name] = state.current_index
+    return texts, tuple(reset), expected
 
 
 def _by_present_name(states: NameStates) -> NameStates:
     """Key the states by current name. For a renamed setting, use the name that has a value."""
-    found = dict(states)
+    merged = dict(states)
     for name, setting in declared().items():
-        known = [
-            found.pop(candidate)
-            for candidate in (name, *setting.renamed_from)
-            if candidate in found
-        ]
-        if known:
-            then = next((text for text, _, _ in known if text is not None), None)
-            present = next(((text, at) for _, text, at in known if text is not None), (None, 0))
-            found[name] = (then, *present)
-    return found
+        names = (name, *setting.renamed_from)
+        candidates = [merged.pop(known) for known in names if known in merged]
+        if not candidates:
+            continue
+        past = next((state for state in candidates if state.past_text is not None), _NOT_SET)
+        current = next((state for state in candidates if state.current_text is not None), _NOT_SET)
+        merged[name] = NameState(past.past_text, current.current_text, current.current_index)
+    return merged
 
 
 def _states_at(index: int) -> NameStates:
@@ -366,34 +403,37 @@ def _states_at(index: int) -> NameStates:
     """
     later = _rows().filter(index__gt=index)
     earlier = later.filter(name=OuterRef("name"), index__lt=OuterRef("index"))
-    first = later.filter(~Exists(earlier)).order_by()
+    first_changes = later.filter(~Exists(earlier)).order_by()
     values = StoredValue.objects.using(database()).order_by()
-    found = values.values_list("name", "text", "index", Value(value=False)).union(
-        first.values_list("name", "old_text", "index", Value(value=True)), all=True
+    rows = values.values_list("name", "text", "index", Value(value=False)).union(
+        first_changes.values_list("name", "old_text", "index", Value(value=True)), all=True
     )
-    then: dict[str, str | None] = {}
-    present: dict[str, tuple[str | None, int]] = {}
-    for name, text, at, is_old in found:
+    past: dict[str, str | None] = {}
+    current: dict[str, tuple[str | None, int]] = {}
+    for name, text, row_index, is_old in rows:
         if is_old:
-            then[name] = text
+            past[name] = text
         else:
-            present[name] = (text, at)
+            current[name] = (text, row_index)
     # Check this last: entries that were applied in the meantime may have trimmed the history.
     oldest, latest = _known_indexes()
     if not oldest <= index <= latest:
         raise _unavailable(index)
-    return {
-        name: (then.get(name, present.get(name, (None, 0))[0]), *present.get(name, (None, 0)))
-        for name in then.keys() | present.keys()
-        if not is_internal(name)
-    }
+    states = {}
+    for name in past.keys() | current.keys():
+        if is_internal(name):
+            continue
+        current_text, current_index = current.get(name, (None, 0))
+        past_text = past.get(name, current_text)  # without a later change, it is the same now
+        states[name] = NameState(past_text, current_text, current_index)
+    return states
 
 
 def _unavailable(index: int) -> HistoryUnavailableError:
     return HistoryUnavailableError(index, *_known_indexes())
 
 
-def _found(rows: QuerySet[ChangeRow]) -> list[Change]:
+def _load_changes(rows: QuerySet[ChangeRow]) -> list[Change]:
     return list(records_of(rows))
 
 

@@ -24,14 +24,16 @@ def current_states(
     names: Iterable[str] | None = None, stored: Mapping[str, Value] | None = None
 ) -> dict[str, SettingState]:
     """The states of `names`, or of all settings. `stored` is used instead of the current values."""
-    stored = latest().stored if stored is None else stored
-    present, about = present_names(), defaultdict(list)
+    if stored is None:
+        stored = latest().stored
+    present = present_names()
+    pending_by_name = defaultdict(list)
     for scheduled in pending():
         touched = scheduled.names if isinstance(scheduled, ChangeRequest) else scheduled.texts
         for name in {present.get(name, name) for name in touched}:
-            about[name].append(scheduled)
+            pending_by_name[name].append(scheduled)
     wanted = declared() if names is None else names
-    return {name: setting_state_of(name, stored, about.get(name, ())) for name in wanted}
+    return {name: setting_state_of(name, stored, pending_by_name.get(name, ())) for name in wanted}
 
 
 def current_state(name: str) -> SettingState:
@@ -51,14 +53,17 @@ def timeline(name: str) -> Timeline:
 
 def may_be_scheduled(names: Collection[str]) -> bool:
     """False if nothing is scheduled for these settings. Cached across a series of writes."""
-    recent, refresher = get_node().storage.recent, refresher_of(get_config())
-    token, version = refresher.token(), refresher.file.words[VERSION]
+    recent = get_node().storage.recent
+    refresher = refresher_of(get_config())
+    token = refresher.token()
+    version = refresher.file.words[VERSION]
     known_token, known_version, scheduled = recent.scheduled_names
-    is_later = 0 < known_version < version
-    if token != known_token and not (
-        is_later and recent.has_same_schedules(known_version, version)
-    ):
-        present, rows = present_names(), whole_schedule(records.database())
+    is_cache_valid = token == known_token
+    if not is_cache_valid and 0 < known_version < version:
+        is_cache_valid = recent.has_same_schedules(known_version, version)
+    if not is_cache_valid:
+        present = present_names()
+        rows = whole_schedule(records.database())
         scheduled = frozenset(present.get(name, name) for row in rows for name in row.values)
     recent.scheduled_names = token, version, scheduled
     return not scheduled.isdisjoint(names)
@@ -66,11 +71,11 @@ def may_be_scheduled(names: Collection[str]) -> bool:
 
 def pending() -> list[Pending]:
     """The schedule, soonest first. Expired requests are left out, even if no driver is running."""
-    found: list[Pending] = []
+    schedule: list[Pending] = []
     for scheduled in map(read_scheduled, whole_schedule(records.database())):
         if not isinstance(scheduled, ChangeRequest):
-            found.append(scheduled)
+            schedule.append(scheduled)
         elif scheduled.deadline > time.time():
             texts = records.under_present_names(scheduled.texts)
-            found.append(replace(scheduled, texts=dict(sorted(texts.items()))))
-    return found
+            schedule.append(replace(scheduled, texts=dict(sorted(texts.items()))))
+    return schedule

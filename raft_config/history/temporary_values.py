@@ -98,15 +98,15 @@ def were_temporary(texts: Mapping[str, str], plans: Iterable[Plan]) -> set[str]:
             if name in texts and state_in(name, text).has_value_of(state_in(name, texts[name])):
                 candidates.add(name)
 
-    found = set()
+    temporary_names = set()
     for name in candidates:
         change = _last_change_to(state_in(name, texts[name]))
         if change is None:
             continue
         end_id = find_end_id(change)
         if end_id and end_id not in made_permanent:
-            found.add(name)
-    return found
+            temporary_names.add(name)
+    return temporary_names
 
 
 def _last_change_to(wanted: SettingState) -> Change | None:

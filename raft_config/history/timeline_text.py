@@ -84,18 +84,19 @@ class _Omission(NamedTuple):
 
 def _excerpt(timeline: Timeline, focus: float | None) -> list[Span | _Omission]:
     """At most MAX_SPANS spans: the present one, and the next ones or those around `focus`."""
-    present, *coming = timeline.spans
+    present, *upcoming = timeline.spans
     room = MAX_SPANS - 1
-    begun = sum((span.start or 0) <= (focus or 0) for span in coming)
+    focus = focus or 0
+    started_count = sum((span.start or 0) <= focus for span in upcoming)
     first = 0
-    if begun >= room:  # the span at `focus`, or the one after it, would be left out
-        first = max(0, min(begun - room // 2, len(coming) - room))
-    before = coming[:first]
-    after = coming[first + room :]
+    if started_count >= room:  # the span at `focus`, or the one after it, would be left out
+        first = max(0, min(started_count - room // 2, len(upcoming) - room))
+    before = upcoming[:first]
+    after = upcoming[first + room :]
     parts: list[Span | _Omission] = [present]
     if before:
         parts.append(_Omission(before))
-    parts += coming[first : first + room]
+    parts += upcoming[first : first + room]
     if after:
         parts.append(_Omission(after))
     return parts
@@ -117,16 +118,17 @@ def timeline_in_words(
             parts.append(_("%(value)s until %(end)s") % facts)
         else:
             parts.append(wording.served(part.state))
-    is_changing = parts[1:] or timeline.spans[0].state.rollout
+    is_changing = len(parts) > 1 or timeline.spans[0].state.rollout
     text = _("%(name)s is %(spans)s.") if is_changing else _("%(name)s stays %(spans)s.")
     return text % {"name": wording.name(timeline.name), "spans": _(", then ").join(parts)}
 
 
 def changes_in_words(timeline: Timeline, wording: Wording, limit: int = 3) -> str:
     """What follows the present value, such as "20 from Friday until Monday"; "" if nothing does."""
-    spans, parts = timeline.spans, list[str]()
+    spans = timeline.spans
+    parts: list[str] = []
     for before, span in pairwise(spans):
-        if parts[limit:]:
+        if len(parts) > limit:
             break
         facts = {"value": wording.served(span.state), "at": wording.time(span.start or 0)}
         if not span.is_return:
@@ -137,7 +139,9 @@ def changes_in_words(timeline: Timeline, wording: Wording, limit: int = 3) -> st
             parts[-1] = _("%(plan)s until %(at)s") % {**facts, "plan": parts[-1]}
         else:
             parts.append(_("%(value)s from %(at)s") % facts)
-    return "; ".join([*parts[:limit], *(["…"] if parts[limit:] else [])])
+    if len(parts) > limit:
+        parts = [*parts[:limit], "…"]
+    return "; ".join(parts)
 
 
 class Segment(NamedTuple):
@@ -158,50 +162,55 @@ def bar_of(timeline: Timeline, wording: Wording, focus: float | None = None) -> 
     if len(timeline.spans) == 1:
         return []
     parts = _excerpt(timeline, focus)
-    longest = max(1, *(_seconds_of(part) for part in parts if isinstance(part, Span)))
-    short = wording._replace(lists_conditions=False)
+    longest = max(1, *(_remaining_seconds(part) for part in parts if isinstance(part, Span)))
+    short_wording = wording._replace(lists_conditions=False)
 
-    def start_of(span: Span) -> str:
+    def start_label(span: Span) -> str:
         return _("from %s") % wording.time(span.start) if span.start else _("now")
 
     segments = []
     for part in parts:
         if isinstance(part, _Omission):
-            segments.append(Segment(f"… {part.text}", start_of(part.spans[0]), 1, is_planned=False))
+            segments.append(
+                Segment(f"… {part.text}", start_label(part.spans[0]), 1, is_planned=False)
+            )
             continue
-        width = 1 + round(2 * _seconds_of(part) / longest)
+        width = 1 + round(2 * _remaining_seconds(part) / longest)
         is_planned = bool(part.schedule_id) or part.is_resumed
-        segments.append(Segment(short.served(part.state), start_of(part), width, is_planned))
+        segments.append(
+            Segment(short_wording.served(part.state), start_label(part), width, is_planned)
+        )
     return segments
 
 
-def _seconds_of(span: Span) -> float:
+def _remaining_seconds(span: Span) -> float:
     """How long a span lasts from now on; 0 if it has no end."""
     if span.end is None:
         return 0
     return max(0, span.end - (span.start or time.time()))
 
 
-def gaps_in_words(plan: Span, gaps: Sequence[Span], wording: Wording) -> str:
+def gaps_in_words(requested: Span, gaps: Sequence[Span], wording: Wording) -> str:
     """Explain why a value is not in force for its whole requested period; "" if it is."""
     if not gaps:
         return ""
     lost_from = gaps[-1].start
     for gap in reversed(gaps):  # find the start of the last run of adjacent gaps
-        lost_from = gap.start if gap.end == lost_from else lost_from
-    facts = {"name": wording.name(plan.state.name), "value": wording.quoted(plan.state)}
-    if plan.until and gaps[-1].end != plan.until:
+        if gap.end == lost_from:
+            lost_from = gap.start
+    facts = {"name": wording.name(requested.state.name), "value": wording.quoted(requested.state)}
+    if requested.until and gaps[-1].end != requested.until:
         text = _("The value %(value)s of %(name)s is interrupted from %(start)s until %(end)s.")
-        facts |= wording.period(gaps[0].start or plan.start, gaps[-1].end)
+        facts |= wording.period(gaps[0].start or requested.start, gaps[-1].end)
     elif lost_from is None:
         text = _("The value %(value)s of %(name)s was to last until %(end)s, but ends now.")
-        facts |= wording.period(None, plan.until)
-    elif lost_from == plan.start:
+        facts |= wording.period(None, requested.until)
+    elif lost_from == requested.start:
         text = _("The value %(value)s of %(name)s, planned for %(start)s, never takes effect.")
-        facts |= wording.period(plan.start, None)
+        facts |= wording.period(requested.start, None)
     else:
         text = _("The value %(value)s of %(name)s was to last until %(end)s, but ends %(start)s.")
-        facts |= wording.period(lost_from, plan.until)
+        facts |= wording.period(lost_from, requested.until)
     return text % facts
 
 
@@ -209,8 +218,10 @@ def asked_period_in_words(start: float | None, end: float | None, wording: Wordi
     """Describe a change's requested period, without promising that its value stays in force."""
     if not end:
         text = _("Planned from %(start)s.")
+    elif start:
+        text = _("Planned from %(start)s until %(end)s.")
     else:
-        text = _("Planned from %(start)s until %(end)s.") if start else _("Planned until %(end)s.")
+        text = _("Planned until %(end)s.")
     return text % wording.period(start, end)
 
 

@@ -57,7 +57,8 @@ class Watcher:
             return
         # Set `_refresher` before loading, which calls `listen` again. Clear `_announced`, so that
         # other threads do not compare with old values.
-        self._announced, self._refresher = None, refresher
+        self._announced = None
+        self._refresher = refresher
         self._announced = latest()
         refresher.worker.add(self._announce_if_changed, TURN_SECONDS)
 
@@ -77,7 +78,8 @@ class Watcher:
         This never raises: the change is already applied, and a listener's failure must not affect
         the writer.
         """
-        if not (refresher := self._refresher):
+        refresher = self._refresher
+        if not refresher:
             return
         try:
             self._announce_all()
@@ -98,10 +100,11 @@ class Watcher:
         # The lock keeps the calls in log order. Without a visitor, listeners see the same values in
         # every process.
         with self._lock, visiting(None):
-            before, now = self._announced, latest()
+            before = self._announced
+            now = latest()
             if now is before or not now.is_complete:
                 return
-            changed = _changes(before, now) if before else []
+            changed = _listener_arguments(before, now) if before else []
             self._announced = now
             for facts in changed:
                 _call_listeners(facts)
@@ -113,7 +116,7 @@ class Watcher:
                 self.announce()
 
 
-def _changes(before: Loaded, now: Loaded) -> list[dict[str, Any]]:
+def _listener_arguments(before: Loaded, now: Loaded) -> list[dict[str, Any]]:
     """The keyword arguments for the listeners of each setting whose value or conditions changed.
 
     Changes are found by comparing values, because a restored backup or a loaded dump replaces the
@@ -122,7 +125,7 @@ def _changes(before: Loaded, now: Loaded) -> list[dict[str, Any]]:
     from .records import changes  # noqa: PLC0415 - only needed for listeners
 
     pairs = {
-        name: (_given(before, name), _given(now, name))
+        name: (_value_with_conditions(before, name), _value_with_conditions(now, name))
         for name in now.declared
         if before.stored_value(name) != now.stored_value(name)
     }
@@ -136,39 +139,37 @@ def _changes(before: Loaded, now: Loaded) -> list[dict[str, Any]]:
         ),
     )
     present = present_names()
-    last = {present.get(record.name, record.name): record for record in reversed(records)}
-    found = []
+    last_changes = {present.get(record.name, record.name): record for record in reversed(records)}
+    arguments = []
     for name, (old, new) in pairs.items():
-        change = last.get(name)
-        found.append(
-            {
-                "name": name,
-                "old_value": for_everybody(old),
-                "new_value": for_everybody(new),
-                "index": change.index if change else now.version,
-                "user": change.note.user if change else "",
-                "comment": change.note.comment if change else "",
-                "origin": change.note.origin if change else "restore",
+        facts = {"name": name, "old_value": for_everybody(old), "new_value": for_everybody(new)}
+        if change := last_changes.get(name):
+            facts |= {
+                "index": change.index,
+                "user": change.note.user,
+                "comment": change.note.comment,
+                "origin": change.note.origin,
             }
-        )
-    return sorted(found, key=lambda change: change["index"])
+        else:
+            facts |= {"index": now.version, "user": "", "comment": "", "origin": "restore"}
+        arguments.append(facts)
+    return sorted(arguments, key=lambda facts: facts["index"])
 
 
-def _given(loaded: Loaded, name: str) -> Any:
+def _value_with_conditions(loaded: Loaded, name: str) -> Any:
     """The value with its conditions. A test may have declared or renamed the setting since."""
     setting = declared()[name]
-    known = next(
-        (candidate for candidate in (name, *setting.renamed_from) if candidate in loaded.values),
-        None,
-    )
-    return setting.default if known is None else loaded.conditional.get(known, loaded.values[known])
+    for candidate in (name, *setting.renamed_from):
+        if candidate in loaded.values:
+            return loaded.conditional.get(candidate, loaded.values[candidate])
+    return setting.default
 
 
 def _call_listeners(facts: Mapping[str, Any]) -> None:
-    def own_facts() -> dict[str, Any]:
+    def copy_facts() -> dict[str, Any]:
         return {name: own(fact) for name, fact in facts.items()}
 
-    config_changed.send_robust(Watcher, **own_facts())
+    config_changed.send_robust(Watcher, **copy_facts())
     name = facts["name"]
     try:
         calls = listeners(name)
@@ -177,7 +178,7 @@ def _call_listeners(facts: Mapping[str, Any]) -> None:
         return
     for call in calls:
         try:
-            call(**own_facts())
+            call(**copy_facts())
         except Exception:  # noqa: PERF203 - the others are called all the same
             logger.exception("A listener of %s failed; the change stands", name)
 
