@@ -43,7 +43,6 @@ def every_page(index):
     ]
 
 
-@pytest.mark.slow
 def test_staff_without_permission_sees_nothing(staff, changes):
     browser = staff()
     for url in [*every_page(changes[-1]), CLUSTER]:
@@ -73,7 +72,6 @@ def test_viewer_sees_every_page_and_changes_nothing(staff, editor, changes):
     assert config.SITE_NAME == "Dairy"
 
 
-@pytest.mark.slow
 def test_changer_of_one_group_changes_that_group_alone(staff, editor):
     changer = staff("change_group_look")
     changer.send(f"{EDIT}?group=Look", SITE_NAME="Bakery")
@@ -92,7 +90,6 @@ def test_value_of_another_group_in_a_forged_form_is_not_taken(staff, editor):
     assert config.LIMIT == 10
 
 
-@pytest.mark.slow
 def test_hidden_settings_are_not_spoken_of_on_any_page(staff, changes):
     viewer = staff("change_group_look")
     first, both, last = changes
@@ -112,7 +109,6 @@ def test_hidden_settings_are_not_spoken_of_on_any_page(staff, changes):
         assert ">Orders<" not in page
 
 
-@pytest.mark.slow
 def test_hidden_and_unknown_are_reported_alike(staff, changes):
     viewer = staff("change_group_look")
 
@@ -143,7 +139,6 @@ def test_revert_and_restore_touch_only_what_may_be_changed(staff, changes):
     assert (config.SITE_NAME, config.LIMIT) == ("Bakery", 4712)
 
 
-@pytest.mark.slow
 def test_what_may_be_seen_and_not_changed_is_named_as_left_out(staff, changes):
     changer = staff("change_group_look", "view_group_orders")
     page = changer.get(f"{HISTORY}{changes[1]}/revert/")
@@ -161,7 +156,6 @@ def test_error_about_a_hidden_setting_does_not_name_it(staff, failing):
     assert "4711" not in page
 
 
-@pytest.mark.slow
 def test_scheduled_change_is_cancelled_only_by_who_may_change_all_of_it(staff):
     later = timezone.now() + timedelta(hours=1)
     hidden = proposals.propose({"LIMIT": 1}, apply_at=later).index
@@ -181,7 +175,6 @@ def test_scheduled_change_is_cancelled_only_by_who_may_change_all_of_it(staff):
 # -- the engine's tables
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("table", ["logentry", "member", "snapshot", "answeredrequest"])
 def test_tables_of_the_engine_are_shown_and_never_edited(editor, table):
     editor.get(f"/admin/raft_config/{table}/")

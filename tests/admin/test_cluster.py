@@ -97,7 +97,6 @@ def test_end_of_the_log_hides_what_the_reader_may_not_see(staff, elsewhere):
     assert "1 other setting" in text
 
 
-@pytest.mark.slow
 def test_only_an_operator_is_offered_actions(staff, editor):
     assert "Add a learner" in editor.text(CLUSTER)
     assert "Add a learner" not in staff("view_node").text(CLUSTER)
@@ -115,7 +114,6 @@ def test_only_node_is_neither_called_undriven_nor_offered_to_be_replaced(editor,
     assert [phrase for phrase in ("not driven", *actions) if phrase not in text] == []
 
 
-@pytest.mark.slow
 def test_only_an_operator_may_act(staff, plans):
     reader = staff("view_node", "change_storedvalue")
     operator = staff("view_node", "operate_cluster", name="op")
@@ -127,7 +125,6 @@ def test_only_an_operator_may_act(staff, plans):
     assert plans.done == ()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("slug", SLUGS)
 def test_plan_is_shown_first_and_confirming_does_it_in_the_name_of_who_asked(editor, plans, slug):
     page = editor.get(f"{CLUSTER}{slug}/?node_id=b&address=http://b/raft/")

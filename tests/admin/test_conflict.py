@@ -104,7 +104,6 @@ def test_choice_can_be_made_in_the_editor_too(editor, elsewhere):
     assert config.LIMIT == 31
 
 
-@pytest.mark.slow
 def test_conflict_about_a_secret_tells_neither(editor, settings, elsewhere):
     settings.RAFT_CONFIG = {
         **settings.RAFT_CONFIG,

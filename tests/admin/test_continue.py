@@ -74,7 +74,6 @@ def filled_in(editor, name, arguments):
     return url, {**form, **typed, "comment": "Why", "_reviewed": "1"}
 
 
-@pytest.mark.slow
 def test_no_route_writes_for_a_form_without_a_token(editor, arguments):
     before = written()
     for name in PAGES:
@@ -92,7 +91,6 @@ def test_the_same_form_writes_with_a_token(editor, arguments, name):
     assert written() != before
 
 
-@pytest.mark.slow
 def test_an_offer_is_not_taken_without_a_token(editor, arguments, settings):
     settings.TIME_ZONE = "UTC"
     url = f"{LIST}edit/?name=LOOSE"

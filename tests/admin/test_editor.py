@@ -183,7 +183,6 @@ def test_lines_are_stored_as_they_were_typed(editor, settings, kind):
     assert config.LINES == "one\ntwo\nthree"
 
 
-@pytest.mark.slow
 def test_reset_unsets(editor, elsewhere):
     elsewhere(LIMIT=20)
     editor.send(LIMIT, reset__LIMIT="on")

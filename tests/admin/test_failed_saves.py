@@ -184,7 +184,6 @@ def test_error_of_a_setting_on_another_page_names_it(editor, failing):
     assert "SITE_NAME: Too long for that limit." in text_of(page)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "forged",
     [
@@ -208,7 +207,6 @@ def test_forged_page_is_refused_with_a_way_out(editor, forged):
     assert config.LIMIT == 30
 
 
-@pytest.mark.slow
 def test_post_without_csrf_token_changes_nothing(admin_user):
     ada = Browser(admin_user)
     ada.client.handler.enforce_csrf_checks = True

@@ -145,7 +145,6 @@ def test_filter_that_makes_no_sense_is_a_clear_400(editor, elsewhere):
         assert '<tr id="index-' not in markup_of(page), query
 
 
-@pytest.mark.slow
 def test_setting_that_is_not_declared_any_more_is_shown_to_full_viewers(
     editor, settings, elsewhere
 ):
@@ -402,7 +401,6 @@ def test_revert_of_no_change_is_a_clear_404(editor, elsewhere):
 # -- restore
 
 
-@pytest.mark.slow
 def test_restore_brings_everything_back_in_one_entry(editor, elsewhere):
     elsewhere(LIMIT=20)
     index = elsewhere(SITE_NAME="Bakery")
@@ -444,7 +442,6 @@ def test_point_before_the_history_is_a_clear_410(editor, elsewhere, monkeypatch,
     assert "This is older than the history." in page
 
 
-@pytest.mark.slow
 def test_secret_stays_masked_on_every_page_and_can_be_put_back(editor, settings, elsewhere):
     declared = {"KEY": Setting("", secret=True)}
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}

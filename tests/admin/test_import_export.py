@@ -38,7 +38,6 @@ def test_export_is_imported_after_a_look_at_the_changes(editor, elsewhere):
     assert "Saved: LIMIT 30 → 20; NOTE (empty) → Grüße↵東京. Undo" in text_of(saved)
 
 
-@pytest.mark.slow
 def test_what_is_not_in_the_file_is_reset_on_request(editor, elsewhere):
     elsewhere(LIMIT=20, SITE_NAME="Bakery")
     editor.send_again(upload(editor, {"LIMIT": 20}, prune="on"))
@@ -78,7 +77,6 @@ def test_no_file_and_a_large_one_are_refused_with_advice(editor, monkeypatch):
     assert "manage.py raft_config import" in text_of(page)
 
 
-@pytest.mark.slow
 def test_import_touches_only_what_one_may_change(staff, elsewhere, settings, monkeypatch):
     monkeypatch.setenv("TEST_PINNED", "77")
     declared = {
@@ -106,7 +104,6 @@ def test_import_touches_only_what_one_may_change(staff, elsewhere, settings, mon
     assert (config.SITE_NAME, config.LIMIT) == ("B", 20)
 
 
-@pytest.mark.slow
 def test_export_has_what_one_may_see_and_no_secrets(editor, staff, elsewhere, settings):
     declared = {**SETTINGS, "KEY": Setting("", secret=True)}
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SETTINGS": declared}

@@ -42,7 +42,6 @@ def stored_before_it_was_masked(configured, settings):
     settings.RAFT_CONFIG = {**base, "SETTINGS": {**SETTINGS, "KEY": masked}}
 
 
-@pytest.mark.slow
 def test_no_page_and_no_answer_of_the_api_has_it(editor):
     pages = [LIST, f"{EDIT}?name=KEY", f"{EDIT}?group=", HISTORY, f"{HISTORY}diff/?from=1"]
     answers = ["", "KEY/", "history/"]
@@ -53,7 +52,6 @@ def test_no_page_and_no_answer_of_the_api_has_it(editor):
     assert "KEY" not in editor.text(f"{LIST}?q=plum")
 
 
-@pytest.mark.slow
 def test_scheduled_value_and_that_of_a_rollout_are_masked(editor):
     config.set("KEY", f"next-{PASSWORD}", apply_at=timezone.now() + timedelta(days=9))
     rollouts.start("KEY", f"new-{PASSWORD}", [("10 %", timedelta(days=1))])
@@ -72,14 +70,12 @@ def test_python_and_scripts_still_read_it(capsys):
     assert (config.KEY, capsys.readouterr().out) == (PASSWORD, f"{PASSWORD}\n")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("url", [f"{LIST}export/", "/api/settings/export/"])
 def test_only_somebody_who_may_change_it_can_export_it(editor, staff, url):
     assert PASSWORD in editor.get(url).content.decode()
     assert PASSWORD not in staff("view_storedvalue").get(url).content.decode()
 
 
-@pytest.mark.slow
 def test_empty_input_keeps_it(editor):
     editor.send(LIST, LIMIT="11")
     assert (config.LIMIT, config.KEY) == (11, PASSWORD)
@@ -91,7 +87,6 @@ def test_new_one_keeps_the_conditions(editor):
     assert current_state("KEY").conditional == expected
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("first", [{"_preview": "1"}, {"LIMIT": "many"}])
 def test_new_one_survives_a_review_and_a_mistake_in_another_field(editor, first):
     config.KEY = Conditional(PASSWORD)
@@ -107,7 +102,6 @@ def test_check_advises_to_declare_it_secret():
     assert "raft_config.E019" not in found
 
 
-@pytest.mark.slow
 def test_edited_plan_keeps_its_own_conditions_and_shows_none_of_them(editor):
     start = timezone.now() + timedelta(days=1)
     planned = Conditional(f"next-{PASSWORD}", {"staff": f"staff-{PASSWORD}"})
@@ -157,7 +151,6 @@ def test_notification_masks_a_removed_one_even_if_a_command_sends_it(settings):
         assert PASSWORD not in message.text + message.as_json(10_000)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("page", ["visitors", "rollout"])
 def test_admin_says_where_its_conditions_and_rollouts_are_changed(editor, page):
     assert "KEY is masked. Use the command line" in editor.text(f"{LIST}{page}/?name=KEY", 404)
@@ -204,7 +197,6 @@ def test_every_feature_works_with_it_and_no_page_or_log_has_it(editor, staff, se
     check(f"{PASSWORD}-4")
 
 
-@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:.*will not have a default mailer")  # Django 6.1
 def test_error_mail_about_a_page_does_not_have_it(editor, settings, mailoutbox, monkeypatch):
     def fail(state):

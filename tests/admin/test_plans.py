@@ -287,7 +287,6 @@ def test_a_verb_in_the_admin_needs_each_setting_of_the_plan(staff, verb, permiss
     eve.post(f"{SCHEDULES}{index}/{verb}/", {"comment": "Mine"}, status)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("verb", "body", "expected"),
     [
@@ -314,7 +313,6 @@ def test_an_edit_in_the_api_adds_no_setting_that_the_user_may_not_change(staff):
     assert edited.json()["schedule_id"] == history.scheduled()[0].schedule_id
 
 
-@pytest.mark.slow
 def test_a_revert_in_the_api_cancels_only_for_those_who_may_change_all_of_it(editor, staff):
     request = "POST", "revert/", {"index": plan(20, 1, SITE_NAME="Sale")}
     eve = staff("change_group_orders")
@@ -350,7 +348,6 @@ def test_a_timeline_is_shown_only_to_those_who_see_the_setting(staff):
     eve.get(f"{HISTORY}{config.meta.index}/revert/", 404)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("make_plan", [lambda index: plan_restore(index - 1), plan_revert])
 @pytest.mark.parametrize("permissions", [(), ("view_group_orders",)])
 @pytest.mark.parametrize(

@@ -143,7 +143,6 @@ def test_step_for_a_group_that_does_not_exist_gets_a_warning(editor):
     assert "“tsetrs” is not a known group on this node." in text_of(response)
 
 
-@pytest.mark.slow
 def test_viewer_sees_the_timeline_but_cannot_change_it(editor, staff):
     start(editor, value="20")
     viewer = staff("view_storedvalue")

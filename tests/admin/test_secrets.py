@@ -26,7 +26,6 @@ def secret(settings):
     return f"{EDIT}?group=Keys"
 
 
-@pytest.mark.slow
 def test_secret_is_written_and_never_shown(editor, secret):
     editor.send(secret, KEY="hunter2")
     assert config.KEY == "hunter2"
@@ -37,7 +36,6 @@ def test_secret_is_written_and_never_shown(editor, secret):
         assert encrypted not in page
 
 
-@pytest.mark.slow
 def test_secret_in_force_is_not_reported_by_a_check_of_the_project_that_repeats_it(
     editor, settings, secret
 ):
@@ -52,14 +50,12 @@ def test_secret_in_force_is_not_reported_by_a_check_of_the_project_that_repeats_
     assert "hunter2" not in page.content.decode()
 
 
-@pytest.mark.slow
 def test_secret_left_empty_is_kept(editor, secret):
     editor.send(secret, KEY="hunter2")
     editor.send(secret, LIMIT="5")
     assert (config.KEY, config.LIMIT) == ("hunter2", 5)
 
 
-@pytest.mark.slow
 def test_secret_is_reset_by_its_box(editor, secret):
     editor.send(secret, KEY="hunter2")
     editor.send(secret, reset__KEY="on")
@@ -74,7 +70,6 @@ def test_preview_of_a_secret_does_not_tell_it(editor, secret):
     assert "Saved: KEY ********." in text_of(saved)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("box", "expected"), [({}, "hunter2"), ({"sealed__value__KEY": None}, "")])
 def test_typed_secret_survives_an_error_unseen_unless_it_is_taken_back(
     editor, secret, box, expected
@@ -85,7 +80,6 @@ def test_typed_secret_survives_an_error_unseen_unless_it_is_taken_back(
     assert (expected, 5) == (config.KEY, config.LIMIT)
 
 
-@pytest.mark.slow
 def test_typed_secret_survives_the_end_of_the_session_unseen(editor, secret, admin_user):
     typed = changed(editor.form(secret), KEY="hunter2")
     editor.client.logout()
@@ -96,7 +90,6 @@ def test_typed_secret_survives_the_end_of_the_session_unseen(editor, secret, adm
     assert config.KEY == "hunter2"
 
 
-@pytest.mark.slow
 def test_secret_in_an_imported_file_is_not_in_the_review(editor, secret):
     file = SimpleUploadedFile("new.json", b'{"KEY": "hunter2"}')
     page = editor.post(f"{LIST}import/", {"file": file}, status=200)

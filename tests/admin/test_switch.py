@@ -128,7 +128,6 @@ def test_own_page_changes_and_schedules_what_is_kept(editor):
     assert config.context(staff=True).LIMIT == 50
 
 
-@pytest.mark.slow
 def test_viewer_sees_the_state_and_cannot_switch(editor, staff):
     config.set("OPEN", HALF)
     viewer = staff("view_group_orders")

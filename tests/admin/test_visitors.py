@@ -68,7 +68,6 @@ def test_value_that_is_a_sentence_ends_with_one_full_stop():
     assert greetings.in_words(str) == expected
 
 
-@pytest.mark.slow
 def test_empty_row_removes_a_condition(editor):
     config.set("OPEN", Conditional(value=True, when={"language is de": False, "staff": False}))
     editor.post(PAGE + "OPEN", typed(editor, "OPEN", ("", None), ("staff", None)))
@@ -170,7 +169,6 @@ def test_viewer_may_ask_why_but_learns_of_users_only_what_the_admin_shows(staff)
     assert "50 : condition “staff”" in reader.text(f"{PAGE}LIMIT&user=bob")
 
 
-@pytest.mark.slow
 def test_editor_who_may_not_view_users_is_told_what_the_answer_depends_on(staff):
     staff(name="bob")
     config.OPEN = Conditional(False, {"group is Testers": True, "language is de": True})

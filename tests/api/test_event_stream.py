@@ -195,7 +195,6 @@ def test_events_pass_through_the_compression_of_django(ask, site):
     assert async_to_sync(run)() == b": connected\n\n"
 
 
-@pytest.mark.slow
 def test_secret_is_masked_in_events(stream):
     change({"MAX_ITEMS": 20})
     found = stream(1, "name=API_KEY", meanwhile=lambda: change({"API_KEY": SECRET}))
@@ -203,7 +202,6 @@ def test_secret_is_masked_in_events(stream):
     assert found[0]["data"]["changes"][0]["new"] == {"value": "********"}
 
 
-@pytest.mark.slow
 def test_stream_has_only_what_the_user_may_see(logged_in, stream, api):
     api.client = logged_in("view Mail").client
     begin = change({"MAX_ITEMS": 20})

@@ -87,7 +87,6 @@ def test_wrong_parameter_of_the_history_is_400(api):
         problem(api.get(f"history/?{query}"), 400, "invalid")
 
 
-@pytest.mark.slow
 def test_undeclared_name_is_shown_to_users_who_may_see_everything(api, logged_in, site):
     change({"BANNER": "old words"})
     settings = {n: setting for n, setting in site.RAFT_CONFIG["SETTINGS"].items() if n != "BANNER"}
@@ -195,7 +194,6 @@ def test_revert_to_a_value_that_is_not_valid_any_more_is_refused(api):
     assert list(errors) == ["MAX_ITEMS"]
 
 
-@pytest.mark.slow
 def test_revert_needs_the_permission_for_all_that_it_changes(api, logged_in):
     both = change({"MAX_ITEMS": 30, "SENDER": "x@example.com"})
     shopkeeper = logged_in("change Shop")
@@ -228,7 +226,6 @@ def test_restore_of_some_names_leaves_the_others(api):
     assert (config.MAX_ITEMS, config.BANNER) == (40, "")
 
 
-@pytest.mark.slow
 def test_restore_needs_the_permission_for_all_that_it_changes(api, logged_in):
     change({"MAX_ITEMS": 30, "SENDER": "x@example.com"})
     shopkeeper = logged_in("change Shop")

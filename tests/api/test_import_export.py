@@ -70,7 +70,6 @@ def test_dry_run_shows_what_an_import_would_change(api):
     assert config.MAX_ITEMS == 30
 
 
-@pytest.mark.slow
 def test_import_is_one_entry_and_prunes_what_is_not_in_the_file(api):
     change({"MAX_ITEMS": 30, "BANNER": "x"})
     response = api.post("import/?prune=true", file_of(MAX_ITEMS=("int", 40)))
@@ -107,7 +106,6 @@ def test_wrong_file_is_refused_as_a_whole(api, file, named):
     assert config.BANNER == ""
 
 
-@pytest.mark.slow
 def test_import_needs_the_permission_for_all_that_it_changes(logged_in):
     change({"SENDER": "x@example.com"})
     viewer = logged_in("view", "change Shop")
@@ -135,7 +133,6 @@ def test_former_name_in_a_file_needs_the_permission_for_the_present_one(logged_i
     assert config.PAGE_SIZE == 30
 
 
-@pytest.mark.slow
 def test_hidden_setting_is_unknown_to_an_import(logged_in):
     change({"SENDER": "x@example.com", "BANNER": "x"})
     shopkeeper = logged_in("change Shop")

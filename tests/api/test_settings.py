@@ -121,7 +121,6 @@ def test_value_of_each_type_can_be_written_as_it_was_read(api, site):
 # -- secrets
 
 
-@pytest.mark.slow
 def test_secret_is_masked_everywhere(api):
     first = change({"API_KEY": SECRET})
     change({"API_KEY": f"{SECRET} 2"})

@@ -118,7 +118,6 @@ def test_watch_is_limited_to_groups_and_names(api, query, names):
     assert [name for _, name, _ in found] == names
 
 
-@pytest.mark.slow
 def test_watch_does_not_return_changes_of_hidden_settings(logged_in):
     viewer = logged_in("view Mail")
     begin = viewer.get("watch/").data["index"]

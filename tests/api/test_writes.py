@@ -178,7 +178,6 @@ def test_instant_in_the_past_is_refused(api, field):
     assert config.MAX_ITEMS == 20
 
 
-@pytest.mark.slow
 def test_scheduled_change_shows_only_what_the_reader_may_see(api, logged_in):
     soon = dt.datetime.now(dt.timezone.utc) + dt.timedelta(days=1)
     both = change({"MAX_ITEMS": 30, "SENDER": "x@example.com"}, apply_at=soon)
@@ -242,7 +241,6 @@ def test_project_may_ask_for_permissions_of_models_by_default(api, nobody, monke
     assert nobody.get("MAX_ITEMS/").status_code == 403
 
 
-@pytest.mark.slow
 def test_viewer_of_a_group_sees_only_that_group(logged_in):
     change({"MAX_ITEMS": 30, "SENDER": "x@example.com", "LIMITS": {}})
     viewer = logged_in("view Shop")

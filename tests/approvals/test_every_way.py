@@ -211,7 +211,6 @@ def site(ada, tmp_path):
     )
 
 
-@pytest.mark.slow
 def test_every_way_of_writing_files_a_request_and_changes_nothing(site):
     listed = [*FILING, *(name for names in OTHERS.values() for name in names)]
     assert sorted(listed) == sorted(ways_in_the_code())

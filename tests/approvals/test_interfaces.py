@@ -76,7 +76,6 @@ def test_more_open_requests_take_no_more_queries(bob, client):
     assert queries() == with_one
 
 
-@pytest.mark.slow
 def test_one_editor_requests_and_another_approves(ada, bob):
     author, approver = Browser(ada), Browser(bob)
     review = author.send(LIST, 200, value__PRICE="12", value__TOKEN="hunter2")
@@ -106,7 +105,6 @@ def test_one_editor_requests_and_another_approves(ada, bob):
     assert "waiting for you" not in approver.text(LIST)
 
 
-@pytest.mark.slow
 def test_pages_show_files_and_why_a_request_is_out_of_date_but_nothing_hidden(bob):
     number = ask(TERMS=ContentFile(b"Pay first.", "terms.txt"), LIMIT=6)
     page, approver = f"{REQUESTS}{number}/", Browser(bob)
@@ -127,7 +125,6 @@ def test_pages_show_files_and_why_a_request_is_out_of_date_but_nothing_hidden(bo
     assert Api(outsider.client).get(f"change-requests/{number + 2}/").status_code == 404
 
 
-@pytest.mark.slow
 def test_emergency_takes_a_permission_of_its_own_in_the_admin_and_the_api():
     editor = person("eve", "change_storedvalue")
     browser, button = Browser(editor), {"_without_approval": "1", "comment": "Incident 7"}

@@ -204,7 +204,6 @@ def rows_that_count():
     return {name: rows for name, rows in tables().items() if name not in left_out}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("forge", FORGERIES, ids=lambda forge: forge.__name__)
 def test_forged_votes_elect_nobody_and_raise_no_term(node, peers, forge):
     for peer in peers:  # so that there is something to be sent again
@@ -220,7 +219,6 @@ def test_forged_votes_elect_nobody_and_raise_no_term(node, peers, forge):
     lead(node)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("forge", FORGERIES, ids=lambda forge: forge.__name__)
 def test_forged_acknowledgements_commit_nothing(node, peers, forge):
     lead(node)

@@ -8,7 +8,6 @@ from __future__ import annotations
 import json
 from contextlib import suppress
 
-import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
@@ -93,7 +92,6 @@ SNAPSHOT = dump_snapshot(
 )
 
 
-@pytest.mark.slow
 @given(some_of(envelope(append(2, 1, b"x")), envelope(heartbeat(2))))
 @example(DEEP)
 def test_wire_gives_an_envelope_that_is_written_alike_or_refuses(body):
@@ -103,14 +101,12 @@ def test_wire_gives_an_envelope_that_is_written_alike_or_refuses(body):
         assert wire.decode_envelope(wire.encode_envelope(found)) == found
 
 
-@pytest.mark.slow
 @given(some_of(b'{"error": "NotLeaderError", "detail": "x", "leader_id": "b", "term": 7}'))
 @example(DEEP)
 def test_any_error_reply_of_a_peer_becomes_one_of_our_errors(body):
     assert str(errors.error_in("b", 409, body))
 
 
-@pytest.mark.slow
 @given(some_of(COMMAND))
 @example(DEEP)
 @example(b'{"kind": "update", "request_id": "1", "values": {}, "reset": [], "expected": {}}')
@@ -120,7 +116,6 @@ def test_what_is_taken_for_a_command_can_be_written_again(data):
         assert check_command(encode_command(found)) == found
 
 
-@pytest.mark.slow
 @given(some_of(SNAPSHOT))
 @example(DEEP)
 def test_what_is_no_snapshot_is_refused(data):
@@ -131,7 +126,6 @@ def test_what_is_no_snapshot_is_refused(data):
 DECLARED = [Setting(1), Setting(""), Setting([]), Setting(1.5), Setting(None, type="date")]
 
 
-@pytest.mark.slow
 @given(some_of(b'{"type": "int", "value": 1}').map(lambda data: data.decode(errors="replace")))
 @example("[" * 100_000)
 def test_a_stored_text_is_a_value_or_a_schema_error(text):
@@ -143,7 +137,6 @@ def test_a_stored_text_is_a_value_or_a_schema_error(text):
 FILE = {"format": 1, "secrets": False, "settings": {}}
 
 
-@pytest.mark.slow
 @given(some_of(json.dumps(FILE)).map(lambda data: data.decode(errors="replace")))
 @example("[" * 100_000)
 def test_a_file_is_settings_or_refused(text):

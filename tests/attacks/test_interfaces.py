@@ -79,7 +79,6 @@ def ask(client, method, url, body=None, **options):
 # -- nobody, and somebody without any permission
 
 
-@pytest.mark.slow
 def test_api_lets_nobody_in(facts, person):
     clients = [Client(), person()]
     before = tables()
@@ -92,7 +91,6 @@ def test_api_lets_nobody_in(facts, person):
     assert tables() == before
 
 
-@pytest.mark.slow
 def test_admin_lets_nobody_in(facts, person):
     client = person()
     before = tables()
@@ -179,7 +177,6 @@ def test_admin_tells_and_does_nothing_of_another_group(facts, person):
     assert tables() == before
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "query",
     [
@@ -198,7 +195,6 @@ def test_the_engines_tables_answer_no_guesses_at_what_they_hide(facts, person, q
 # -- what a browser may be made to send
 
 
-@pytest.mark.slow
 def test_a_forged_request_of_another_site_changes_nothing(facts, person):
     client = person("change_storedvalue", enforce_csrf_checks=True)
     before = tables()

@@ -54,7 +54,6 @@ def test_no_page_of_the_admin_shows_markup_as_markup(marked, admin_client, admin
     assert shown > 5
 
 
-@pytest.mark.slow
 def test_what_the_api_answers_is_no_page(marked, admin_client):
     for pattern in addresses("/api/settings/"):
         if "<" not in pattern:

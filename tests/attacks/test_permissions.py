@@ -110,7 +110,6 @@ def test_groups_cannot_share_a_codename_by_what_is_dropped_from_it():
     assert group_codename("view", "R&D") != group_codename("view", "R/D")
 
 
-@pytest.mark.slow
 def test_migrate_makes_the_permissions_of_new_groups_once(settings):
     settings.RAFT_CONFIG = {"SETTINGS": {"NEW": Setting(1, group="Brand new")}}
     for _ in range(2):

@@ -65,7 +65,6 @@ def sent(client):
         yield client.generic(method, f"/api/settings/{path}", data, content_type="application/json")
 
 
-@pytest.mark.slow
 @pytest.mark.filterwarnings(MAILERS)
 def test_no_report_of_an_error_holds_a_secret_that_was_sent(broken, admin_client, mails, caplog):
     answers = list(sent(admin_client))
@@ -77,7 +76,6 @@ def test_no_report_of_an_error_holds_a_secret_that_was_sent(broken, admin_client
     assert WORD not in "".join(answer.content.decode() for answer in answers)
 
 
-@pytest.mark.slow
 def test_the_page_of_debug_shows_no_key_of_the_node(broken, settings, admin_client):
     settings.DEBUG = True
     settings.RAFT_CONFIG = {**settings.RAFT_CONFIG, "SECRETS": [f"{WORD} and thirty-two letters"]}

@@ -44,8 +44,6 @@ from .server import (
     serving,
 )
 
-pytestmark = pytest.mark.slow
-
 OTHER_SECRET = "another secret, as long as the first one"
 NAMES = sorted(str(route.pattern).split("/")[1] for route in rpc_patterns)
 VOTE = envelope(RequestVote(term=1000, last_log_index=99, last_log_term=999))
@@ -340,6 +338,7 @@ def test_a_malformed_body_is_400(peer, what):
         assert answer.status == 400, (name, answer.body)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("unharmed")
 def test_a_compressed_body_is_not_expanded(server, peer):
     bomb = gzip.compress(bytes(50_000_000))
@@ -355,6 +354,7 @@ CHUNK = bytes(1_000_000)
 REQUEST = f"POST {path_of('raft')} HTTP/1.1\r\nHost: 127.0.0.1\r\n"
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("unharmed")
 def test_bodies_of_100_megabytes_take_no_memory(server, peer):
     server.restart()
@@ -393,6 +393,7 @@ SLOW = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("unharmed")
 @pytest.mark.parametrize("what", SLOW)
 def test_connections_that_hang_hold_up_nobody_while_a_thread_is_left(server, peer, what):
@@ -405,6 +406,7 @@ def test_connections_that_hang_hold_up_nobody_while_a_thread_is_left(server, pee
             assert peer.send("ping", b"{}").status == 200
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("unharmed")
 def test_a_node_answers_again_once_a_crowd_of_hanging_connections_is_gone(server, peer):
     with ExitStack() as stack:

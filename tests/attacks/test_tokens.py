@@ -81,7 +81,6 @@ def test_import_refuses_a_token_for_what_is_no_secret(token):
     assert import_export.plan_import(file_with("FORMER", token)).values == {"FORMER": WORD}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("query", ["", "?dry_run=true"])
 def test_api_does_not_import_a_token_into_what_is_no_secret(client, token, query):
     response = send(client, "POST", f"import/{query}", file_with("NOTE", token))
@@ -105,7 +104,6 @@ def test_a_token_that_is_set_stays_what_it_is(client, token, name, is_text):
     assert config[name] in (given, SETTINGS[name].default)
 
 
-@pytest.mark.slow
 def test_command_line_neither_sets_nor_imports_a_token(token, tmp_path, capsys):
     path = tmp_path / "file.json"
     path.write_text(json.dumps(file_with("NOTE", token)))
@@ -117,7 +115,6 @@ def test_command_line_neither_sets_nor_imports_a_token(token, tmp_path, capsys):
     assert WORD not in capsys.readouterr().out
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("carried", ["shown", "conflicts"])
 @pytest.mark.parametrize("button", ["_save", "_preview", "_edit"])
 def test_the_editor_does_not_show_a_token_that_its_page_never_carried(
@@ -130,7 +127,6 @@ def test_the_editor_does_not_show_a_token_that_its_page_never_carried(
     assert WORD not in response.content.decode()
 
 
-@pytest.mark.slow
 def test_a_former_secret_is_in_force_and_edited_as_what_it_is_now(client, former):
     assert config.FORMER == "in force"
     page = read_form(client.get(f"{EDIT}FORMER").content.decode())
@@ -140,7 +136,6 @@ def test_a_former_secret_is_in_force_and_edited_as_what_it_is_now(client, former
     assert config.FORMER == "new"
 
 
-@pytest.mark.slow
 def test_the_past_of_a_former_secret_stays_hidden(client, former, capsys):
     texts = [
         client.get(f"{API}history/").content.decode(),

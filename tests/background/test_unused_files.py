@@ -39,7 +39,6 @@ def let_a_day_pass():
     FileContent.objects.update(stored_at=time.time() - files.UNUSED_SECONDS - 1)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["TERMS", "NO_LONGER_DECLARED"])
 @pytest.mark.parametrize(
     ("place", "kept"),

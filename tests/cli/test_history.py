@@ -138,7 +138,6 @@ def test_revert_of_what_was_changed_again_is_a_conflict_unless_forced():
     assert (config.MAX_ITEMS, config.NOTE) == (20, "")
 
 
-@pytest.mark.slow
 def test_reset_can_be_reverted():
     put("MAX_ITEMS=30")
     index = run("reset", "MAX_ITEMS", "--json").json["index"]
@@ -146,7 +145,6 @@ def test_reset_can_be_reverted():
     assert config.MAX_ITEMS == 30
 
 
-@pytest.mark.slow
 def test_restore_brings_everything_back_to_how_it_was():
     then = put("MAX_ITEMS=30", "TAX=0.07")
     put("MAX_ITEMS=40", "NOTE=x")
@@ -261,7 +259,6 @@ def test_stale_shows_what_nobody_declares_and_former_names(settings):
     }
 
 
-@pytest.mark.slow
 def test_prune_removes_it_as_one_entry_and_keeps_values_under_their_present_name(settings):
     put("NOTE=x", "MAX_ITEMS=30", "TAX=0.07")
     redeclare(settings, PAGE_SIZE=Setting(20, renamed_from=("MAX_ITEMS",)), TAX=SETTINGS["TAX"])
@@ -281,7 +278,6 @@ def test_prune_removes_it_as_one_entry_and_keeps_values_under_their_present_name
     assert run("stale").code == 0
 
 
-@pytest.mark.slow
 def test_prune_does_not_bring_back_the_value_of_a_former_name(settings):
     put("MAX_ITEMS=30", "TAX=0.07")
     redeclare(settings, TAX=SETTINGS["TAX"], PAGE_SIZE=Setting(20))

@@ -146,7 +146,6 @@ def test_import_shows_what_it_changes_and_is_one_entry(file):
     assert config.source("TAX") == "cluster"
 
 
-@pytest.mark.slow
 def test_import_with_prune_resets_what_the_file_does_not_name(file):
     run("set", "TAX=0.07", "MAX_ITEMS=30")
     answer = run("import", file(MAX_ITEMS=("int", 30)), "--prune", "--json").json

@@ -90,7 +90,6 @@ def test_mistake_is_refused(words, problem):
     assert (ended.code, problem in ended.error) == (1, True), ended
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("dry_run", [(), ("--dry-run",)])
 def test_rollout_of_a_masked_setting_is_announced_as_watched(settings, dry_run):
     masked = Setting("old-tulip", type=lambda: forms.CharField(widget=forms.PasswordInput))

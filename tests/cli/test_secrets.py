@@ -47,7 +47,6 @@ def test_secret_comes_through_a_pipe(stdin):
     assert config.API_KEY == WORD
 
 
-@pytest.mark.slow
 def test_secret_stays_when_nothing_arrives_through_the_pipe(stdin):
     put(stdin)
     for nothing in ("", "\ufeff"):
@@ -75,7 +74,6 @@ def test_what_is_no_secret_is_asked_for_as_well(stdin, monkeypatch):
     assert config.MAX_ITEMS == 30
 
 
-@pytest.mark.slow
 def test_nothing_that_is_printed_holds_a_secret(stdin, tmp_path):
     first = put(stdin)
     second = put(stdin, "hunter3", "--json").json["index"]
@@ -115,7 +113,6 @@ def test_wrong_secret_is_refused_without_repeating_it(stdin, keys):
     assert WORD not in ended.error
 
 
-@pytest.mark.slow
 def test_secret_can_be_reverted_to_one_that_nobody_sees(stdin):
     put(stdin)
     index = put(stdin, "other", "--json").json["index"]
@@ -126,7 +123,6 @@ def test_secret_can_be_reverted_to_one_that_nobody_sees(stdin):
 # -- files
 
 
-@pytest.mark.slow
 def test_export_leaves_secrets_out_by_default(stdin, tmp_path):
     put(stdin)
     run("set", "MAX_ITEMS=30")
@@ -136,14 +132,12 @@ def test_export_leaves_secrets_out_by_default(stdin, tmp_path):
     assert stored["type"] == "secret"
 
 
-@pytest.mark.slow
 def test_setting_that_is_no_secret_any_more_is_still_left_out_of_the_file(stdin, keys):
     put(stdin)
     keys(OLD_KEY, API_KEY=Setting(""))
     assert json.loads(run("export").out)["settings"] == {}
 
 
-@pytest.mark.slow
 def test_secrets_come_back_from_a_file_where_the_keys_are_the_same(stdin, tmp_path, keys):
     put(stdin)
     path = tmp_path / "file.json"
@@ -161,7 +155,6 @@ def test_secrets_come_back_from_a_file_where_the_keys_are_the_same(stdin, tmp_pa
     )
 
 
-@pytest.mark.slow
 def test_prune_resets_no_secret_for_a_file_without_secrets(stdin, tmp_path):
     path = tmp_path / "file.json"
     run("export", "--output", path)

@@ -223,7 +223,6 @@ def test_user_is_the_login_name_by_default(monkeypatch):
     assert history.changes()[0].note.user == ""
 
 
-@pytest.mark.slow
 def test_reset_goes_back_to_the_defaults_as_one_entry():
     run("set", "MAX_ITEMS=30", "TAX=0.07")
     ended = run("reset", "MAX_ITEMS", "TAX")
@@ -337,7 +336,6 @@ def test_secret_on_the_command_line_is_refused_and_not_repeated(secret):
         assert "hunter2" not in ended.error
 
 
-@pytest.mark.slow
 def test_secret_is_masked_wherever_it_is_shown(secret):
     for words in (["list"], ["get", "API_KEY"], ["list", "--json"], ["get", "API_KEY", "--json"]):
         out = run(*words).out
