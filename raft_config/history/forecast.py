@@ -19,7 +19,6 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property
-from itertools import dropwhile
 
 from ..live.setting_state import SettingState, state_in
 from ..node.upkeep import ends_while_off
@@ -77,7 +76,8 @@ def forecast(
     queue = sorted((schedule.apply_at, schedule.schedule_id) for schedule in pending.values())
     while queue:
         at, schedule_id = heapq.heappop(queue)
-        planned, at = state.scheduled[schedule_id], max(at, now)
+        at = max(at, now)
+        planned = state.scheduled[schedule_id]
         before = {name: state.text_of(name) for name in planned.values}
         decided = frozenset(state.still_wanted(planned))
         commands: list[AnyCommand] = [*ends_while_off(state, [planned], at)]
@@ -88,11 +88,18 @@ def forecast(
         if end := state.scheduled.get(index):
             heapq.heappush(queue, (end.apply_at, index))
         texts = {name: (old, state.text_of(name)) for name, old in before.items()}
-        running = {name: ends[0] for name in decided if (ends := state.ends_of(name))}
-        waiting = frozenset(running.keys() - changes.values.keys())
-        interrupts = frozenset(name for name, end in running.items() if name in end.interrupts)
+        running = {}  # the end of each value that is temporary afterwards
+        for name in decided:
+            if ends := state.ends_of(name):
+                running[name] = ends[0]
         yield Forecast(
-            planned, texts, schedule_id in pending, decided, waiting, interrupts, frozenset(running)
+            scheduled=planned,
+            texts=texts,
+            is_pending=schedule_id in pending,
+            decided=decided,
+            waiting=frozenset(running.keys() - changes.values.keys()),
+            interrupts=frozenset(name for name, end in running.items() if name in end.interrupts),
+            temporary=frozenset(running),
         )
 
 
@@ -163,15 +170,19 @@ class Timeline:
 
     def after(self, span: Span) -> list[Span]:
         """The non-empty spans that follow `span` in `changes`; none if it is not in `changes`."""
-        later = dropwhile(lambda other: other is not span, self.changes)
-        return [other for other in later if not (other is span or other.is_empty)]
+        for position, other in enumerate(self.changes):
+            if other is span:
+                return [later for later in self.changes[position + 1 :] if not later.is_empty]
+        return []
 
     def has_spans_of(self, other: Timeline) -> bool:
         """Whether both timelines give visitors the same values at the same times.
 
         It makes no difference whether a roll-out is paused.
         """
-        return len(self.spans) == len(other.spans) and all(
+        if len(self.spans) != len(other.spans):
+            return False
+        return all(
             own.end == theirs.end and _has_same_values(own.state, theirs.state)
             for own, theirs in zip(self.spans, other.spans, strict=True)
         )
@@ -232,10 +243,14 @@ def timeline_of(state: SettingState, now: float) -> Timeline:
 
 def machine_state_of(state: SettingState) -> State:
     """Convert one setting and its schedule to a `State`, under the setting's current name."""
-    name, scheduled = state.name, []
-    for plan in state.planned:
-        row = Scheduled(plan.schedule_id, plan.at, {name: plan.sets.text}, plan.note, plan.until)
-        scheduled.append(replace(row, interrupts={name: 0}) if plan.interrupts else row)
+    name = state.name
+    scheduled = []
+    for change in state.planned:
+        texts = {name: change.sets.text}
+        row = Scheduled(change.schedule_id, change.at, texts, change.note, change.until)
+        if change.interrupts:
+            row = replace(row, interrupts={name: 0})
+        scheduled.append(row)
     for value, end in state.running:
         row = Scheduled(end.schedule_id, end.at, {name: end.returns.text}, end.note)
         interrupts = {name: end.returns.index} if end.interrupts else {}
@@ -246,21 +261,35 @@ def machine_state_of(state: SettingState) -> State:
 
 def timeline_in(state: State, name: str, now: float) -> Timeline:
     """The timeline of a setting in this state of the state machine."""
-    spans, waiting = [Span(None, None, state_in(name, state.text_of(name)))], []
+    present = state_in(name, state.text_of(name))
+    spans = [Span(start=None, end=None, state=present)]
+    waiting = []
     for end in state.ends_of(name):
-        running = Span(None, None, spans[0].state, end.schedule_id, end.apply_at)
+        running = Span(
+            start=None, end=None, state=present, schedule_id=end.schedule_id, until=end.apply_at
+        )
         if end.schedule_id == state.index_of(name):
             spans[0] = replace(running, interrupts=name in end.interrupts)
         else:
-            waiting.append(replace(running, state=state_in(name, state.temporary_text(end, name))))
+            interrupted = state_in(name, state.temporary_text(end, name))
+            waiting.append(replace(running, state=interrupted))
     for event in forecast(state.values, state.scheduled.values(), now):
         row = event.scheduled
         is_missed = row.expires_at is not None and row.expires_at <= now
         if name not in event.decided or is_missed:
             continue
         schedule_id = 0 if event.is_end else row.schedule_id
-        text = row.values[name] if name in event.waiting else event.texts[name][1]
-        span = Span(row.apply_at, None, state_in(name, text), schedule_id, row.expires_at)
+        if name in event.waiting:
+            text = row.values[name]
+        else:
+            _old_text, text = event.texts[name]
+        span = Span(
+            start=row.apply_at,
+            end=None,
+            state=state_in(name, text),
+            schedule_id=schedule_id,
+            until=row.expires_at,
+        )
         if name not in event.waiting:
             spans[-1] = replace(spans[-1], end=row.apply_at)
             if name in event.temporary:
