@@ -22,7 +22,7 @@ from rest_framework.response import Response
 from . import permissions
 from .api import etags
 from .api.base import SettingsView
-from .api.parsing import StrictJSONParser, content_of
+from .api.parsing import StrictJSONParser, parse_body
 from .api.problems import Problem
 from .api.visitors import UNKNOWN_TOKEN, VisitorView, is_token_ignored
 from .compat import django_request
@@ -54,7 +54,8 @@ class ClaimingVisitor(FlagVisitor):
     def __init__(self, targeting_key: str, claimed: dict[str, Any], around: Visitor) -> None:
         language = {"language": claimed["language"]} if "language" in claimed else {}
         super().__init__("", language, around)
-        self._claimed, self._claimed_key = claimed, targeting_key
+        self._claimed = claimed
+        self._claimed_key = targeting_key
 
     @property
     def visitor_id(self) -> str:
@@ -62,8 +63,10 @@ class ClaimingVisitor(FlagVisitor):
         return str(self.attribute("user") or self._claimed_key or super().visitor_id)
 
     def attribute(self, name: str) -> Any:
-        found = super().attribute(name)
-        return self._claimed.get(name) if found is None and name not in NOT_CLAIMABLE else found
+        value = super().attribute(name)
+        if value is None and name not in NOT_CLAIMABLE:
+            return self._claimed.get(name)
+        return value
 
 
 class EvaluationView(VisitorView):
@@ -89,8 +92,31 @@ class EvaluationView(VisitorView):
         super(SettingsView, self).initial(request, *args, **kwargs)
 
     def post(self, request: Request, key: str | None = None) -> Response:
-        body = content_of(request)
-        context = body.get("context") or {} if isinstance(body, dict) else None
+        self._read_context(request)
+        names = []
+        for name, setting in declared().items():
+            is_visible = setting.public or name in self.trusted
+            if key in (None, name) and is_visible and not setting.is_secret:
+                names.append(name)
+        with pinned(newest=True) as loaded:
+            flags = [self._evaluate_flag(name, loaded.conditional.get(name)) for name in names]
+        errors = [flag for flag in flags if "errorCode" in flag]
+        if key is not None and not flags:
+            details = f"There is no setting {key}, or you may not see it."
+            missing = {"key": key, "errorCode": "FLAG_NOT_FOUND", "errorDetails": details}
+            return Response(missing, HTTPStatus.NOT_FOUND)
+        if errors and not loaded.is_complete:  # so that clients keep their cached values
+            return Response(errors[0], HTTPStatus.INTERNAL_SERVER_ERROR)
+        if key is not None:
+            return Response(flags[0], HTTPStatus.BAD_REQUEST if errors else HTTPStatus.OK)
+        return etags.respond(request, {"flags": flags}, etags.etag(flags))
+
+    def _read_context(self, request: Request) -> None:
+        """Set `claimed`, `targeting_key`, `trusted` and `is_browser`. Raises InvalidContext."""
+        body = parse_body(request)
+        context = None
+        if isinstance(body, dict):
+            context = body.get("context") or {}
         if not isinstance(context, dict):
             raise InvalidContext('Send a body like {"context": {"targetingKey": "ada"}}.')
         self.claimed = {
@@ -108,77 +134,73 @@ class EvaluationView(VisitorView):
                     "user must be a string: the name with which that user logs in."
                 )
             del self.claimed["user"]  # the same page must work for an editor as for any visitor
-        names = [
-            name
-            for name, setting in declared().items()
-            if key in (None, name)
-            and (setting.public or name in self.trusted)
-            and not setting.is_secret
-        ]
-        with pinned(newest=True) as loaded:
-            flags = [self._flag(name, loaded.conditional.get(name)) for name in names]
-        errors = [flag for flag in flags if "errorCode" in flag]
-        if key is not None and not flags:
-            details = f"There is no setting {key}, or you may not see it."
-            missing = {"key": key, "errorCode": "FLAG_NOT_FOUND", "errorDetails": details}
-            return Response(missing, HTTPStatus.NOT_FOUND)
-        if errors and not loaded.is_complete:  # so that clients keep their cached values
-            return Response(errors[0], HTTPStatus.INTERNAL_SERVER_ERROR)
-        if key is not None:
-            return Response(flags[0], HTTPStatus.BAD_REQUEST if errors else HTTPStatus.OK)
-        return etags.respond(request, {"flags": flags}, etags.etag(flags))
 
-    def _flag(self, name: str, conditional: Conditional | None) -> dict[str, Any]:
+    def _evaluate_flag(self, name: str, conditional: Conditional | None) -> dict[str, Any]:
         is_trusted = name in self.trusted
-        found = evaluate(config, name, self._described if is_trusted else self._caller)
-        if found.error_code:
-            return {"key": name, "errorCode": found.error_code, "errorDetails": found.error}
+        evaluation = evaluate(config, name, self._described_visitor if is_trusted else self._caller)
+        if evaluation.error_code:
+            return {
+                "key": name,
+                "errorCode": evaluation.error_code,
+                "errorDetails": evaluation.error,
+            }
         # The protocol has no reason DEFAULT. A condition may name users, so only services see it.
-        reason = "STATIC" if found.reason == "DEFAULT" else found.reason
-        variant = found.variant if is_trusted or found.variant == FOR_EVERYBODY else "some visitors"
+        reason = "STATIC" if evaluation.reason == "DEFAULT" else evaluation.reason
+        variant = evaluation.variant
+        if not is_trusted and variant != FOR_EVERYBODY:
+            variant = "some visitors"
         flag: dict[str, Any] = {"key": name, "reason": reason, "variant": variant}
-        if found.value is not None:  # if `value` is missing, the client uses its own default
-            value = json_value(declared()[name], found.value)
+        if evaluation.value is not None:  # if `value` is missing, the client uses its own default
+            value = json_value(declared()[name], evaluation.value)
             flag["value"] = float(value) if declared()[name].kind_name == "float" else value
-        if is_trusted:
-            asked = conditional.attributes if conditional else frozenset()
-            note, names = "unknown", asked & self._named.unavailable if self._named else frozenset()
-        else:
-            note, names = "ignored", NOT_CLAIMABLE.intersection(self.claimed)
-        if names:
-            flag["metadata"] = {note: ", ".join(sorted(names))}
+        if not is_trusted:
+            if ignored := NOT_CLAIMABLE.intersection(self.claimed):
+                flag["metadata"] = {"ignored": ", ".join(sorted(ignored))}
+        elif self._named_visitor:
+            tested = conditional.attributes if conditional else frozenset()
+            if unknown := tested & self._named_visitor.unavailable:
+                flag["metadata"] = {"unknown": ", ".join(sorted(unknown))}
         return flag
 
     @cached_property
-    def _of_request(self) -> Visitor:
+    def _request_visitor(self) -> Visitor:
         return current_visitor.get() or Visitor(django_request(self.request))
 
     @cached_property
     def _caller(self) -> Visitor:
         """A service evaluates flags on behalf of visitors, so its own account must not count."""
         is_service = self.trusted and not self.is_browser
-        around = Visitor() if is_service else self._of_request
+        around = Visitor() if is_service else self._request_visitor
         return ClaimingVisitor(self.targeting_key, self.claimed, around)
 
     @cached_property
-    def _named(self) -> Visitor | None:
+    def _named_visitor(self) -> Visitor | None:
         name = self.claimed.get("user")
-        return Visitor(user=find_user(name, self.request.user) or name) if name else None
+        if not name:
+            return None
+        return Visitor(user=find_user(name, self.request.user) or name)
 
     @cached_property
-    def _described(self) -> Visitor:
+    def _described_visitor(self) -> Visitor:
         """The account and the request of a service say nothing about its visitor."""
-        around = self._named or (self._of_request if self.is_browser else None)
+        around = self._named_visitor
+        if not around and self.is_browser:
+            around = self._request_visitor
         return FlagVisitor(self.targeting_key, self.claimed, around)
 
     def handle_exception(self, exc: Exception) -> Response:
         """The API's status and headers, with the body that the protocol requires."""
         response = super().handle_exception(exc)
-        code = "PARSE_ERROR" if isinstance(exc, drf.ParseError) else "GENERAL"
+        if isinstance(exc, InvalidContext):
+            code = "INVALID_CONTEXT"
+        elif isinstance(exc, drf.ParseError):
+            code = "PARSE_ERROR"
+        else:
+            code = "GENERAL"
         response.content_type = None
         response.data = {
             **self.kwargs,
-            "errorCode": "INVALID_CONTEXT" if isinstance(exc, InvalidContext) else code,
+            "errorCode": code,
             "errorDetails": response.data["detail"],
         }
         return response

@@ -48,7 +48,7 @@ class SetValueSerializer(HeldSerializer, SwitchSerializer):
     """What was set; null where nothing was, so that the default was in force."""
 
     def get_attribute(self, instance: Any) -> Any:
-        return shown_text(instance.name, super().get_attribute(instance))
+        return value_data(instance.name, super().get_attribute(instance))
 
 
 class SetValues(s.DictField):
@@ -56,26 +56,29 @@ class SetValues(s.DictField):
 
     def get_attribute(self, instance: Any) -> Any:
         texts: Mapping[str, str | None] = super().get_attribute(instance) or {}
-        return {name: shown_text(name, text) for name, text in sorted(texts.items())}
+        return {name: value_data(name, text) for name, text in sorted(texts.items())}
 
 
-def shown_text(name: str, text: str | None) -> dict[str, Any] | None:
+def value_data(name: str, text: str | None) -> dict[str, Any] | None:
     if text is None:
         return None
-    found = written_text(name, text, with_conditions)
-    shown = {"value": found} if isinstance(found, str) else found
-    if (state := state_in(name, text)).is_off:
-        kept = shown_text(name, state.value_text)
-        shown |= {"switched_off": True, **({"held": kept} if kept else {})}
-    return shown
+    written = written_text(name, text, with_conditions)
+    data: dict[str, Any] = {"value": written} if isinstance(written, str) else written
+    state = state_in(name, text)
+    if state.is_off:
+        data = data | {"switched_off": True}
+        if held := value_data(name, state.value_text):
+            data["held"] = held
+    return data
 
 
 def with_conditions(setting: Setting, value: Any) -> dict[str, Any]:
     """The fields of `HeldSerializer`. A duration also gets `text`, as its number has no unit."""
-    shown, usual = json_value(setting, value), for_everybody(value)
-    fields: dict[str, Any] = shown if isinstance(value, Conditional) else {"value": shown}
-    if isinstance(usual, timedelta) and not setting.is_secret:
-        fields["text"] = setting.write(usual)
+    data = json_value(setting, value)
+    plain_value = for_everybody(value)
+    fields: dict[str, Any] = data if isinstance(value, Conditional) else {"value": data}
+    if isinstance(plain_value, timedelta) and not setting.is_secret:
+        fields["text"] = setting.write(plain_value)
     return fields
 
 

@@ -75,7 +75,7 @@ class SettingsView(APIView):
 
     query: Mapping[str, Any]
     """The parameters of the URL, checked and converted by the handler's serializer."""
-    for_reader: ExitStack | None = None
+    user_contexts: ExitStack | None = None
     """Context managers that stay active from authentication until the response is built.
 
     It is None in a `WaitingView`, which therefore masks undeclared values for every user.
@@ -88,7 +88,7 @@ class SettingsView(APIView):
     @hides_secrets
     def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> Any:
         """Keep the request's data out of Django's error reports: it may contain a secret."""
-        with self.visitor_context(), ExitStack() as self.for_reader:
+        with self.visitor_context(), ExitStack() as self.user_contexts:
             return super().dispatch(request, *args, **kwargs)
 
     def visitor_context(self) -> AbstractContextManager[object]:
@@ -101,17 +101,17 @@ class SettingsView(APIView):
     def initial(self, request: Request, *args: Any, **kwargs: Any) -> None:
         super().initial(request, *args, **kwargs)
         user: Any = request.user
-        if self.for_reader and user is not None:
+        if self.user_contexts and user is not None:
             is_allowed = permissions.changes_all(user)
-            self.for_reader.enter_context(revealing_unknown(is_allowed=is_allowed))
+            self.user_contexts.enter_context(revealing_unknown(is_allowed=is_allowed))
         self.handler: Any = getattr(self, str(request.method).lower(), None)
-        shape = getattr(self.handler, "query", StrictSerializer)
-        self.query = self.read(shape, request.query_params)
+        serializer_class = getattr(self.handler, "query", StrictSerializer)
+        self.query = self.read(serializer_class, request.query_params)
         wait_until_fresh(self.query)
         database_problems.note_success()
 
-    def read(self, shape: type[StrictSerializer], sent: Any) -> dict[str, Any]:
-        return shape.read(sent)
+    def read(self, serializer_class: type[StrictSerializer], data: Any) -> dict[str, Any]:
+        return serializer_class.read(data)
 
     # -- permissions
 
@@ -123,18 +123,17 @@ class SettingsView(APIView):
 
         None means all names, even those that are not declared here any more.
         """
-        groups, names = self.query.get("group"), self.query.get("name")
+        groups = self.query.get("group")
+        names = self.query.get("name")
         if names is None and groups is None and permissions.views_all(self.request.user):
             return None
+        settings = declared()
         if names is None:
-            names = declared()
-        known = declared()
-        return [
-            name
-            for name in names
-            if self.may_view(name)
-            and (groups is None or (name in known and known[name].group in groups))
-        ]
+            names = settings
+        visible = [name for name in names if self.may_view(name)]
+        if groups is None:
+            return visible
+        return [name for name in visible if name in settings and settings[name].group in groups]
 
     def require_known(self, name: str) -> None:
         """Raise Http404 for a setting that is not declared, or that this user may not see."""
@@ -144,10 +143,10 @@ class SettingsView(APIView):
     # -- responses
 
     def conditional_response(
-        self, data: Any, index: int, *, of_index: int | None = None
+        self, data: Any, index: int, *, etag_index: int | None = None
     ) -> Response:
-        """Respond with the data as of `index`, or 304. `of_index` overrides the ETag's index."""
-        tag = etags.etag(data, index if of_index is None else of_index)
+        """Respond with the data as of `index`, or 304. `etag_index` overrides the ETag's index."""
+        tag = etags.etag(data, index if etag_index is None else etag_index)
         response = etags.respond(self.request, data, tag)
         response[INDEX_HEADER] = str(index)
         response["Cache-Control"] = "private, no-cache"
@@ -164,15 +163,14 @@ class SettingsView(APIView):
                 exc.status_code = HTTPStatus.FORBIDDEN
         if isinstance(exc, ValidationError | InvalidImportError):
             exc = self._without_hidden(exc)
-        return answer_to(exc, self.request)
+        return problem_response(exc, self.request)
 
     def _without_hidden(self, error: ValidationError | InvalidImportError) -> Problem:
         """Drop the validation errors about settings that the user may not see."""
-        errors = problems.errors_of(error)
-        visible = {
-            n: problem for n, problem in errors.items() if n not in declared() or self.may_view(n)
-        }
-        if len(visible) < len(errors):
+        errors = problems.messages_by_name(error)
+        hidden_names = {name for name in errors if name in declared() and not self.may_view(name)}
+        visible = {name: messages for name, messages in errors.items() if name not in hidden_names}
+        if hidden_names:
             hidden = _("It conflicts with a setting that you may not see.")
             visible[""] = [*visible.get("", ()), hidden]
         return problems.invalid(visible)
@@ -184,7 +182,7 @@ def uncached(data: Mapping[str, Any], status: HTTPStatus = HTTPStatus.OK) -> Res
     return Response(data, status=status, headers=headers)
 
 
-def answer_to(error: Exception, request: HttpRequest | Request) -> Response:
+def problem_response(error: Exception, request: HttpRequest | Request) -> Response:
     """Turn an error into a problem response. The details of an internal error are only logged."""
     problem = problems.problem_for(error)
     if is_fault_of_database(error):
@@ -210,8 +208,8 @@ def answer_to(error: Exception, request: HttpRequest | Request) -> Response:
 def wait_until_fresh(query: Mapping[str, Any]) -> None:
     """Wait until this node is as current as the query demands. Raises like `read_index`."""
     begun_at = time.monotonic()
-    needed = query.get("at_least", 0)
+    required_index = query.get("at_least", 0)
     if query.get("consistency") == "linearizable":
-        needed = max(needed, delivery.read_index())
-    if needed:
-        wait_until_applied(needed, begun_at=begun_at)
+        required_index = max(required_index, delivery.read_index())
+    if required_index:
+        wait_until_applied(required_index, begun_at=begun_at)

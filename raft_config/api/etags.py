@@ -25,17 +25,17 @@ _DIGEST_CHARACTERS: Final = 12
 _INDEX: Final = re.compile(r'(?:W/)?"([0-9]{1,19})(?:\.[0-9a-f]+)?"')
 
 
-def etag(shown: Any, index: int | None = None) -> str:
+def etag(data: Any, index: int | None = None) -> str:
     """The strong ETag of a response. That of a public response has no index."""
-    text = json.dumps(shown, default=str)
+    text = json.dumps(data, default=str)
     digest = hashlib.sha256(text.encode()).hexdigest()[:_DIGEST_CHARACTERS]
     return f'"{digest}"' if index is None else f'"{index}.{digest}"'
 
 
 def respond(request: HttpRequest, data: Any, tag: str) -> Response:
     """Answer with the data, or 304 if the client has it (If-None-Match, RFC 9110 §13.1.2)."""
-    given = parse_etags(request.headers.get("If-None-Match", ""))
-    if given == ["*"] or tag in {etag.removeprefix("W/") for etag in given}:
+    client_tags = parse_etags(request.headers.get("If-None-Match", ""))
+    if client_tags == ["*"] or tag in {etag.removeprefix("W/") for etag in client_tags}:
         return Response(status=HTTPStatus.NOT_MODIFIED, headers={"ETag": tag})
     return Response(data, headers={"ETag": tag})
 
@@ -49,8 +49,11 @@ def required_indexes(request: HttpRequest) -> Sequence[int] | None:
     header = request.headers.get("If-Match")
     if header is None or header.strip() == "*":
         return None
-    found = [match[1] for etag in parse_etags(header) if (match := _INDEX.fullmatch(etag))]
-    indexes = [int(digits) for digits in found if int(digits) <= MAX_INDEX]
+    indexes = []
+    for tag in parse_etags(header):
+        match = _INDEX.fullmatch(tag)
+        if match and int(match[1]) <= MAX_INDEX:
+            indexes.append(int(match[1]))
     if not indexes:
         detail = _('Send an ETag of this API in If-Match, like "57", or *.')
         raise Problem(412, "precondition_failed", detail)

@@ -67,8 +67,8 @@ class EventsView(WaitingView):
             detail = _("Server-sent events need ASGI, and this site runs under WSGI. Use watch/.")
             raise Problem(HTTPStatus.NOT_IMPLEMENTED, "needs_asgi", detail)
         index = self.query.get("index")
-        if last := request.headers.get("Last-Event-ID"):
-            index = _last_event(last)
+        if last_event_id := request.headers.get("Last-Event-ID"):
+            index = _parse_last_event_id(last_event_id)
         if index is None:
             index = await sync_to_async(lambda: latest().version)()
         WAITERS.require_free_slot()
@@ -108,29 +108,29 @@ class EventsView(WaitingView):
 
     async def _events(self, index: int) -> AsyncIterator[str]:
         ends_at = time.monotonic() + MAX_STREAM_SECONDS
-        is_known = False
+        is_index_checked = False
         while (now := time.monotonic()) < ends_at and not is_uvicorn_stopping():
             try:
-                if not is_known:  # an index of a former cluster may never be reached
+                if not is_index_checked:  # an index of a former cluster may never be reached
                     await sync_to_async(require_of_this_cluster)(index)
-                since, found = await self.changes_after(index)
-                is_known = True
+                token, batch = await self.changes_after(index)
+                is_index_checked = True
             except Problem as problem:  # 410
                 index = problem.facts["index"]
                 yield _event(index, "reset", {"index": index})
                 continue
-            for text in _changes(found):
+            for text in _change_events(batch):
                 yield text
-            index = found.index
-            if found.changes:  # more changes may be available already
+            index = batch.index
+            if batch.changes:  # more changes may be available already
                 continue
-            if not await wait_for_change(since, min(ends_at, now + KEEP_ALIVE_SECONDS)):
+            if not await wait_for_change(token, min(ends_at, now + KEEP_ALIVE_SECONDS)):
                 # An id alone is not an event, but the browser remembers it.
                 yield f": nothing new\nid: {index}\n\n"
 
 
-def _changes(found: NewChanges) -> Iterator[str]:
-    for index, changes in groupby(found.changes, key=lambda change: change.index):
+def _change_events(batch: NewChanges) -> Iterator[str]:
+    for index, changes in groupby(batch.changes, key=lambda change: change.index):
         data = answers.ChangesSerializer({"index": index, "changes": [*changes]}).data
         yield _event(index, "change", data)
 
@@ -140,9 +140,9 @@ def _event(index: int, kind: str, data: Any) -> str:
     return f"id: {index}\nevent: {kind}\ndata: {json.dumps(data)}\n\n"
 
 
-def _last_event(header: str) -> int:
+def _parse_last_event_id(header: str) -> int:
     try:
-        found: int = fields.Number("").run_validation(header)
+        index: int = fields.Number("").run_validation(header)
     except ValidationError as error:
         raise invalid({"Last-Event-ID": error.detail}) from error
-    return found
+    return index

@@ -30,15 +30,15 @@ class Serializer(s.Serializer[Any]):
 
 class StrictSerializer(Serializer):
     @classmethod
-    def read(cls, sent: Any) -> dict[str, Any]:
+    def read(cls, data: Any) -> dict[str, Any]:
         """Return the fields that were sent, checked and converted. Raises ValidationError."""
-        shape = cls()
-        if isinstance(sent, QueryDict):
-            sent = shape._single(sent)
-        if not isinstance(sent, dict):
+        serializer = cls()
+        if isinstance(data, QueryDict):
+            data = serializer._query_to_dict(data)
+        if not isinstance(data, dict):
             raise s.ValidationError({"": [_("The body must be a JSON object.")]})
-        found: dict[str, Any] = shape.run_validation(sent)
-        return found
+        validated: dict[str, Any] = serializer.run_validation(data)
+        return validated
 
     def to_internal_value(self, data: Any) -> Any:
         """Report unknown fields together with all other errors."""
@@ -49,22 +49,22 @@ class StrictSerializer(Serializer):
             if name not in self.fields
         }
         try:
-            found = super().to_internal_value(data)
+            validated = super().to_internal_value(data)
         except s.ValidationError as error:
             errors |= error.detail  # type: ignore[arg-type]  # of a serializer it is a dict
         if errors:
             raise s.ValidationError(errors)
-        return found
+        return validated
 
-    def _single(self, query: QueryDict) -> dict[str, Any]:
+    def _query_to_dict(self, query: QueryDict) -> dict[str, Any]:
         """Convert a query to a dict: lists for repeatable parameters, otherwise strings."""
-        found: dict[str, Any] = {}
+        parameters: dict[str, Any] = {}
         for name, texts in query.lists():
             is_list = isinstance(self.fields.get(name), s.ListField)
             if len(texts) > 1 and not is_list:
                 raise s.ValidationError({name: [_("This parameter may be given only once.")]})
-            found[name] = texts if is_list else texts[0]
-        return found
+            parameters[name] = texts if is_list else texts[0]
+        return parameters
 
 
 class StrictField(s.Field[Any, Any, Any, Any]):
@@ -115,12 +115,12 @@ class Instant(s.DateTimeField):
 
     def to_internal_value(self, value: Any) -> dt.datetime:
         try:
-            found = parse_datetime(value)
+            moment = parse_datetime(value)
         except (TypeError, ValueError):
-            found = None
-        if found is None or timezone.is_naive(found):
+            moment = None
+        if moment is None or timezone.is_naive(moment):
             self.fail("invalid")
-        return found
+        return moment
 
     def to_representation(self, value: Any) -> str:
         return datetime_at(value, dt.timezone.utc).isoformat()

@@ -58,33 +58,36 @@ class DifferenceView(SettingsView):
     def get(self, _request: Request) -> Response:
         """Compare what was set after `from` with what was set after `to`, by default now."""
         index = latest().version
-        first, second = self.query["from"], self.query.get("to", index)
+        from_index = self.query["from"]
+        to_index = self.query.get("to", index)
         changes = [
             Difference(name, *texts)
-            for name, texts in history.difference(first, second).items()
+            for name, texts in history.difference(from_index, to_index).items()
             if self.may_view(name)
         ]
-        data = {"from_index": first, "to_index": second, "changes": changes}
+        data = {"from_index": from_index, "to_index": to_index, "changes": changes}
         return self.conditional_response(answers.DifferencesSerializer(data).data, index)
 
 
-class GoBackView(WritingView):
+class RevertOrRestoreView(WritingView):
     def plan(self) -> ChangePlan | Cancellation:
         """Return what would change. Raises HistoryUnavailableError."""
         raise NotImplementedError
 
-    def go_back(self) -> Response:
+    def preview_or_submit(self) -> Response:
         catch_up_to_plan(self.author.request_id)
         if not self.body.get("dry_run"):
             return self.submit(self._allowed_plan)
-        plan, user = self.plan(), self.request.user
-        seen = plan.only(permissions.viewable(user))
+        plan = self.plan()
+        user = self.request.user
+        visible_plan = plan.only(permissions.viewable(user))
         if isinstance(plan, Cancellation):
-            return self.preview(seen, overtaken=[])
+            return self.preview(visible_plan, overtaken=[])
         is_refused_anyway = plan.changed_since or plan.unreadable
         if plan.names and not is_refused_anyway and permissions.may_change_all(user, plan.names):
             plan.validate()  # for other users, the errors could reveal values that they may not see
-        return self.preview(seen, overtaken=[n for n in plan.changed_since if n in seen.names])
+        overtaken = [name for name in plan.changed_since if name in visible_plan.names]
+        return self.preview(visible_plan, overtaken=overtaken)
 
     def _allowed_plan(self) -> ChangePlan | Cancellation:
         plan = self.plan()
@@ -101,7 +104,7 @@ class GoBackView(WritingView):
         return plan
 
 
-class RevertView(GoBackView):
+class RevertView(RevertOrRestoreView):
     @operation("revert", answers.RevertedSerializer, 410, body=inputs.RevertRequestSerializer)
     def post(self, _request: Request) -> Response:
         """Undo the changes of the entry at `index`.
@@ -109,24 +112,23 @@ class RevertView(GoBackView):
         Settings that were changed again since are a conflict, unless `force` is true. A change that
         the entry has scheduled is cancelled, and one that it has edited or cancelled comes back.
         """
-        return self.go_back()
+        return self.preview_or_submit()
 
     def plan(self) -> ChangePlan | Cancellation:
         plan = plan_undo(self.body["index"])
-        is_forced = self.body.get("force")
-        return (
-            replace(plan, changed_since=()) if is_forced and isinstance(plan, ChangePlan) else plan
-        )
+        if self.body.get("force") and isinstance(plan, ChangePlan):
+            return replace(plan, changed_since=())
+        return plan
 
 
-class RestoreView(GoBackView):
+class RestoreView(RevertOrRestoreView):
     @operation("restore", answers.RevertedSerializer, 410, body=inputs.RestoreRequestSerializer)
     def post(self, _request: Request) -> Response:
         """Bring all settings, or `names`, back to how they were after the entry at `index`.
 
         Settings that the environment of this node decides are left out.
         """
-        return self.go_back()
+        return self.preview_or_submit()
 
     def plan(self) -> ChangePlan:
         plan = plan_restore(self.body["index"])

@@ -64,18 +64,18 @@ class ImportView(WritingView):
         prune = self.query.get("prune", False)
         catch_up_to_plan(self.author.request_id)
         plan = import_export.plan_import_here(
-            parsing.content_of(request), prune=prune, user=request.user
+            parsing.parse_body(request), prune=prune, user=request.user
         )
         self.require_changeable(plan.forbidden)
-        about = {"unknown": list(plan.unknown), "from_environment": plan.from_environment}
+        skipped = {"unknown": list(plan.unknown), "from_environment": plan.from_environment}
         if self.query.get("dry_run", False):
-            return self.preview(plan, unchanged=plan.unchanged, **about)
+            return self.preview(plan, unchanged=plan.unchanged, **skipped)
         outcome = self.write(lambda: None if plan.is_empty else plan)
         if not outcome.index:
             nothing = {"index": latest().version, "request_id": None}
-            return uncached({**nothing, "unchanged": plan.unchanged, **about})
-        response = self.written(outcome)
+            return uncached({**nothing, "unchanged": plan.unchanged, **skipped})
+        response = self.outcome_response(outcome)
         # On a retry, values that the first attempt set look unchanged, so exclude them.
         unchanged = [name for name in plan.unchanged if name not in outcome.names]
-        response.data |= {"unchanged": unchanged, **about}
+        response.data |= {"unchanged": unchanged, **skipped}
         return response

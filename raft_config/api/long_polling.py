@@ -96,20 +96,20 @@ def changes_after(index: int, names: Collection[str] | None) -> NewChanges:
 
     Raises Problem 410 when the history does not reach back to `index`.
     """
-    _require_kept(index)
+    _require_in_history(index)
     applied = latest().version
     changes: list[Record] = []
     while not changes and index < applied:
         window = min(applied, index + WINDOW_ENTRIES)
         changes, last_index = oldest_page(names=names, after_index=index, before_index=window + 1)
-        _require_kept(index)  # the history may have been pruned during the query
+        _require_in_history(index)  # the history may have been pruned during the query
         index = last_index or window
     return NewChanges(index, changes)
 
 
-def _require_kept(index: int) -> None:
+def _require_in_history(index: int) -> None:
     if index < history.oldest_index():
-        raise _gone(_("The changes after index %d are no longer in the history.") % index)
+        raise _gone_problem(_("The changes after index %d are no longer in the history.") % index)
 
 
 def require_of_this_cluster(index: int) -> None:
@@ -125,10 +125,10 @@ def require_of_this_cluster(index: int) -> None:
     except (ProposalError, PeerError):
         return
     if index > newest:
-        raise _gone(_("The settings have not reached index %d.") % index)
+        raise _gone_problem(_("The settings have not reached index %d.") % index)
 
 
-def _gone(detail: str) -> Problem:
+def _gone_problem(detail: str) -> Problem:
     advice = _("Read the settings again, then watch from the index in this answer.")
     version = latest().version
     return Problem(HTTPStatus.GONE, "history_forgotten", f"{detail} {advice}", index=version)
@@ -150,12 +150,12 @@ async def wait_for_change(since: int, deadline: float) -> bool:
         if now >= deadline or is_uvicorn_stopping():
             return False
         if now >= refresher.fresh_until:
-            await sync_to_async(_check)()
+            await sync_to_async(_refresh_token)()
         await asyncio.sleep(min(POLL_SECONDS, max(0.0, deadline - now)))
     return True
 
 
-def _check() -> None:
+def _refresh_token() -> None:
     token()
     release_connections()
 
@@ -185,21 +185,21 @@ class WaitingView(SettingsView):
             self = cls(**initkwargs)
             self.setup(request, *args, **kwargs)
             try:
-                await sync_to_async(self._admit)(request)
+                await sync_to_async(self._prepare_request)(request)
                 response: Any = await self.get(self.request)
             except Exception as error:  # noqa: BLE001 - each is answered, as by DRF's dispatch
                 response = await sync_to_async(self.handle_exception)(error)
-            found: HttpResponseBase = await sync_to_async(self.finalize_response)(
+            finalized: HttpResponseBase = await sync_to_async(self.finalize_response)(
                 self.request, response
             )
-            return found
+            return finalized
 
         return view
 
     async def get(self, request: Request) -> HttpResponseBase:
         raise NotImplementedError
 
-    def _admit(self, request: HttpRequest) -> None:
+    def _prepare_request(self, request: HttpRequest) -> None:
         self.request = self.initialize_request(request)
         self.headers = self.default_response_headers
         if request.method != "GET":
@@ -212,6 +212,6 @@ class WaitingView(SettingsView):
 
     def _read_changes(self, index: int) -> tuple[int, NewChanges]:
         since = token()
-        found = changes_after(index, self.requested_names())
+        batch = changes_after(index, self.requested_names())
         release_connections()
-        return since, found
+        return since, batch

@@ -114,19 +114,26 @@ def operation(
     """Attach the query and body serializers to a handler, and describe it for OpenAPI."""
 
     def decorate(handler: Handler) -> Handler:
-        handler.query, handler.body = query, body  # type: ignore[attr-defined]
-        return handler if utils is None else described(handler)
+        handler.query = query  # type: ignore[attr-defined]
+        handler.body = body  # type: ignore[attr-defined]
+        return handler if utils is None else describe(handler)
 
-    def described(handler: Handler) -> Handler:
-        text, statuses = HEADERS.get(header, ("", ()))
-        usual = READ if handler.__name__ == "get" else (*WRITE, *(BODY if body else ()))
+    def describe(handler: Handler) -> Handler:
+        header_help, header_statuses = HEADERS.get(header, ("", ()))
+        statuses = {*problems, *header_statuses}
+        if handler.__name__ == "get":
+            statuses.update(READ)
+        else:
+            statuses.update(WRITE)
+            if body:
+                statuses.update(BODY)
         responses: dict[Any, Any] = {(200, media_type): answer}
         if any(
             serializer and issubclass(serializer, inputs.RequestNoteSerializer)
             for serializer in (body, query)
         ):
             responses[202, media_type] = answers.ScheduledSerializer
-        for status in sorted({*usual, *problems, *statuses}):
+        for status in sorted(statuses):
             if status == HTTPStatus.NOT_MODIFIED:
                 responses[status] = utils.OpenApiResponse(description=MEANINGS[status])
                 continue
@@ -135,20 +142,23 @@ def operation(
             )
         parameters: list[Any] = [query] if query().fields else []
         if header:
-            parameters.append(utils.OpenApiParameter(header, str, "header", description=text))
+            parameters.append(
+                utils.OpenApiParameter(header, str, "header", description=header_help)
+            )
+        examples = [
+            utils.OpenApiExample(
+                name, EXAMPLES[shape], request_only=shape is body, response_only=shape is answer
+            )
+            for shape in (body, answer)
+            if shape in EXAMPLES
+        ]
         decorated: Handler = utils.extend_schema(
             operation_id=f"raft_config_{name}",
             tags=["settings"],
             parameters=parameters,
             request=body,
             responses=responses,
-            examples=[
-                utils.OpenApiExample(
-                    name, EXAMPLES[shape], request_only=shape is body, response_only=shape is answer
-                )
-                for shape in (body, answer)
-                if shape in EXAMPLES
-            ],
+            examples=examples,
         )(handler)
         return decorated
 

@@ -49,12 +49,13 @@ class FileParser(StrictJSONParser):
     max_bytes = MAX_IMPORT_BYTES
 
 
-def content_of(request: Request) -> Any:
+def parse_body(request: Request) -> Any:
     """Like `request.data`, but also for a body without Content-Length, which DRF treats as empty.
 
     Raises the parser's errors, and Problem 411 if the web server does not pass such a body on.
     """
-    meta, original = request.META, django_request(request)
+    meta = request.META
+    original = django_request(request)
     is_chunked = "Transfer-Encoding" in request.headers
     # From HTTP/2 on, Content-Type may be the only sign of a body. Under ASGI, Django does not give
     # the HTTP version.

@@ -62,20 +62,23 @@ class Problem(drf.APIException):
 
 def invalid(errors: Mapping[str, Any]) -> Problem:
     """Return Problem 400 with all errors, by the name of the setting or of the field."""
-    texts = {name: _sentences(found) for name, found in errors.items()}
+    texts = {name: _flatten(messages) for name, messages in errors.items()}
     detail = _("Nothing was changed: correct what `errors` names.")
     return Problem(HTTPStatus.BAD_REQUEST, "invalid", detail, errors=texts)
 
 
-def _sentences(found: Any) -> list[str]:
+def _flatten(detail: Any) -> list[str]:
     """Flatten the errors of Django REST framework, which are nested like the value."""
-    if isinstance(found, Mapping):
-        return [
-            f"{key}: {sentence}" for key, inner in found.items() for sentence in _sentences(inner)
-        ]
-    if isinstance(found, list | tuple):
-        return [sentence for inner in found for sentence in _sentences(inner)]
-    return [str(found)]
+    sentences = []
+    if isinstance(detail, Mapping):
+        for key, inner in detail.items():
+            sentences += [f"{key}: {sentence}" for sentence in _flatten(inner)]
+    elif isinstance(detail, list | tuple):
+        for inner in detail:
+            sentences += _flatten(inner)
+    else:
+        sentences.append(str(detail))
+    return sentences
 
 
 _CLUSTER_ERRORS: Final[Mapping[type[Exception], tuple[int, str, bool]]] = {
@@ -105,9 +108,9 @@ def problem_for(error: Exception) -> Problem | None:
     if isinstance(error, Problem):
         return error
     if isinstance(error, ValidationError | exceptions.InvalidImportError):
-        return invalid(errors_of(error))
+        return invalid(messages_by_name(error))
     if isinstance(error, exceptions.RaftConfigError):
-        return _problem_of_cluster(error)
+        return _cluster_problem(error)
     if isinstance(error, Http404):
         error = drf.NotFound()
     elif isinstance(error, PermissionDenied):
@@ -115,10 +118,10 @@ def problem_for(error: Exception) -> Problem | None:
     elif isinstance(error, DatabaseFailure):
         detail = _("The database of this node does not answer; try again in a moment.")
         return Problem(503, "database", detail, retry_after_seconds=RETRY_AFTER_SECONDS)
-    return _problem_of_framework(error) if isinstance(error, drf.APIException) else None
+    return _drf_problem(error) if isinstance(error, drf.APIException) else None
 
 
-def _problem_of_cluster(error: exceptions.RaftConfigError) -> Problem | None:
+def _cluster_problem(error: exceptions.RaftConfigError) -> Problem | None:
     for kind in type(error).__mro__:
         if kind in _CLUSTER_ERRORS:
             status, code, may_succeed = _CLUSTER_ERRORS[kind]
@@ -130,22 +133,26 @@ def _problem_of_cluster(error: exceptions.RaftConfigError) -> Problem | None:
     return None
 
 
-def _problem_of_framework(error: drf.APIException) -> Problem:
+def _drf_problem(error: drf.APIException) -> Problem:
     if isinstance(error, drf.ValidationError) and isinstance(error.detail, dict):
         return invalid(error.detail)
     wait = getattr(error, "wait", None)
-    problem = Problem(
-        error.status_code,
-        str(error.get_codes()) if isinstance(error.detail, str) else error.default_code,
-        error.detail if isinstance(error.detail, str) else error.default_detail,
-        retry_after_seconds=None if wait is None else max(1, round(wait)),
-    )
+    retry_after_seconds = None if wait is None else max(1, round(wait))
+    if isinstance(error.detail, str):
+        code = str(error.get_codes())
+        detail: Any = error.detail
+    else:
+        code = error.default_code
+        detail = error.default_detail
+    problem = Problem(error.status_code, code, detail, retry_after_seconds=retry_after_seconds)
     if header := getattr(error, "auth_header", None):
         problem.headers["WWW-Authenticate"] = header
     return problem
 
 
-def errors_of(error: ValidationError | exceptions.InvalidImportError) -> dict[str, list[str]]:
+def messages_by_name(
+    error: ValidationError | exceptions.InvalidImportError,
+) -> dict[str, list[str]]:
     """Return the messages by setting name. Those about a secret are replaced: they may echo it."""
     if isinstance(error, exceptions.InvalidImportError):
         return {name: [problem] for name, problem in error.problems.items()}

@@ -23,13 +23,14 @@ class ChangeRequestsView(SettingsView):
     @conditional_read("change_requests", answers.ChangeRequestsSerializer)
     def get(self, request: Request) -> Response:
         """List the open requests about settings that the user may see, oldest first."""
-        index, user = latest().version, request.user
-        found = [
+        index = latest().version
+        user = request.user
+        change_requests = [
             change_request
             for change_request in requests.open_requests()
             if requests.visible_names(user, change_request)
         ]
-        data = {"index": index, "change_requests": _rows(user, found)}
+        data = {"index": index, "change_requests": _rows(user, change_requests)}
         return self.conditional_response(answers.ChangeRequestsSerializer(data).data, index)
 
 
@@ -37,13 +38,15 @@ class ChangeRequestView(WritingView):
     @conditional_read("change_request", answers.ChangeRequestSerializer, 404)
     def get(self, request: Request, number: int) -> Response:
         """Show the request, also after it was closed."""
-        index, (row,) = latest().version, _rows(request.user, [_visible(request.user, number)])
+        index = latest().version
+        change_request = _visible_request_or_404(request.user, number)
+        (row,) = _rows(request.user, [change_request])
         return self.conditional_response(answers.ChangeRequestSerializer(row).data, index)
 
     @operation("answer", answers.WrittenSerializer, 404, body=inputs.AnswerSerializer)
     def post(self, request: Request, number: int) -> Response:
         """Approve or decline somebody else's request, or withdraw your own."""
-        _visible(request.user, number)
+        _visible_request_or_404(request.user, number)
         statuses = {
             "approve": RequestStatus.APPROVED,
             "decline": RequestStatus.DECLINED,
@@ -59,43 +62,45 @@ class ChangeRequestView(WritingView):
         return uncached({**outcome.as_data(), "request_id": self.author.request_id})
 
 
-def _visible(user: Any, number: int) -> ChangeRequest:
-    found = requests.find_request(number)
-    if found is None or not requests.visible_names(user, found):
+def _visible_request_or_404(user: Any, number: int) -> ChangeRequest:
+    change_request = requests.find_request(number)
+    if change_request is None or not requests.visible_names(user, change_request):
         raise Http404
-    return found
+    return change_request
 
 
-def _rows(user: Any, found: list[ChangeRequest]) -> list[dict[str, Any]]:
-    outdated = requests.outdated_reasons(
-        [change_request for change_request in found if change_request.status == RequestStatus.OPEN],
-        user,
-    )
+def _rows(user: Any, change_requests: list[ChangeRequest]) -> list[dict[str, Any]]:
+    still_open = [request for request in change_requests if request.status == RequestStatus.OPEN]
+    outdated = requests.outdated_reasons(still_open, user)
     present = Present()
     return [
         _row(user, change_request, outdated.get(change_request.number, ""), present)
-        for change_request in found
+        for change_request in change_requests
     ]
 
 
 def _row(user: Any, request: ChangeRequest, outdated: str, present: Present) -> dict[str, Any]:
-    names, command = requests.visible_names(user, request), request.command
+    names = requests.visible_names(user, request)
+    command = request.command
     is_current = request.status == RequestStatus.OPEN and not outdated
-    effects = requests.effects_of_request(request, user, present=present) if is_current else None
+    consequences = []
+    if is_current:
+        effects = requests.effects_of_request(request, user, present=present)
+        consequences = [consequence.as_data() for consequence in effects.consequences]
+    values = {name: text for name, text in request.texts.items() if name in names}
+    switch = {name: off for name, off in request.switch.items() if name in names}
     return {
         "number": request.number,
         "status": request.status,
         "note": request.note,
         "deadline": request.deadline,
-        "values": {name: text for name, text in request.texts.items() if name in names},
-        "switch": {name: off for name, off in request.switch.items() if name in names},
+        "values": values,
+        "switch": switch,
         **_schedule_fields(command),
         "outdated": outdated or None,
-        "consequences": [consequence.as_data() for consequence in effects.consequences]
-        if effects
-        else [],
+        "consequences": consequences,
         "can_approve": is_current and requests.may_approve(user, request),
-        "answer": request.answer and {"note": request.answer},
+        "answer": {"note": request.answer} if request.answer else None,
     }
 
 

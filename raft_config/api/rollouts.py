@@ -11,7 +11,7 @@ from ..rollouts.progress import status
 from ..writing.delivery import read_latest
 from . import answers, inputs
 from .openapi import operation
-from .writes import WritingView, cleaned
+from .writes import WritingView, clean_values
 
 
 class RolloutView(WritingView):
@@ -19,16 +19,16 @@ class RolloutView(WritingView):
     def get(self, _request: Request, name: str) -> Response:
         """Show the roll-out that is under way, or else the last one."""
         self.require_known(name)
-        found = status(name)
-        if found is None:
+        progress = status(name)
+        if progress is None:
             raise Http404
-        return Response(found.as_data(), headers={"Cache-Control": "no-store"})
+        return Response(progress.as_data(), headers={"Cache-Control": "no-store"})
 
     @operation("start_rollout", answers.WrittenSerializer, 404, body=inputs.StartRolloutSerializer)
     def post(self, _request: Request, name: str) -> Response:
         """Give the value to the visitors of each step in turn, and then to everybody."""
-        self.require_own(name)
-        values, warnings = cleaned({name: self.body["value"]}, {})
+        self.require_known_and_changeable(name)
+        values, warnings = clean_values({name: self.body["value"]}, {})
         steps = [(step["if"], step["duration"]) for step in self.body["steps"]]
         options = {key: self.body[key] for key in self.body.keys() & {"guard", "min_requests"}}
         options["expected_index"] = self.body.get("expected")
@@ -42,7 +42,8 @@ class RolloutView(WritingView):
     )
     def patch(self, _request: Request, name: str) -> Response:
         """Pause the roll-out, continue it, take its next step now, or take it back."""
-        self.require_own(name)
-        action, expected = self.body["action"], self.body.get("expected")
+        self.require_known_and_changeable(name)
+        action = self.body["action"]
+        expected = self.body.get("expected")
         read_latest(name)
         return self.submit(lambda: changes.plan_action(name, action, expected_index=expected))

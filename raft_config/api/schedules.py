@@ -29,11 +29,11 @@ class SchedulesView(SettingsView):
     def get(self, _request: Request) -> Response:
         """List the scheduled changes of settings that the user may see, the next one first."""
         index = latest().version
-        rows = [
-            replace(row, values={n: text for n, text in row.values.items() if self.may_view(n)})
-            for row in history.scheduled()
-            if any(self.may_view(name) for name in row.values)
-        ]
+        rows = []
+        for change in history.scheduled():
+            visible = {name: text for name, text in change.values.items() if self.may_view(name)}
+            if visible:
+                rows.append(replace(change, values=visible))
         data = answers.SchedulesSerializer({"index": index, "schedules": rows}).data
         return self.conditional_response(data, index)
 
@@ -43,12 +43,14 @@ class TimelineView(SettingsView):
     def get(self, _request: Request, name: str) -> Response:
         """Show from when until when visitors get which value, if nobody changes anything."""
         self.require_known(name)
-        index, timeline = latest().version, states.timeline(name)
-        text, spans = timeline_in_words(timeline), timeline_data(timeline)
+        index = latest().version
+        timeline = states.timeline(name)
+        text = timeline_in_words(timeline)
+        spans = timeline_data(timeline)
         return uncached({"index": index, "name": name, "text": text, "timeline": spans})
 
 
-class PlanView(WritingView):
+class ScheduleWritingView(WritingView):
     def change(
         self,
         schedule_id: int,
@@ -68,7 +70,7 @@ class PlanView(WritingView):
         return self.submit(make_plan, warnings)
 
 
-class ScheduleView(PlanView):
+class ScheduleView(ScheduleWritingView):
     @operation("cancel", answers.WrittenSerializer, 404, query=inputs.RequestNoteSerializer)
     def delete(self, _request: Request, schedule_id: int) -> Response:
         """Cancel the scheduled change. The user must be allowed to change every setting in it."""
@@ -76,26 +78,26 @@ class ScheduleView(PlanView):
 
     @operation("edit_schedule", answers.WrittenSerializer, 404, body=inputs.EditScheduleSerializer)
     def patch(self, _request: Request, schedule_id: int) -> Response:
-        """Replace the scheduled change in one entry. What is left out stays as planned."""
-        raw = self.body.get("values", {})
+        """Replace the scheduled change in one entry. What is left out stays unchanged."""
+        raw_values = self.body.get("values", {})
         times: dict[str, Any] = {
             key: self.body[key] for key in self.body.keys() & {"apply_at", "expires_at"}
         }
-        if not (raw or times):
+        if not (raw_values or times):
             raise problems.invalid({"": [_("There is nothing to change.")]})
-        self.require_changeable(raw)
-        values, warnings = writes.cleaned(raw, self.body.get("when", {}))
+        self.require_changeable(raw_values)
+        values, warnings = writes.clean_values(raw_values, self.body.get("when", {}))
         return self.change(schedule_id, lambda id_: plan_edit(id_, values, **times), warnings)
 
 
-class EndView(PlanView):
+class EndView(ScheduleWritingView):
     @operation("end_now", answers.WrittenSerializer, 404, body=inputs.RequestNoteSerializer)
     def post(self, _request: Request, schedule_id: int) -> Response:
         """End a running temporary value now: the earlier value returns."""
         return self.change(schedule_id, plan_end)
 
 
-class KeepView(PlanView):
+class KeepView(ScheduleWritingView):
     @operation("keep_for_good", answers.WrittenSerializer, 404, body=inputs.RequestNoteSerializer)
     def post(self, _request: Request, schedule_id: int) -> Response:
         """Keep a running temporary value for good."""

@@ -33,28 +33,28 @@ PUBLIC_MAX_AGE_SECONDS: Final = 5
 """How long browsers and proxies may keep the public settings."""
 
 
-def _row(request: Request, name: str, loaded: Loaded, last: Record | None) -> dict[str, Any]:
+def _row(request: Request, name: str, loaded: Loaded, last_change: Record | None) -> dict[str, Any]:
     setting = declared()[name]
-    conditional, choices = loaded.conditional.get(name), setting.offered_choices
-    return {
-        **({} if conditional is None else {"when": json_value(setting, conditional)["when"]}),
-        **({"problem": loaded.problem_of(name)} if name in loaded.unreadable else {}),
-        **(
-            {"switched_off": True, "held": answers.with_conditions(setting, loaded.off[name])}
-            if name in loaded.off
-            else {}
-        ),
-        "name": name,
-        "setting": setting,
-        **answers.with_conditions(setting, config[name]),
+    choices = setting.offered_choices
+    if choices is None:
+        choices = ()
+    row: dict[str, Any] = {"name": name, "setting": setting}
+    conditional = loaded.conditional.get(name)
+    if conditional is not None:
+        row["when"] = json_value(setting, conditional)["when"]
+    if name in loaded.unreadable:
+        row["problem"] = loaded.problem_of(name)
+    if name in loaded.off:
+        row["switched_off"] = True
+        row["held"] = answers.with_conditions(setting, loaded.off[name])
+    row |= answers.with_conditions(setting, config[name])
+    return row | {
         "default": json_value(setting, setting.default),
-        "choices": [
-            json_value(setting, key) for key in choice_keys(() if choices is None else choices)
-        ],
+        "choices": [json_value(setting, key) for key in choice_keys(choices)],
         "source": config.source(name),
         "index": loaded.index_of(name),
         "can_change": permissions.can_edit(request.user, setting),
-        "last_change": last,
+        "last_change": last_change,
     }
 
 
@@ -62,30 +62,31 @@ class SettingsListView(WritingView):
     @conditional_read("list", answers.SettingsListSerializer, query=inputs.ListQuery)
     def get(self, request: Request) -> Response:
         """List the settings, all of one version."""
-        names, changed = self.requested_names(), self.query.get("changed")
-        requested = {*(declared() if names is None else names)}
+        requested_names = self.requested_names()
+        requested = set(declared() if requested_names is None else requested_names)
+        changed = self.query.get("changed")
         with pinned(newest=True) as loaded:
-            chosen = [
-                name
-                for name in declared()
-                if name in requested and changed in (None, bool(loaded.index_of(name)))
-            ]
-            last = history.latest(chosen)
-            rows = [_row(request, name, loaded, last.get(name)) for name in chosen]
-            found = answers.SettingsListSerializer({"index": loaded.version, "settings": rows})
-            return self.conditional_response(found.data, loaded.version)
+            names = [name for name in declared() if name in requested]
+            if changed is not None:
+                names = [name for name in names if bool(loaded.index_of(name)) == changed]
+            last_changes = history.latest(names)
+            rows = [_row(request, name, loaded, last_changes.get(name)) for name in names]
+            data = answers.SettingsListSerializer({"index": loaded.version, "settings": rows}).data
+            return self.conditional_response(data, loaded.version)
 
     @operation("update", answers.WrittenSerializer, body=inputs.UpdateSerializer, header="If-Match")
     def patch(self, request: Request) -> Response:
         """Set several settings and reset others, in one entry: all of it or nothing."""
-        raw, reset = self.body.get("values", {}), self.body.get("reset", [])
-        given, names = self.body.get("expected", {}), [*raw, *reset]
+        raw_values = self.body.get("values", {})
+        reset = self.body.get("reset", [])
+        sent_indexes = self.body.get("expected", {})
+        names = [*raw_values, *reset]
         self.require_changeable(names)
-        self.require_visible(given)
-        values, warnings = writes.cleaned(raw, self.body.get("when", {}))
+        self.require_visible(sent_indexes)
+        values, warnings = writes.clean_values(raw_values, self.body.get("when", {}))
 
         def make_plan() -> ChangePlan:
-            expected = writes.expecting_version(request, names, given)
+            expected = writes.expected_for_many(request, names, sent_indexes)
             return ChangePlan(values, tuple(dict.fromkeys(reset)), expected=expected)
 
         return self.submit(make_plan, warnings, writes.conflict_status(request))
@@ -99,17 +100,17 @@ class SettingDetailView(WritingView):
         with pinned(newest=True) as loaded:
             row = _row(request, name, loaded, history.latest([name]).get(name))
             data = answers.SettingSerializer(row).data
-            return self.conditional_response(data, loaded.version, of_index=row["index"])
+            return self.conditional_response(data, loaded.version, etag_index=row["index"])
 
     @operation(
         "set", answers.WrittenSerializer, 404, body=inputs.SetOneSerializer, header="If-Match"
     )
     def put(self, request: Request, name: str) -> Response:
         """Set the setting."""
-        self.require_own(name)
+        self.require_known_and_changeable(name)
         when = {name: self.body["when"]} if "when" in self.body else {}
-        values, warnings = writes.cleaned({name: self.body["value"]}, when)
-        expected = writes.expecting(request, name, self.body.get("expected"))
+        values, warnings = writes.clean_values({name: self.body["value"]}, when)
+        expected = writes.expected_for_one(request, name, self.body.get("expected"))
         plan = ChangePlan(values, expected=expected)
         return self.submit(lambda: plan, warnings, writes.conflict_status(request))
 
@@ -127,17 +128,17 @@ class SettingDetailView(WritingView):
     @operation("reset", answers.WrittenSerializer, 404, query=inputs.ResetQuery, header="If-Match")
     def delete(self, request: Request, name: str) -> Response:
         """Reset the setting to its declared default, even if that changes later."""
-        self.require_own(name)
-        expected = writes.expecting(request, name, self.query.get("expected"))
+        self.require_known_and_changeable(name)
+        expected = writes.expected_for_one(request, name, self.query.get("expected"))
         plan = ChangePlan({}, (name,), expected=expected)
-        return self.submit(lambda: plan, None, writes.conflict_status(request))
+        return self.submit(lambda: plan, conflict_status=writes.conflict_status(request))
 
 
 class SwitchOffView(WritingView):
     @operation("switch_off", answers.WrittenSerializer, 404, body=inputs.RequestNoteSerializer)
     def post(self, _request: Request, name: str) -> Response:
         """Switch the setting off for everybody, and keep its conditions."""
-        self.require_own(name)
+        self.require_known_and_changeable(name)
         return self.submit(lambda: plan_switch(name, off=True))
 
 
@@ -145,7 +146,7 @@ class ResumeView(WritingView):
     @operation("resume", answers.WrittenSerializer, 404, body=inputs.RequestNoteSerializer)
     def post(self, _request: Request, name: str) -> Response:
         """Give the same visitors the same values as before the switch-off."""
-        self.require_own(name)
+        self.require_known_and_changeable(name)
         return self.submit(lambda: plan_switch(name, off=False))
 
 
@@ -156,14 +157,14 @@ class ExplainView(SettingsView):
         self.require_known(name)
         asker = None if permissions.may_change(request.user, declared()[name]) else request.user
         visitor = described_visitor(self.query.get("user"), self.query.get("with", ()), asker)
-        found = explain(name, visitor)
+        explanation = explain(name, visitor)
         data = {
             "name": name,
-            **answers.with_conditions(declared()[name], found.value),
-            "source": found.source,
-            "condition": found.condition or None,
-            "reason": str(found),
-            "verdicts": [asdict(verdict) for verdict in found.verdicts],
+            **answers.with_conditions(declared()[name], explanation.value),
+            "source": explanation.source,
+            "condition": explanation.condition or None,
+            "reason": str(explanation),
+            "verdicts": [asdict(verdict) for verdict in explanation.verdicts],
         }
         return Response(data, headers={"Cache-Control": "no-store"})
 
@@ -196,8 +197,8 @@ class PublicSettingsView(VisitorView):
         public = {name: setting for name, setting in declared().items() if setting.public}
         values = {name: json_value(setting, config[name]) for name, setting in public.items()}
         response = etags.respond(request, {"settings": values}, etags.etag(values))
-        reach = "private" if self.is_personal else "public"
-        response["Cache-Control"] = f"{reach}, max-age={PUBLIC_MAX_AGE_SECONDS}"
+        audience = "private" if self.is_personal else "public"
+        response["Cache-Control"] = f"{audience}, max-age={PUBLIC_MAX_AGE_SECONDS}"
         if self.is_personal:
             patch_vary_headers(response, ("Accept-Language", "Authorization", "Cookie"))
             if is_token_ignored(request):  # RFC 9110 §11.6.1 allows this with any status

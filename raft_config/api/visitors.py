@@ -12,7 +12,7 @@ from rest_framework.request import Request
 from ..compat import django_request
 from .base import SettingsView
 
-SCHEMES_OF_BROWSERS: Final = frozenset({"basic", "digest", "negotiate", "ntlm"})
+BROWSER_SCHEMES: Final = frozenset({"basic", "digest", "negotiate", "ntlm"})
 """Authorization schemes that a browser sends automatically, such as for a proxy's password."""
 
 UNKNOWN_TOKEN: Final = 'Bearer error="invalid_token"'  # noqa: S105 - the header of RFC 6750 §3
@@ -38,19 +38,19 @@ class VisitorView(SettingsView):
 
     def perform_authentication(self, request: Request) -> None:
         original = django_request(request)  # Django REST framework replaces its user
-        of_session: Any = getattr(original, "user", None)
+        session_user: Any = getattr(original, "user", None)
         try:
             super().perform_authentication(request)
         except self.ignored_errors:
             request.authenticators = ()
         if request.successful_authenticator is None:
-            original.user = of_session
+            original.user = session_user
 
 
 def is_token_ignored(request: Request) -> bool:
     """Whether the caller sent a token or an API key that did not authenticate anybody."""
     scheme, _space, _rest = request.headers.get("Authorization", "").lower().partition(" ")
-    if scheme in {"", *SCHEMES_OF_BROWSERS} and not request.headers.get("X-API-Key"):
+    if scheme in {"", *BROWSER_SCHEMES} and not request.headers.get("X-API-Key"):
         return False
     user = getattr(django_request(request), "user", None)  # a middleware may have checked it
     return not (request.successful_authenticator or getattr(user, "is_authenticated", False))

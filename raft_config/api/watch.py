@@ -42,9 +42,9 @@ class WatchView(WaitingView):
             return NewChanges(await sync_to_async(lambda: latest().version)(), [])
         await sync_to_async(require_of_this_cluster)(self.query["index"])
         deadline = time.monotonic() + self.query.get("timeout", DEFAULT_TIMEOUT_SECONDS)
-        since, found = await self.changes_after(self.query["index"])
-        if not found.changes:
+        token, batch = await self.changes_after(self.query["index"])
+        if not batch.changes:
             with WAITERS.slot():
-                while not found.changes and await wait_for_change(since, deadline):
-                    since, found = await self.changes_after(found.index)
-        return found
+                while not batch.changes and await wait_for_change(token, deadline):
+                    token, batch = await self.changes_after(batch.index)
+        return batch

@@ -39,7 +39,7 @@ from ..writing.schedule_changes import Cancellation
 from . import answers, etags, inputs, problems
 from .base import SettingsView, uncached
 from .fields import StrictSerializer
-from .parsing import content_of
+from .parsing import parse_body
 from .problems import Problem
 
 logger = logging.getLogger("raft_config")
@@ -59,33 +59,37 @@ class WritingView(SettingsView):
             exc = OutcomeUnknownError(self._writes[0].request_id)
         return super().handle_exception(exc)
 
-    def read(self, shape: type[StrictSerializer], sent: Any) -> dict[str, Any]:
+    def read(self, serializer_class: type[StrictSerializer], data: Any) -> dict[str, Any]:
         """Validate the input. `without_approval` applies to every change of this request."""
-        found = shape.read(sent)
-        if "without_approval" in found:
+        validated = serializer_class.read(data)
+        if "without_approval" in validated:
             if not permissions.may_skip_approval(self.request.user):
                 detail = _("You may not change settings without approval. Nothing was changed.")
                 raise Problem(HTTPStatus.FORBIDDEN, "permission_denied", detail)
-            self._until_answered.enter_context(gate.without_approval(found["without_approval"]))
-        return found
+            self._until_answered.enter_context(gate.without_approval(validated["without_approval"]))
+        return validated
 
     @cached_property
     def body(self) -> dict[str, Any]:
         """The fields of the body, checked and converted by the handler's serializer."""
-        return self.read(self.handler.body, content_of(self.request))
+        return self.read(self.handler.body, parse_body(self.request))
 
     @property
-    def _sent(self) -> Mapping[str, Any]:
-        return self.query if issubclass(self.handler.query, inputs.CommentSerializer) else self.body
+    def _write_options(self) -> Mapping[str, Any]:
+        """The query or the body: the one that has the comment and the other options of a write."""
+        if issubclass(self.handler.query, inputs.CommentSerializer):
+            return self.query
+        return self.body
 
     @cached_property
     def author(self) -> Author:
-        comment, request_id = self._sent.get("comment", ""), self._sent.get("request_id")
+        comment = self._write_options.get("comment", "")
+        request_id = self._write_options.get("request_id")
         return Author(self.request.user, comment, Origin.API, request_id)
 
     # -- permissions
 
-    def require_own(self, name: str) -> None:
+    def require_known_and_changeable(self, name: str) -> None:
         """Raise Http404 or Problem 403 unless the user may change the setting in the URL."""
         self.require_known(name)
         self.require_changeable([name])
@@ -94,7 +98,9 @@ class WritingView(SettingsView):
         """Raise Problem 403 with the names that the user may not change, or 400 if unknown."""
         self.require_visible(names)
         user = self.request.user
-        refused = sorted(n for n in names if not permissions.may_change(user, declared()[n]))
+        refused = sorted(
+            name for name in names if not permissions.may_change(user, declared()[name])
+        )
         if refused:
             detail = _("You may not change: %s. Nothing was changed.") % ", ".join(refused)
             raise Problem(HTTPStatus.FORBIDDEN, "permission_denied", detail, names=refused)
@@ -112,9 +118,12 @@ class WritingView(SettingsView):
 
     def require_visible(self, names: Collection[str]) -> None:
         """Raise Problem 400 with the names that are not declared, or hidden from the user."""
-        unknown = [name for name in names if name not in declared() or not self.may_view(name)]
-        if unknown:
-            raise problems.invalid({name: [_("There is no such setting.")] for name in unknown})
+        errors = {}
+        for name in names:
+            if name not in declared() or not self.may_view(name):
+                errors[name] = [_("There is no such setting.")]
+        if errors:
+            raise problems.invalid(errors)
 
     # -- responses
 
@@ -124,19 +133,21 @@ class WritingView(SettingsView):
         warnings: Warnings | None = None,
         conflict_status: HTTPStatus = HTTPStatus.CONFLICT,
     ) -> Response:
-        return self.written(self.write(make_plan, conflict_status), warnings)
+        outcome = self.write(make_plan, conflict_status)
+        return self.outcome_response(outcome, warnings)
 
     def write(self, make_plan: PlanMaker, status: HTTPStatus = HTTPStatus.CONFLICT) -> Outcome:
         """Write the plan. `status` is the HTTP status to use for a conflict."""
         expected: dict[str, int] = {}
 
         def checked_plan() -> ChangePlan | Cancellation | None:
-            if not isinstance(plan := make_plan(), ChangePlan):
+            plan = make_plan()
+            if not isinstance(plan, ChangePlan):
                 return plan
             _validate_names(plan)
             expected.update(plan.expected)
-            times = self._sent.keys() & {"apply_at", "expires_at"}
-            return replace(plan, **{key: self._sent[key] for key in times})
+            times = self._write_options.keys() & {"apply_at", "expires_at"}
+            return replace(plan, **{key: self._write_options[key] for key in times})
 
         try:
             outcome = write(checked_plan, self.author, lambda plan: plan.effects(self.request.user))
@@ -146,36 +157,36 @@ class WritingView(SettingsView):
             self.require_all_changeable(outcome.names)
         return outcome
 
-    def preview(self, plan: ChangePlan | Cancellation, **about: Any) -> Response:
+    def preview(self, plan: ChangePlan | Cancellation, **extra: Any) -> Response:
         """Answer a dry run."""
         effects = plan.dry_run(self.request.user)
         changes = answers.ChangedSerializer(sorted(effects.differences), many=True).data
-        return Response({"dry_run": True, "changes": changes, **about, **effects.as_data()})
+        return Response({"dry_run": True, "changes": changes, **extra, **effects.as_data()})
 
-    def written(self, outcome: Outcome, warnings: Warnings | None = None) -> Response:
+    def outcome_response(self, outcome: Outcome, warnings: Warnings | None = None) -> Response:
         """Answer 200 for a change that is applied here, 202 for one that is stored for later.
 
         `warnings` are added to the outcome's own warnings.
         """
-        index, later = outcome.index, {}
+        index = outcome.index
+        pending = {}
         if outcome.waiting:
             outcome = Outcome(index, requests.consequences_of(index, self.request.user))
-            later = {"change_request": index}
+            pending = {"change_request": index}
         elif outcome.schedule_id:
-            later = {"schedule_id": outcome.schedule_id}
+            pending = {"schedule_id": outcome.schedule_id}
         data = {"index": index, "request_id": self.author.request_id, **outcome.as_data()}
         for name, texts in (warnings or {}).items():
             data.setdefault("warnings", {}).setdefault(name, []).extend(texts)
-        return uncached(data | later, HTTPStatus.ACCEPTED if later else HTTPStatus.OK)
+        return uncached(data | pending, HTTPStatus.ACCEPTED if pending else HTTPStatus.OK)
 
 
 def _validate_names(plan: ChangePlan) -> None:
-    values, reset = plan.values, plan.reset
     errors: dict[str, list[str]] = {}
     if plan.is_empty:
         errors[""] = [_("There is nothing to change.")]
-    for name in (*values, *reset):
-        if name in values and name in reset:
+    for name in (*plan.values, *plan.reset):
+        if name in plan.values and name in plan.reset:
             errors[name] = [_("It cannot be both set and reset.")]
         elif declared()[name].is_from_environment and not plan.stops:
             text = _("The environment variable %s of this node decides it. Change it there.")
@@ -186,19 +197,23 @@ def _validate_names(plan: ChangePlan) -> None:
 
 def _conflict(error: ConflictError, expected: Mapping[str, int], status: HTTPStatus) -> Problem:
     loaded = latest()
-    names = [name for name in expected if name in error.names] or list(error.names)
-    is_precondition = status == HTTPStatus.PRECONDITION_FAILED
+    names = [name for name in expected if name in error.names]
+    if not names:
+        names = list(error.names)
+    code = "precondition_failed" if status == HTTPStatus.PRECONDITION_FAILED else "conflict"
+    expected_indexes = {name: expected[name] for name in names if name in expected}
+    actual_indexes = {name: loaded.index_of(name) for name in names}
     return Problem(
         status,
-        "precondition_failed" if is_precondition else "conflict",
+        code,
         localized_message(error),
         names=names,
-        expected={name: expected[name] for name in names if name in expected},
-        actual={name: loaded.index_of(name) for name in names},
+        expected=expected_indexes,
+        actual=actual_indexes,
     )
 
 
-def cleaned(
+def clean_values(
     raw: Mapping[str, Any], when: Mapping[str, Sequence[Mapping[str, Any]]]
 ) -> tuple[dict[str, Any], dict[str, list[str]]]:
     """The values with their conditions, and warnings, both by name. Raises Problem 400."""
@@ -246,34 +261,36 @@ def conflict_status(request: Request) -> HTTPStatus:
     return HTTPStatus.PRECONDITION_FAILED if is_conditional else HTTPStatus.CONFLICT
 
 
-def expecting(request: Request, name: str, given: int | None) -> dict[str, int]:
-    """The expected index for a change of one setting, from `given` and If-Match."""
+def expected_for_one(request: Request, name: str, sent_index: int | None) -> dict[str, int]:
+    """The expected index for a change of one setting, from `sent_index` and If-Match."""
     allowed = etags.required_indexes(request)
     if allowed is None:
-        return {} if given is None else {name: given}
-    if given is not None and given not in allowed:
+        return {} if sent_index is None else {name: sent_index}
+    if sent_index is not None and sent_index not in allowed:
         raise problems.invalid({"expected": [_("contradicts If-Match.")]})
-    at = latest().index_of(name)
+    local_index = latest().index_of(name)
+    if sent_index is not None:
+        return {name: sent_index}
     # The state machine makes the comparison. This node's index is used only to choose among several
     # in If-Match, because this node may be behind.
-    index = given if given is not None else at if at in allowed else max(allowed)
-    return {name: index}
+    return {name: local_index if local_index in allowed else max(allowed)}
 
 
-def expecting_version(
-    request: Request, names: Collection[str], given: Mapping[str, int]
+def expected_for_many(
+    request: Request, names: Collection[str], sent_indexes: Mapping[str, int]
 ) -> dict[str, int]:
     """The expected indexes for several settings: none may have changed since If-Match's version."""
     allowed = etags.required_indexes(request)
     if allowed is None:
-        return dict(given)
+        return dict(sent_indexes)
     version = max(allowed)
     wait_until_applied(version)
     loaded = latest()
     expected = {name: loaded.index_of(name) for name in names}
     # This must come after reading `expected`: a change between the two reads is then found here,
     # and a later one is refused by the state machine.
-    changed = sorted(n for n, last in history.latest(names).items() if last.index > version)
+    last_changes = history.latest(names)
+    changed = sorted(name for name, change in last_changes.items() if change.index > version)
     if changed:
         raise Problem(
             HTTPStatus.PRECONDITION_FAILED,
@@ -284,4 +301,4 @@ def expecting_version(
             expected=dict.fromkeys(changed, version),
             actual={name: expected[name] for name in changed},
         )
-    return expected | dict(given)
+    return expected | dict(sent_indexes)
