@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from itertools import islice
 from pathlib import PurePath
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from django.utils.translation import gettext as _
 
@@ -25,7 +25,7 @@ from ..exceptions import InvalidCommandError, InvalidImportError, noop
 from ..live.tracebacks import hides_secrets
 from ..schema import SchemaError
 from ..schema.strict_json import parse_json
-from .settings_file import GivenValue, SettingsFile, settings_in, syntax_error, without_repetition
+from .settings_file import GivenValue, SettingsFile, collect_values, settings_in, syntax_error
 
 MAX_IMPORT_BYTES: Final = 256 * 1024 * 1024
 """Larger files are rejected without being read. This fits hundreds of thousands of settings."""
@@ -90,7 +90,7 @@ def settings_in_text(text: str, name: str = "") -> SettingsFile:
     # A failed export leaves an empty file, and with --prune it would reset everything.
     if not text.strip():
         raise InvalidImportError(_("the file is empty"))
-    form = _format_of(text, name)
+    form = _detect_format(text, name)
     if form in {"yaml", "env"} and len(text) > MAX_TYPED_CHARACTERS:
         problem = _("a YAML or .env file may have %s characters; save a larger one as JSON")
         raise InvalidImportError(problem % f"{MAX_TYPED_CHARACTERS:,}")
@@ -116,18 +116,29 @@ _BY_FIRST_LINE: Final = (
 )
 
 
-def _format_of(text: str, name: str) -> str:
+def _detect_format(text: str, name: str) -> str:
     path = PurePath(name.lower())
-    by_name = "env" if path.name.startswith(".env") else _BY_SUFFIX.get(path.suffix)
-    if by_name:
-        return by_name
-    lines = (line[0].strip() for line in re.finditer(".+", text))
-    first = next((line for line in lines if line and not line.startswith("#")), "")
-    found = next((form for form, pattern in _BY_FIRST_LINE if pattern.match(first)), None)
-    if found is None and not _header_of(text):  # a CSV file may start with a title
-        problem = _("the file is neither JSON, YAML, a .env file nor a table of names and values")
-        raise InvalidImportError(problem)
-    return found or "csv"
+    if path.name.startswith(".env"):
+        return "env"
+    if path.suffix in _BY_SUFFIX:
+        return _BY_SUFFIX[path.suffix]
+    first_line = _first_line(text)
+    for form, pattern in _BY_FIRST_LINE:
+        if pattern.match(first_line):
+            return form
+    if _find_header(text):  # a CSV file may start with a title
+        return "csv"
+    problem = _("the file is neither JSON, YAML, a .env file nor a table of names and values")
+    raise InvalidImportError(problem)
+
+
+def _first_line(text: str) -> str:
+    """The first line that is neither blank nor a comment; "" if there is none."""
+    for match in re.finditer(".+", text):
+        line = match[0].strip()
+        if line and not line.startswith("#"):
+            return line
+    return ""
 
 
 # -- the formats
@@ -139,7 +150,8 @@ def from_text(text: str) -> Any:
     try:
         return parse_json(text)
     except SchemaError as error:
-        if isinstance(cause := error.__cause__, json.JSONDecodeError):
+        cause = error.__cause__
+        if isinstance(cause, json.JSONDecodeError):
             raise syntax_error("JSON", cause.lineno, cause.colno, cause.msg) from error
         raise InvalidImportError(_("the file %s") % localized_message(error)) from error
 
@@ -149,27 +161,35 @@ def _read_json(text: str) -> SettingsFile:
     file = settings_in(content)
     if not isinstance(content, dict):
         return file
-    keys = _keys_in(text, text.index("{"))
-    if any(given.is_stored_form for given in file.values.values()):  # an export
-        keys = _keys_in(text, keys["settings"][1])
-    values = {name: replace(given, line=keys[name][0]) for name, given in file.values.items()}
+    keys = _locate_keys(text, text.index("{"))
+    if any(entry.is_stored_form for entry in file.values.values()):  # an export
+        keys = _locate_keys(text, keys["settings"].value_at)
+    values = {name: replace(entry, line=keys[name].line) for name, entry in file.values.items()}
     return replace(file, values=values)
 
 
-def _keys_in(text: str, at: int) -> dict[str, tuple[int, int]]:
-    """Map each key of the JSON object at offset `at` to its line and its value's offset."""
-    found: dict[str, tuple[int, int]] = {}
+class _KeyPosition(NamedTuple):
+    line: int
+    value_at: int
+    """The offset of the key's value in the text."""
+
+
+def _locate_keys(text: str, at: int) -> dict[str, _KeyPosition]:
+    """Map each key of the JSON object at offset `at` to its position."""
+    positions: dict[str, _KeyPosition] = {}
     decoder = json.JSONDecoder()
-    line, counted = 1, 0
+    line = 1
+    counted_until = 0
     at = _next_token(text, at + 1)
     while text[at] != "}":
-        line += text.count("\n", counted, at)
-        counted = at
-        key, end = decoder.raw_decode(text, at)
-        value_at = _next_token(text, end)
-        found[key] = (line, value_at)
-        at = _next_token(text, decoder.raw_decode(text, value_at)[1])
-    return found
+        line += text.count("\n", counted_until, at)
+        counted_until = at
+        key, key_end = decoder.raw_decode(text, at)
+        value_at = _next_token(text, key_end)
+        positions[key] = _KeyPosition(line, value_at)
+        _value, value_end = decoder.raw_decode(text, value_at)
+        at = _next_token(text, value_end)
+    return positions
 
 
 def _next_token(text: str, at: int) -> int:
@@ -182,7 +202,7 @@ def _read_yaml(text: str) -> SettingsFile:
     try:
         from .yaml_files import read_yaml  # noqa: PLC0415 - optional
     except ImportError as error:
-        raise _needs("YAML", "PyYAML") from error
+        raise _missing_package_error("YAML", "PyYAML") from error
     return read_yaml(text)
 
 
@@ -190,7 +210,7 @@ def _read_env(text: str) -> SettingsFile:
     try:
         from dotenv.parser import parse_stream  # noqa: PLC0415 - optional
     except ImportError as error:
-        raise _needs(".env", "python-dotenv") from error
+        raise _missing_package_error(".env", "python-dotenv") from error
 
     # python-dotenv takes quadratic time on a long run of whitespace.
     if blanks := re.search(r"(?<![^\S\n])[^\S\n]{1000}", text):
@@ -199,18 +219,18 @@ def _read_env(text: str) -> SettingsFile:
     variables = _Variables()
 
     def values() -> Iterator[tuple[str, GivenValue]]:
-        for found in parse_stream(io.StringIO(text)):
-            source = found.original.string
+        for binding in parse_stream(io.StringIO(text)):
+            source = binding.original.string
             blank = source[: len(source) - len(source.lstrip())]
-            line = found.original.line + blank.count("\n")
-            if found.error or (found.key is not None and found.value is None):
+            line = binding.original.line + blank.count("\n")
+            if binding.error or (binding.key is not None and binding.value is None):
                 raise InvalidImportError(_("line %d is not of the form NAME=value") % line)
-            if found.key is not None:
+            if binding.key is not None:
                 is_literal = source.partition("=")[2].lstrip().startswith("'")
-                given = GivenValue(found.value, line, is_text=True, is_variable=True)
-                yield found.key, variables.define(found.key, given, is_literal=is_literal)
+                entry = GivenValue(binding.value, line, is_text=True, is_variable=True)
+                yield binding.key, variables.define(binding.key, entry, is_literal=is_literal)
 
-    return without_repetition(values())
+    return collect_values(values())
 
 
 class _Variables:
@@ -225,14 +245,14 @@ class _Variables:
         self._values: dict[str, str | None] = {}
         self._room = MAX_TYPED_CHARACTERS  # each line can double the length
 
-    def define(self, name: str, given: GivenValue, *, is_literal: bool) -> GivenValue:
+    def define(self, name: str, entry: GivenValue, *, is_literal: bool) -> GivenValue:
         if not is_literal:
             try:
-                given = replace(given, value=self._USE.sub(self._expand, given.value))
+                entry = replace(entry, value=self._USE.sub(self._expand, entry.value))
             except SchemaError as error:
-                given = replace(given, value=None, problem=error)
-        self._values[name] = given.value
-        return given
+                entry = replace(entry, value=None, problem=error)
+        self._values[name] = entry.value
+        return entry
 
     def _expand(self, use: re.Match[str]) -> str:
         name, default, bare = use.groups()
@@ -258,54 +278,63 @@ _MAX_TITLE_LINES: Final = 20
 
 def _read_csv(text: str) -> SettingsFile:
     """Read names and values. With more than two columns, a header must identify these two."""
-    stated = re.match(r"sep=(.)\n", text)  # as Excel writes and reads it
-    header = _header_of(text, stated[1] if stated else ",;\t")
+    sep_line = re.match(r"sep=(.)\n", text)  # as Excel writes and reads it
+    header = _find_header(text, sep_line[1] if sep_line else ",;\t")
+    name_column, value_column = 0, 1
     if header:
-        skipped, separator, name_at, value_at = header
+        skipped_lines, separator, name_column, value_column = header
+    elif sep_line:
+        skipped_lines = 1
+        separator = sep_line[1]
     else:
-        found = stated or re.search(r'^(?!#)(?:"[^"\n]*"|[^",;\t\n]*)([,;\t])', text, re.MULTILINE)
-        skipped, separator, name_at, value_at = bool(stated), found[1] if found else ",", 0, 1
+        skipped_lines = 0
+        first_cell = re.search(r'^(?!#)(?:"[^"\n]*"|[^",;\t\n]*)([,;\t])', text, re.MULTILINE)
+        separator = first_cell[1] if first_cell else ","
 
     def values() -> Iterator[tuple[str, GivenValue]]:
-        for line, row in _rows(text, separator, skipped):
-            if row[0].startswith("#") and (name_at == 0 or len(row) == 1):  # a comment
+        for line, row in _rows(text, separator, skipped_lines):
+            if row[0].startswith("#") and (name_column == 0 or len(row) == 1):  # a comment
                 continue
-            if len(row) <= max(name_at, value_at) or (not header and any(map(str.strip, row[2:]))):
+            has_too_few = len(row) <= max(name_column, value_column)
+            has_too_many = not header and any(cell.strip() for cell in row[2:])
+            if has_too_few or has_too_many:
                 problem = _(
                     "line %d does not have two columns, a name and a value; with more columns, "
                     "the first line must name them: name, value"
                 )
                 raise InvalidImportError(problem % line)
-            if not (name := row[name_at].strip()):
+            name = row[name_column].strip()
+            if not name:
                 raise InvalidImportError(_("line %d has a value without a name") % line)
-            yield name, GivenValue(row[value_at], line, is_text=True)
+            yield name, GivenValue(row[value_column], line, is_text=True)
 
-    return without_repetition(values())
+    return collect_values(values())
 
 
-def _header_of(text: str, separators: str = ",;\t") -> tuple[int, str, int, int] | None:
+def _find_header(text: str, separators: str = ",;\t") -> tuple[int, str, int, int] | None:
     """Find the header: its line number, separator, name column and value column; or None."""
-    for number, line in enumerate(islice(io.StringIO(text[:100_000]), _MAX_TITLE_LINES), 1):
+    first_lines = islice(io.StringIO(text[:100_000]), _MAX_TITLE_LINES)
+    for number, line in enumerate(first_lines, 1):
         for separator in separators:
             titles = [cell.strip().strip('"').lower() for cell in line.split(separator)]
-            name = next((title for title in ("name", "key", "setting") if title in titles), None)
-            if name and "value" in titles:
-                return number, separator, titles.index(name), titles.index("value")
+            for name_title in ("name", "key", "setting"):
+                if name_title in titles and "value" in titles:
+                    return number, separator, titles.index(name_title), titles.index("value")
         if re.match(r'\s*"?\w+"?\s*[,;\t]\s*[^,;\s]', line):  # a setting, so there is no header
             break
     return None
 
 
-def _rows(text: str, separator: str, skipped: int) -> list[tuple[int, list[str]]]:
-    """The non-empty rows after the first `skipped` lines, each with its line number."""
+def _rows(text: str, separator: str, skipped_lines: int) -> list[tuple[int, list[str]]]:
+    """The non-empty rows after the first `skipped_lines`, each with its line number."""
     reader = csv.reader(
-        islice(io.StringIO(text), skipped, None),
+        islice(io.StringIO(text), skipped_lines, None),
         delimiter=separator,
         skipinitialspace=True,  # as people type "NAME, value"
         strict=True,
     )
     rows: list[tuple[int, list[str]]] = []
-    line = skipped + 1
+    line = skipped_lines + 1
     # The field size limit is process-wide, and by default lower than the size limit of a value.
     with _csv_limit_lock:
         limit = csv.field_size_limit(max(csv.field_size_limit(), len(text)))
@@ -313,10 +342,10 @@ def _rows(text: str, separator: str, skipped: int) -> list[tuple[int, list[str]]
             for row in reader:
                 if any(map(str.strip, row)):
                     rows.append((line, row))
-                line = skipped + reader.line_num + 1
+                line = skipped_lines + reader.line_num + 1
         except csv.Error as error:
             problem = _("line %(line)d cannot be read: %(problem)s")
-            facts = {"line": skipped + reader.line_num, "problem": error}
+            facts = {"line": skipped_lines + reader.line_num, "problem": error}
             raise InvalidImportError(problem % facts) from error
         finally:
             csv.field_size_limit(limit)
@@ -326,7 +355,7 @@ def _rows(text: str, separator: str, skipped: int) -> list[tuple[int, list[str]]
 _READERS: Final = {"json": _read_json, "yaml": _read_yaml, "env": _read_env, "csv": _read_csv}
 
 
-def _needs(form: str, package: str) -> InvalidImportError:
+def _missing_package_error(form: str, package: str) -> InvalidImportError:
     facts = {"form": form, "package": package}
     return InvalidImportError(
         {"": _("a %(form)s file can be read once %(package)s is installed") % facts}

@@ -18,7 +18,7 @@ from __future__ import annotations
 
 import json
 import logging
-from collections.abc import Iterable, Mapping
+from collections.abc import Container, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, NamedTuple
 
@@ -32,7 +32,7 @@ from ..conf.translation import localized_message
 from ..exceptions import InvalidCommandError, InvalidImportError, noop
 from ..history.states import current_states
 from ..live.cache import latest
-from ..live.setting_state import setting_state_of
+from ..live.setting_state import SettingState, setting_state_of
 from ..live.tracebacks import hides_secrets
 from ..live.visitors import check_attributes
 from ..schema import SchemaError, Setting, declared, shorten
@@ -47,7 +47,7 @@ from ..writing.files import with_contents
 from ..writing.plan import ChangePlan
 from .file_formats import decode_text, from_text, read_settings
 from .omissions import Omission, find_omissions, is_unreadable
-from .settings_file import EXPORT_FORMAT, SWITCHED_OFF, SettingsFile, settings_in
+from .settings_file import EXPORT_FORMAT, SWITCHED_OFF, GivenValue, SettingsFile, settings_in
 
 __all__ = [
     "decode_text",
@@ -80,11 +80,13 @@ def export(
     What it leaves out is logged. With a `user`, that includes a value behind a PasswordInput,
     unless they may change it.
     """
-    made = make_export(names, with_secrets=with_secrets, user=user, is_selection=names is not None)
+    result = make_export(
+        names, with_secrets=with_secrets, user=user, is_selection=names is not None
+    )
     with translation.override(None):
-        for omission in made.omissions:
+        for omission in result.omissions:
             logger.warning("%s", omission.in_words())
-    return made.data
+    return result.data
 
 
 @hides_secrets
@@ -172,23 +174,57 @@ def plan_import_here(
     file = data if isinstance(data, SettingsFile) else settings_in(data)
     settings = declared() if user is None else permissions.viewable(user)
     changeable = settings if user is None else permissions.changeable(user)
-    given, unknown = file.values_for(settings)
-    if prune and unknown and not given:
+    entries, unknown = file.values_for(settings)
+    if prune and unknown and not entries:
         problem = _("no name in the file is a setting (%s), so every setting would be reset")
         raise InvalidImportError(problem % shorten(", ".join(unknown), 100))
-    stored = stored_settings(get_config().database)[1]
+    _identity, stored = stored_settings(get_config().database)
     states = {name: setting_state_of(name, stored) for name in settings}
-    switch = {
-        name: bool(entry.is_off)
-        for name, entry in given.items()
-        if entry.is_off not in (None, states[name].is_off) and not settings[name].secret
-    }
-    given = {name: entry for name, entry in given.items() if not entry.is_only_switch}
+
+    switch = {}
+    for name, entry in entries.items():
+        if entry.is_off is None or settings[name].secret:
+            continue
+        if entry.is_off != states[name].is_off:
+            switch[name] = entry.is_off
+
+    entries = {name: entry for name, entry in entries.items() if not entry.is_only_switch}
+    values, already_stored = _read_values(entries, settings, changeable, states, on_progress)
+    unchanged = [name for name in already_stored if name not in switch]
+
+    reset = []
+    if prune:
+        for name, setting in settings.items():
+            if states[name].is_default or name in entries or setting.is_from_environment:
+                continue
+            if file.has_secrets or not setting.is_secret:
+                reset.append(name)
+
+    expected = {name: states[name].index for name in (*values, *reset)}
+    plan = ChangePlan(
+        values, tuple(reset), tuple(sorted(unchanged)), expected=expected, switch=switch
+    )
+    plan = plan.limited_to(user)
+    _check_together(plan)
+    return replace(plan, unknown=unknown)  # the user knows the names in the file
+
+
+def _read_values(
+    entries: Mapping[str, GivenValue],
+    settings: Mapping[str, Setting],
+    changeable: Container[str],
+    states: Mapping[str, SettingState],
+    on_progress: ProgressListener,
+) -> tuple[dict[str, Any], list[str]]:
+    """Return the values to write, and the names whose value is already stored.
+
+    Raises InvalidImportError with all invalid values.
+    """
     values: dict[str, Any] = {}
-    unchanged: list[str] = []
+    already_stored: list[str] = []
     problems: dict[str, str] = {}
-    for count, (name, entry) in enumerate(given.items()):
-        on_progress(count, len(given))
+    for count, (name, entry) in enumerate(entries.items()):
+        on_progress(count, len(entries))
         values[name] = None  # a placeholder, for settings that `limited_to` leaves out
         setting = settings[name]
         # Do not compare a secret that the user may not change: the result would confirm a guess.
@@ -198,31 +234,20 @@ def plan_import_here(
             value = entry.read_as(setting)
         except (SchemaError, ValidationError) as error:
             if name in changeable:
-                problems[name] = _problem(error, setting, entry.line)
+                problems[name] = _describe_error(error, setting, entry.line)
             continue
         values[name] = latest().exactly(name, value)
         if _is_stored(name, setting, value, states[name].value_text):
-            unchanged += [] if name in switch else [name]
+            already_stored.append(name)
             del values[name]
     if problems:
         raise InvalidImportError(problems)
-    reset = tuple(
-        name
-        for name, setting in settings.items()
-        if prune
-        and not states[name].is_default
-        and name not in given
-        and not setting.is_from_environment
-        and (file.has_secrets or not setting.is_secret)
-    )
-    expected = {name: states[name].index for name in (*values, *reset)}
-    plan = ChangePlan(values, reset, tuple(sorted(unchanged)), expected=expected, switch=switch)
-    plan = plan.limited_to(user)
-    _check_together(plan)
-    return replace(plan, unknown=unknown)  # the user knows the names in the file
+    return values, already_stored
 
 
-def _problem(error: SchemaError | ValidationError, setting: Setting, line: int | None) -> str:
+def _describe_error(
+    error: SchemaError | ValidationError, setting: Setting, line: int | None
+) -> str:
     problem = localized_message(error)
     if setting.is_secret and not isinstance(error, SchemaError):
         problem = _("is not valid")  # a validator's message may repeat the value
@@ -250,9 +275,8 @@ def _check_together(plan: ChangePlan) -> None:
         check_attributes(plan.values)
         check_together(plan.values, plan.reset, plan.switch)
     except ValidationError as error:
-        raise InvalidImportError(
-            {
-                name if name in declared() else "": " ".join(messages)
-                for name, messages in error.message_dict.items()
-            }
-        ) from error
+        problems = {}
+        for name, messages in error.message_dict.items():
+            key = name if name in declared() else ""  # "" is about the whole file
+            problems[key] = " ".join(messages)
+        raise InvalidImportError(problems) from error

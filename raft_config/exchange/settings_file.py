@@ -111,35 +111,39 @@ class SettingsFile:
         spellings = defaultdict(list)
         for name in present:
             spellings[name.casefold()].append(name)
-        given = {name: entry for name, entry in self.values.items() if name in present}
-        taken = {present[name] for name in given}
-        unknown, others = [], []
-        for written, entry in self.values.items():
-            if written in present:
+        entries = {name: entry for name, entry in self.values.items() if name in present}
+        taken = {present[name] for name in entries}
+        unknown = []
+        respelled = []
+        for name, entry in self.values.items():
+            if name in present:
                 continue
-            found = spellings.get(written.casefold()) or spellings.get(
-                entry.short_name.casefold(), []
-            )
-            if entry.is_stored_form or len(found) != 1 or present[found[0]] in taken:
-                unknown.append(written)
+            matches = spellings.get(name.casefold())
+            if not matches:
+                matches = spellings.get(entry.short_name.casefold(), [])
+            if entry.is_stored_form or len(matches) != 1 or present[matches[0]] in taken:
+                unknown.append(name)
             else:
-                others.append((found[0], entry))
-        given = resolve({**given, **(without_repetition(others).values if others else {})})
-        return {name: given[name] for name in settings if name in given}, tuple(sorted(unknown))
+                respelled.append((matches[0], entry))
+        if respelled:
+            entries.update(collect_values(respelled).values)
+        entries = resolve(entries)
+        ordered = {name: entries[name] for name in settings if name in entries}
+        return ordered, tuple(sorted(unknown))
 
 
-def without_repetition(values: Iterable[tuple[str, GivenValue]]) -> SettingsFile:
+def collect_values(values: Iterable[tuple[str, GivenValue]]) -> SettingsFile:
     """Collect the values. Raises InvalidImportError for a duplicate name or an empty file."""
-    found: dict[str, GivenValue] = {}
-    for name, given in values:
-        if name in found:
-            facts = {"line": found[name].line, "again": given.line}
+    entries: dict[str, GivenValue] = {}
+    for name, entry in values:
+        if name in entries:
+            facts = {"line": entries[name].line, "again": entry.line}
             problem = _("appears on line %(line)s and again on line %(again)s") % facts
-            raise InvalidImportError({name: problem if given.line else _("appears more than once")})
-        found[name] = given
-    if not found:
+            raise InvalidImportError({name: problem if entry.line else _("appears more than once")})
+        entries[name] = entry
+    if not entries:
         raise InvalidImportError(_("the file holds no settings"))
-    return SettingsFile(found)
+    return SettingsFile(entries)
 
 
 def syntax_error(form: str, line: int, column: int, problem: str | None) -> InvalidImportError:
@@ -158,7 +162,7 @@ def settings_in(content: object) -> SettingsFile:
     except SchemaError as error:
         raise InvalidImportError(_("the file %s") % localized_message(error)) from error
     if isinstance(content, list) and content and all(map(_is_dumped_row, content)):
-        return without_repetition(_read_dump(content))
+        return collect_values(_read_dump(content))
     if not isinstance(content, dict) or not content:
         raise InvalidImportError(_("the file holds no settings"))
     if not content.keys() & {"format", "settings"}:
@@ -174,11 +178,11 @@ def settings_in(content: object) -> SettingsFile:
         raise InvalidImportError(_("the file has an unknown key %r") % min(unknown))
     if not isinstance(content["settings"], dict):
         raise InvalidImportError(_("the file's settings must be an object"))
-    values = {name: _exported(value) for name, value in content["settings"].items()}
+    values = {name: _read_exported_value(value) for name, value in content["settings"].items()}
     return SettingsFile(values, has_secrets=content.get("secrets") is True)
 
 
-def _exported(value: Any) -> GivenValue:
+def _read_exported_value(value: Any) -> GivenValue:
     if not (isinstance(value, dict) and isinstance(value.get(SWITCHED_OFF), bool)):
         return GivenValue(value, is_stored_form=True)
     held = {key: inner for key, inner in value.items() if key != SWITCHED_OFF}
@@ -200,17 +204,22 @@ def _read_dump(rows: list[dict[str, Any]]) -> Iterator[tuple[str, GivenValue]]:
     """The names and values in what `manage.py dumpdata` writes."""
     # A row that belongs to one user or object is not a site-wide setting. Its model is reported as
     # skipped.
-    owned = [
-        any(row["fields"].get(key) is not None for key in ("instance", "user")) for row in rows
-    ]
-    for model in {row["model"] for row, is_owned in zip(rows, owned, strict=True) if is_owned}:
+    skipped_models = set()
+    site_wide_rows = []
+    for row in rows:
+        fields = row["fields"]
+        if fields.get("instance") is None and fields.get("user") is None:
+            site_wide_rows.append(row)
+        else:
+            skipped_models.add(row["model"])
+    for model in skipped_models:
         yield model, GivenValue(None)
-    found = [_read_row(row) for row, is_owned in zip(rows, owned, strict=True) if not is_owned]
-    counts = Counter(name for _section, name, _given in found)
-    for section, name, given in found:
+    entries = [_read_row(row) for row in site_wide_rows]
+    counts = Counter(name for _section, name, _entry in entries)
+    for section, name, entry in entries:
         # django-dynamic-preferences names its settings this way.
         whole_name = f"{section}__{name}" if section else name
-        yield whole_name, replace(given, short_name=name if counts[name] == 1 else "")
+        yield whole_name, replace(entry, short_name=name if counts[name] == 1 else "")
 
 
 def _read_row(row: dict[str, Any]) -> tuple[object, str, GivenValue]:
@@ -225,16 +234,16 @@ def _read_row(row: dict[str, Any]) -> tuple[object, str, GivenValue]:
     if name is None or key is None:
         problem = _("the dump has rows of %s, which have no name and value")
         raise InvalidImportError(problem % row["model"])
-    given = GivenValue(fields[key], is_text=isinstance(fields[key], str), is_exact=True)
-    return fields.get("section"), str(name), given
+    entry = GivenValue(fields[key], is_text=isinstance(fields[key], str), is_exact=True)
+    return fields.get("section"), str(name), entry
 
 
 def _constance_value(name: str, text: object) -> Any:
-    def plain(found: dict[str, Any]) -> Any:
-        return found["__value__"] if found.keys() == {"__type__", "__value__"} else found
+    def unwrap(decoded: dict[str, Any]) -> Any:
+        return decoded["__value__"] if decoded.keys() == {"__type__", "__value__"} else decoded
 
     try:
-        return None if text is None else json.loads(str(text), object_hook=plain)
+        return None if text is None else json.loads(str(text), object_hook=unwrap)
     except RecursionError as error:
         raise InvalidImportError({name: localized_message(too_deep())}) from error
     except ValueError as error:

@@ -21,7 +21,7 @@ from ..conf.translation import localized_message
 from ..exceptions import InvalidImportError
 from ..schema.size import most_items, require_room_for_items
 from ..schema.strict_json import MAX_JSON_DEPTH, too_deep
-from .settings_file import GivenValue, SettingsFile, settings_in, syntax_error, without_repetition
+from .settings_file import GivenValue, SettingsFile, collect_values, settings_in, syntax_error
 
 _WORDS: Final = {"true": True, "false": False, "null": None, "~": None, "": None}
 _NUMBER: Final = re.compile(
@@ -49,29 +49,29 @@ class _Unquoted(str):
 
 def read_yaml(text: str) -> SettingsFile:
     """Raises InvalidImportError."""
-    if found := yaml.reader.Reader.NON_PRINTABLE.search(text):
-        line = text.count("\n", 0, found.start()) + 1
+    if match := yaml.reader.Reader.NON_PRINTABLE.search(text):
+        line = text.count("\n", 0, match.start()) + 1
         raise InvalidImportError(_("line %d has a character that YAML does not allow") % line)
     lines: dict[str, int] = {}
     try:
-        root = _document(text, lines)
+        root = _parse_document(text, lines)
         if not isinstance(root, dict) or root.keys() >= {"format", "settings"}:
-            return settings_in(_typed(root))
+            return settings_in(_convert_scalars(root))
     except yaml.MarkedYAMLError as error:
         mark: Any = error.problem_mark
         raise syntax_error("YAML", mark.line + 1, mark.column + 1, error.problem) from error
     except (ValidationError, ValueError, OverflowError) as error:  # the last two: "\UFFFFFFFF"
         raise InvalidImportError(localized_message(error)) from error
-    return without_repetition((name, _given(raw, lines[name])) for name, raw in root.items())
+    return collect_values((name, _read_value(raw, lines[name])) for name, raw in root.items())
 
 
-def _document(text: str, lines: dict[str, int]) -> Any:
+def _parse_document(text: str, lines: dict[str, int]) -> Any:  # noqa: C901 - with inner functions
     """Parse YAML into lists, dicts and strings. Fills `lines` with each top-level key's line."""
     # Consume events one at a time, so that parsing stops as soon as the nesting is too deep.
     events: Iterator[Any] = yaml.parse(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
 
     def build(event: Any, depth: int) -> Any:
-        _check(event, depth)
+        _check_event(event, depth)
         if isinstance(event, yaml.ScalarEvent):
             is_text = event.tag == f"{_STANDARD}str" or (event.style and not event.tag)
             return event.value if is_text else _Unquoted(event.value)
@@ -83,67 +83,73 @@ def _document(text: str, lines: dict[str, int]) -> Any:
         for key_node in children():
             key = build(key_node, depth + 1)
             if not isinstance(key, str) or key in pairs:
-                raise _refused(key_node, _("a name must be a string, and appear only once"))
+                raise _error_at(key_node, _("a name must be a string, and appear only once"))
             pairs[str(key)] = build(next(events), depth + 1)
             if depth == 0:
                 lines[key] = key_node.start_mark.line + 1
         return pairs
 
     def children() -> Iterator[Any]:
-        while not isinstance(event := next(events), yaml.CollectionEndEvent):
+        event = next(events)
+        while not isinstance(event, yaml.CollectionEndEvent):
             yield event
+            event = next(events)
 
     root = None
     for event in events:
-        if isinstance(event, yaml.NodeEvent) and (found := build(event, 0)) != "":
-            if root is not None:
-                raise _refused(event, _("a second document begins here: import them one by one"))
-            root = found
+        if not isinstance(event, yaml.NodeEvent):
+            continue
+        content = build(event, 0)
+        if content == "":  # an empty document
+            continue
+        if root is not None:
+            raise _error_at(event, _("a second document begins here: import them one by one"))
+        root = content
     return root
 
 
-def _check(event: Any, depth: int) -> None:
+def _check_event(event: Any, depth: int) -> None:
     if isinstance(event, yaml.AliasEvent):  # a few lines of aliases can expand to gigabytes
-        raise _refused(event, _("aliases (*name) are not read: write the value itself"))
+        raise _error_at(event, _("aliases (*name) are not read: write the value itself"))
     if event.tag not in _TAGS:
-        raise _refused(event, _("tags (!name) are not read: write the value itself"))
+        raise _error_at(event, _("tags (!name) are not read: write the value itself"))
     if depth > MAX_JSON_DEPTH:
-        raise _refused(event, _("the file %s") % localized_message(too_deep()))
+        raise _error_at(event, _("the file %s") % localized_message(too_deep()))
 
 
-def _refused(event: Any, problem: str) -> yaml.MarkedYAMLError:
+def _error_at(event: Any, problem: str) -> yaml.MarkedYAMLError:
     return yaml.MarkedYAMLError(problem=problem, problem_mark=event.start_mark)
 
 
-def _given(value: Any, line: int) -> GivenValue:
+def _read_value(value: Any, line: int) -> GivenValue:
     if isinstance(value, str):
-        return GivenValue(_text_of(value), line, is_text=True)
+        return GivenValue(_string_or_null(value), line, is_text=True)
     is_flat = isinstance(value, list) and all(isinstance(item, str) for item in value)
-    texts = tuple(map(_text_of, value)) if is_flat else ()
+    texts = tuple(map(_string_or_null, value)) if is_flat else ()
     try:
-        return GivenValue(_typed(value), line, item_texts=texts)
+        return GivenValue(_convert_scalars(value), line, item_texts=texts)
     except ValidationError as error:
         return GivenValue(None, line, item_texts=texts, problem=error)
 
 
-def _text_of(scalar: str) -> str | None:
+def _string_or_null(scalar: str) -> str | None:
     is_null = isinstance(scalar, _Unquoted) and scalar in {"~", "null", "Null", "NULL"}
     return None if is_null else str(scalar)
 
 
-def _typed(value: Any, *, is_among_texts: bool = False) -> Any:
+def _convert_scalars(value: Any, *, is_among_texts: bool = False) -> Any:
     """Convert unquoted scalars to their JSON types. Raises ValidationError."""
     if isinstance(value, dict):
-        return {key: _typed(inner) for key, inner in value.items()}
+        return {key: _convert_scalars(inner) for key, inner in value.items()}
     if isinstance(value, list):  # in a list with strings such as SE, NO means Norway
         has_text = any(map(_is_text, value))
-        return [_typed(inner, is_among_texts=has_text) for inner in value]
+        return [_convert_scalars(inner, is_among_texts=has_text) for inner in value]
     if not isinstance(value, _Unquoted):
         return value
     if value.lower() in _WORDS:
         return _WORDS[value.lower()]
-    if found := _NUMBER.fullmatch(value):
-        return int(value) if found["whole"] else float(value)
+    if match := _NUMBER.fullmatch(value):
+        return int(value) if match["whole"] else float(value)
     if _DOUBTFUL.fullmatch(value) and not is_among_texts:
         problem = _(
             "“%(text)s” has two meanings in YAML. Put a string in quotes; otherwise write true, "
@@ -156,4 +162,4 @@ def _typed(value: Any, *, is_among_texts: bool = False) -> Any:
 def _is_text(value: Any) -> bool:
     if not isinstance(value, _Unquoted):
         return isinstance(value, str)
-    return not _DOUBTFUL.fullmatch(value) and isinstance(_typed(value), str)
+    return not _DOUBTFUL.fullmatch(value) and isinstance(_convert_scalars(value), str)
