@@ -48,7 +48,7 @@ from ...writing.delivery import recording_writes
 from ...writing.gate import without_approval
 from .terminal import Exit, Terminal, json_option, one_line
 
-_EXIT_OF: Mapping[type[Exception], Exit] = {
+_EXIT_CODES: Mapping[type[Exception], Exit] = {
     ConflictError: Exit.CONFLICT,
     NotPendingError: Exit.CONFLICT,
     StaleRequestError: Exit.CONFLICT,
@@ -100,9 +100,8 @@ class TerminalCommand(TranslatedCommand):
         except ValidationError as error:
             raise CommandError(one_line(_validation_text(error))) from error
         except RaftConfigError as error:
-            codes = (code for kind, code in _EXIT_OF.items() if isinstance(error, kind))
             text = one_line(localized_message(error))
-            raise CommandError(text, returncode=next(codes, Exit.REFUSED)) from error
+            raise CommandError(text, returncode=_exit_code_for(error)) from error
         except DatabaseFailure as error:
             if writes:
                 text = localized_message(OutcomeUnknownError(writes[0].request_id))
@@ -137,8 +136,16 @@ class TerminalCommand(TranslatedCommand):
         except AwaitingApprovalError as waiting:
             effects = Effects([], consequences_of(waiting.number))
             data = {"change_request": waiting.number, **effects.as_data()}
-            lines = [localized_message(waiting), *(one_line(c.text) for c in effects.consequences)]
+            lines = [localized_message(waiting)]
+            lines += [one_line(consequence.text) for consequence in effects.consequences]
             return terminal.answer(data, lines, Exit.REQUESTED)
+
+
+def _exit_code_for(error: RaftConfigError) -> Exit:
+    for kind, code in _EXIT_CODES.items():
+        if isinstance(error, kind):
+            return code
+    return Exit.REFUSED
 
 
 def _is_closed_pipe(error: OSError) -> bool:
@@ -160,11 +167,11 @@ def _validation_text(error: ValidationError) -> str:
     """All messages in one line, each with the name of its setting."""
     if not hasattr(error, "error_dict"):
         return " ".join(error.messages)
-    return " ".join(
-        f"{name}: {message}" if name in declared() else message
-        for name, messages in error.message_dict.items()
-        for message in messages
-    )
+    parts = []
+    for name, messages in error.message_dict.items():
+        prefix = f"{name}: " if name in declared() else ""
+        parts += [f"{prefix}{message}" for message in messages]
+    return " ".join(parts)
 
 
 @contextmanager
@@ -192,10 +199,11 @@ def require_own_tables() -> None:
     With another node's tables, this node would vote in that node's name. An unavailable database is
     not an error here: the driver retries until it answers.
     """
-    config, table = get_config(), Node._meta.db_table  # noqa: SLF001 -- Django's API
+    config = get_config()
+    table = Node._meta.db_table  # noqa: SLF001 -- Django's API
     with suppress(DatabaseFailure):
         if table not in connections[config.database].introspection.table_names():
             raise unusable_database(OperationalError(f"no such table: {table}"))
-        for found in check_tables_are_our_own(config):
-            if found.is_serious():
-                raise CommandError(f"{found.msg} {found.hint}")
+        for message in check_tables_are_our_own(config):
+            if message.is_serious():
+                raise CommandError(f"{message.msg} {message.hint}")

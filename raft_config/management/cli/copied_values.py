@@ -60,25 +60,21 @@ def copy_values(
     plan = plan.only(plan.values.keys() - kept)
     is_refused = bool(problems) and not options.partial
     outcome = Outcome(0) if is_refused else write(options, lambda: plan, Origin.IMPORT)
-    changes = (
-        outcome.differences
-        if outcome.is_retry
-        else [
-            Difference.of_values(name, present[name], plan.values[name])
-            for name in declared()
-            if name in plan.values
-        ]
-    )
-    lines = [
-        *difference_lines(changes),
-        *(_("%s: changed here already, skipped (--overwrite copies it)") % name for name in kept),
-        *skipped_lines(plan),
-        *(
-            _("%(name)s: cannot be copied: %(problem)s") % {"name": name, "problem": problem}
-            for name, problem in problems.items()
-        ),
-        *notes,
+    if outcome.is_retry:
+        changes = outcome.differences
+    else:
+        names = [name for name in declared() if name in plan.values]
+        changes = [Difference.of_values(name, present[name], plan.values[name]) for name in names]
+
+    lines = difference_lines(changes)
+    lines += [
+        _("%s: changed here already, skipped (--overwrite copies it)") % name for name in kept
     ]
+    lines += skipped_lines(plan)
+    for name, problem in problems.items():
+        facts: dict[str, object] = {"name": name, "problem": problem}
+        lines.append(_("%(name)s: cannot be copied: %(problem)s") % facts)
+    lines += notes
     if is_refused:
         ending = (
             _("Nothing was copied. Correct these values in %s, or add --partial to copy the others")
@@ -87,8 +83,10 @@ def copy_values(
     elif outcome.index:
         facts = {"count": len(changes), "index": outcome.index}
         ending = _("Copied %(count)d (index %(index)d)") % facts
+    elif plan.values:
+        ending = _("Nothing was copied: this is a dry run")
     else:
-        ending = _("Nothing was copied: this is a dry run") if plan.values else _("Nothing to copy")
+        ending = _("Nothing to copy")
     data = {"changes": difference_data(changes), "kept": kept, "problems": problems}
     lines += [ending, *consequence_lines(outcome)]
     terminal.answer({**data, "notes": list(notes), **outcome.as_data()}, lines)
@@ -101,11 +99,13 @@ def declarations_to_paste(sources: Mapping[str, str]) -> list[str]:
     The lines must keep the project's existing keys, or a node would lose its id, its peers and its
     settings.
     """
-    given = given_keys()
-    lines = ["    **RAFT_CONFIG,"] if given else []
+    existing_keys = given_keys()
+    lines = ["    **RAFT_CONFIG,"] if existing_keys else []
     for key, source in sources.items():
-        both = f'dict({source}) | dict(RAFT_CONFIG["{key}"])'  # FIELDSETS may be pairs
-        lines += f'    "{key}": {both if key in given else source},'.split("\n")
+        code = source
+        if key in existing_keys:
+            code = f'dict({source}) | dict(RAFT_CONFIG["{key}"])'  # FIELDSETS may be pairs
+        lines += f'    "{key}": {code},'.split("\n")
     return ["RAFT_CONFIG = {", *lines, "}"]
 
 
@@ -142,10 +142,10 @@ def _plan(
         for name, raw in stored.items()
         if isinstance(raw, SchemaError | ValidationError)
     }
-    given = ChangePlan({name: stored[name] for name in stored if name not in problems})
-    given = given.limited_to(None)
+    plan = ChangePlan({name: stored[name] for name in stored if name not in problems})
+    plan = plan.limited_to(None)
     values: dict[str, Any] = {}
-    for name, raw in given.values.items():
+    for name, raw in plan.values.items():
         try:
             value = declared()[name].clean(raw)
         except (SchemaError, ValidationError) as error:
@@ -155,4 +155,4 @@ def _plan(
             had_rules = isinstance(present[name], Conditional)
             values[name] = loaded.exactly(name, value) if had_rules else value
     expected = {name: loaded.index_of(name) for name in values}
-    return replace(given, values=values, expected=expected), problems
+    return replace(plan, values=values, expected=expected), problems

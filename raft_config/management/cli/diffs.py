@@ -59,14 +59,15 @@ def present_line(name: str, loaded: Loaded) -> str:
 
 def text_data(name: str, text: str) -> Any:
     """An encoded value as JSON."""
-    found = written_text(name, text, json_value)
-    if setting_of(name) is None and found != MASK:
+    value = written_text(name, text, json_value)
+    if setting_of(name) is None and value != MASK:
         with suppress(SchemaError):
             return parse_typed(text)[1]
-    if (state := state_in(name, text)).is_off:
-        kept = state.value_text
-        return {"value": found, "switched_off": True, "held": kept and text_data(name, kept)}
-    return found
+    state = state_in(name, text)
+    if state.is_off:
+        held = text_data(name, state.value_text) if state.value_text else state.value_text
+        return {"value": value, "switched_off": True, "held": held}
+    return value
 
 
 def difference_lines(differences: Iterable[Difference]) -> list[str]:
@@ -81,17 +82,17 @@ def difference_data(differences: Iterable[Difference]) -> dict[str, dict[str, An
     return {difference.name: pair_data("from", "to", difference) for difference in differences}
 
 
-def pair_data(old: str, new: str, difference: Difference) -> dict[str, Any]:
-    """Return the two values under the keys `old` and `new`, omitting one that is not set."""
-    texts = {old: difference.old, new: difference.new}
+def pair_data(old_key: str, new_key: str, difference: Difference) -> dict[str, Any]:
+    """Return the two values under these two keys, omitting one that is not set."""
+    texts = {old_key: difference.old, new_key: difference.new}
     return {
         key: text_data(difference.name, text) for key, text in texts.items() if text is not None
     }
 
 
 def skipped_lines(plan: ChangePlan) -> list[str]:
-    fixed = _("%s: set by an environment variable of this node, skipped")
+    from_environment = _("%s: set by an environment variable of this node, skipped")
     return [
         *(_("%s: not declared here, skipped") % one_line(name) for name in plan.unknown),
-        *(fixed % name for name in plan.from_environment),
+        *(from_environment % name for name in plan.from_environment),
     ]

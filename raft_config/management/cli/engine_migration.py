@@ -30,9 +30,9 @@ CONFIRMATION: Final = "bring back what this node has"
 
 
 def _arguments(parser: ArgumentParser) -> None:
-    which = parser.add_mutually_exclusive_group(required=True)
-    which.add_argument("--to", choices=sorted(ENGINES), help=_("the new engine"))
-    which.add_argument(
+    group = parser.add_mutually_exclusive_group(required=True)
+    group.add_argument("--to", choices=sorted(ENGINES), help=_("the new engine"))
+    group.add_argument(
         "--cancel",
         action="store_true",
         help=_("allow changes again; possible while nothing is in etcd yet"),
@@ -56,9 +56,11 @@ def _run(terminal: Terminal, options: Namespace) -> Exit:
     to_etcd = options.to == ETCD
     plan = engine_migration.plan_to_etcd(node) if to_etcd else engine_migration.plan_to_raft(node)
     if options.dry_run:
-        refused = [_("Refused: %s") % plan.refusal] if plan.refusal else []
+        lines = [plan.text]
+        if plan.refusal:
+            lines.append(_("Refused: %s") % plan.refusal)
         data = {"step": plan.step, "text": plan.text, "refusal": plan.refusal}
-        terminal.answer(data, [plan.text, *refused])
+        terminal.answer(data, lines)
         return Exit.REFUSED if plan.refusal else Exit.DONE
     if plan.refusal:
         raise CommandError(_("Refused: %s") % plan.refusal, returncode=Exit.REFUSED)
@@ -68,22 +70,24 @@ def _run(terminal: Terminal, options: Namespace) -> Exit:
     elif plan.step != "done":
         confirm(plan.text, yes=options.yes)
     if to_etcd:
-        done = engine_migration.move_to_etcd(node, plan, user=login_name())
+        result = engine_migration.move_to_etcd(node, plan, user=login_name())
     else:
-        done = engine_migration.move_to_raft(cast("EtcdNode", node), plan)
-    facts = {"count": done.settings, "index": done.index, "digest": done.digest}
+        result = engine_migration.move_to_raft(cast("EtcdNode", node), plan)
+    facts = {"count": result.settings, "index": result.index, "digest": result.digest}
     is_repair = node.config.engine == options.to
     summary = ngettext(
         "%(count)d setting as of index %(index)d, digest %(digest)s.",
         "%(count)d settings as of index %(index)d, digest %(digest)s.",
-        done.settings,
+        result.settings,
     )
     lines = [
         plan.text,
         summary % facts,
         _(NEXT_WITH_SAME_ENGINE) if is_repair else _(NEXT) % {"to": options.to},
     ]
-    return terminal.answer({"step": plan.step, "index": done.index, "digest": done.digest}, lines)
+    return terminal.answer(
+        {"step": plan.step, "index": result.index, "digest": result.digest}, lines
+    )
 
 
 ACTIONS = (

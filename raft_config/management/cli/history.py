@@ -21,7 +21,7 @@ from ...writing.undo import plan_undo
 from .command import Subcommand, require_setting
 from .diffs import difference_lines, pair_data
 from .terminal import Exit, Terminal, json_option, local_time, one_line, utc_time
-from .write_options import end_of, instant, plan_options, write_plan
+from .write_options import inclusive_end, instant, plan_options, write_plan
 
 
 def _history_arguments(parser: ArgumentParser) -> None:
@@ -36,7 +36,7 @@ def _history_arguments(parser: ArgumentParser) -> None:
         "--since", type=instant, metavar="WHEN", help=_("a day or a time, like 2030-01-31T08:00")
     )
     parser.add_argument(
-        "--until", type=end_of, metavar="WHEN", help=_("the same; a day is included")
+        "--until", type=inclusive_end, metavar="WHEN", help=_("the same; a day is included")
     )
     parser.add_argument(
         "--before", type=int, metavar="INDEX", help=_("only older changes: for the next page")
@@ -52,7 +52,7 @@ def _history_arguments(parser: ArgumentParser) -> None:
 
 
 def _history(terminal: Terminal, options: Namespace) -> Exit:
-    found = history.changes(
+    changes = history.changes(
         names=options.names or None,
         user=options.by,
         origin=options.origin,
@@ -62,11 +62,13 @@ def _history(terminal: Terminal, options: Namespace) -> Exit:
         after_index=options.after,
         limit=max(1, options.limit),
     )
-    for name in () if found else options.names:
-        require_setting(name)  # A removed setting still has a history; a misspelt one has none.
-    names_node = not is_single_site()
-    lines = (_change_line(change, names_node=names_node) for change in found)
-    return terminal.answer([_change_data(change) for change in found], lines)
+    if not changes:
+        # A removed setting still has a history; a misspelt one has none.
+        for name in options.names:
+            require_setting(name)
+    with_node = not is_single_site()
+    lines = (_change_line(change, with_node=with_node) for change in changes)
+    return terminal.answer([_change_data(change) for change in changes], lines)
 
 
 def _change_data(change: Change) -> dict[str, Any]:
@@ -83,11 +85,11 @@ def _change_data(change: Change) -> dict[str, Any]:
     }
 
 
-def _change_line(change: Change, *, names_node: bool) -> str:
+def _change_line(change: Change, *, with_node: bool) -> str:
     note = change.note
     when = f"{datetime.fromisoformat(local_time(note.changed_at)):%Y-%m-%d %H:%M:%S}"
-    where = f"{note.origin}, {note.node}" if names_node else note.origin
-    who = " ".join(filter(None, (note.user, f"({where})")))
+    where = f"{note.origin}, {note.node}" if with_node else note.origin
+    who = f"{note.user} ({where})" if note.user else f"({where})"
     (difference,) = difference_lines([Difference(change.name, change.old, change.new)])
     comment = f"  # {one_line(note.comment)}" if note.comment else ""
     return f"{change.index}  {when}  {one_line(who)}  {difference}{comment}"
@@ -121,7 +123,7 @@ def _revert(terminal: Terminal, options: Namespace) -> Exit:
                 % ", ".join(plan.changed_since),
                 returncode=Exit.CONFLICT,
             )
-        return _possible(plan)
+        return _applicable_plan(plan)
 
     planned = plan_at(options.index)
     # a scheduled change that is restored keeps its original comment
@@ -133,10 +135,12 @@ def _revert(terminal: Terminal, options: Namespace) -> Exit:
 def _restore(terminal: Terminal, options: Namespace) -> Exit:
     title = _("Restored %d") % options.index
     options.comment = options.comment or title
-    return write_plan(terminal, options, lambda: _possible(plan_restore(options.index)), title)
+    return write_plan(
+        terminal, options, lambda: _applicable_plan(plan_restore(options.index)), title
+    )
 
 
-def _possible(plan: ChangePlan) -> ChangePlan:
+def _applicable_plan(plan: ChangePlan) -> ChangePlan:
     plan = plan.limited_to(None)
     plan.require_readable()
     return plan

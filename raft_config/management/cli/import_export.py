@@ -39,27 +39,28 @@ def _diff_arguments(parser: ArgumentParser) -> None:
 
 
 def _diff(terminal: Terminal, options: Namespace) -> Exit:
-    found = _differences(options.what)
-    terminal.answer(difference_data(found), difference_lines(found))
-    return Exit.FOUND if found else Exit.DONE
+    differences = _differences(options.what)
+    terminal.answer(difference_data(differences), difference_lines(differences))
+    return Exit.FOUND if differences else Exit.DONE
 
 
-def _differences(what: Sequence[str]) -> list[Difference]:
-    if not what:
+def _differences(arguments: Sequence[str]) -> list[Difference]:
+    if not arguments:
         with one_version():
             return [
                 Difference.of_values(name, setting.default, config[name])
                 for name, setting in declared().items()
                 if config.source(name) != "default"
             ]
-    if len(what) <= len(("FROM", "TO")) and all(word.isdecimal() for word in what):
+    if len(arguments) <= len(("FROM", "TO")) and all(word.isdecimal() for word in arguments):
         with one_version() as loaded:
-            first, second = [*map(int, what), loaded.version][:2]
-            changed = history.difference(first, second)
+            from_index = int(arguments[0])
+            to_index = int(arguments[1]) if len(arguments) > 1 else loaded.version
+            changed = history.difference(from_index, to_index)
         return [Difference(name, *texts) for name, texts in changed.items()]
-    if len(what) > 1:
+    if len(arguments) > 1:
         raise CommandError(_("Give one file, one index, two indexes, or nothing to compare with."))
-    file = import_export.read_settings(read_input(what[0]), what[0])
+    file = import_export.read_settings(read_input(arguments[0]), arguments[0])
     return import_export.plan_import_here(file, prune=True).differences()
 
 

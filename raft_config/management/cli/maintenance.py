@@ -23,12 +23,13 @@ from .command import Subcommand
 from .diffs import text_line
 from .files import write_text
 from .terminal import Exit, Terminal, one_line
-from .write_options import author_of, catch_up, note_options
+from .write_options import author_from_options, catch_up, note_options
 
 
 def _rewrite(options: Namespace, command: Rewrite | None) -> Outcome:
     return write(
-        lambda: Rewriting(command) if command else None, author_of(options, Origin.MAINTENANCE)
+        lambda: Rewriting(command) if command else None,
+        author_from_options(options, Origin.MAINTENANCE),
     )
 
 
@@ -55,7 +56,10 @@ def _stale(terminal: Terminal, options: Namespace) -> Exit:
     data = {"stale": list(stale.removed), "renamed": stale.renamed}
     renamed = {name: declared()[name].renamed_from for name in stale.renamed.values()}
     command = Rewrite("", texts=stale.texts, renamed=renamed, removed=stale.removed)
-    if not (index := options.prune and _rewrite(options, command if lines else None).index):
+    index = 0
+    if options.prune:
+        index = _rewrite(options, command if lines else None).index
+    if not index:
         terminal.answer(data, lines or [_("Nothing is stale")])
         return Exit.FOUND if lines else Exit.DONE
     lines += [
@@ -77,11 +81,11 @@ def _stale_lines(stale: Stale) -> list[str]:
 
     removed = _("%(old)s: no longer declared: %(value)s")
     renamed = _("%(old)s: the former name of %(name)s: %(value)s")
-    return [
-        *(line(removed, name, name) for name in stale.removed),
-        *(line(renamed, old, name) for old, name in stale.renamed.items()),
-        *(_("%s: its shares still depend on its former name") % name for name in stale.unsalted),
-    ]
+    unsalted = _("%s: its shares still depend on its former name")
+    lines = [line(removed, name, name) for name in stale.removed]
+    lines += [line(renamed, old, name) for old, name in stale.renamed.items()]
+    lines += [unsalted % name for name in stale.unsalted]
+    return lines
 
 
 # -- reencrypt
@@ -89,24 +93,29 @@ def _stale_lines(stale: Stale) -> list[str]:
 
 def _reencrypt(terminal: Terminal, options: Namespace) -> Exit:
     catch_up(options)
-    found = find_reencryption()
-    problems = {name: localized_message(error) for name, error in found.problems.items()}
+    reencryption = find_reencryption()
+    problems = {name: localized_message(error) for name, error in reencryption.problems.items()}
     lines = [
         _("%(name)s: %(problem)s; skipped, set it again") % {"name": name, "problem": problem}
         for name, problem in problems.items()
     ]
-    outcome = _rewrite(options, Rewrite("", texts=found.texts) if found.texts else None)
-    index, names = outcome.index or None, outcome.names if outcome.is_retry else found.names
+    command = Rewrite("", texts=reencryption.texts) if reencryption.texts else None
+    outcome = _rewrite(options, command)
+    index = outcome.index or None
+    names = outcome.names if outcome.is_retry else reencryption.names
     if older := history_with_older_keys():
         text = _(
             "Earlier values of %s in the history still need an older key, and so do earlier "
             "backups. Keep that key for as long as you may want to restore them."
         )
         lines.append(text % ", ".join(older))
-    facts = {"names": ", ".join(names), "index": index}
-    done = _("Encrypted %(names)s again (index %(index)d)") % facts if index else _("Nothing to do")
+    if index:
+        facts = {"names": ", ".join(names), "index": index}
+        lines.append(_("Encrypted %(names)s again (index %(index)d)") % facts)
+    else:
+        lines.append(_("Nothing to do"))
     data = {"names": names, "problems": problems, "history": older, "index": index}
-    return terminal.answer(data, [*lines, done])
+    return terminal.answer(data, lines)
 
 
 # -- stubs

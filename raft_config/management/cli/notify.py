@@ -27,7 +27,7 @@ from .write_options import login_name
 
 def _arguments(parser: ArgumentParser) -> None:
     parser.add_argument("targets", nargs="*", metavar="TARGET", help=_("only these targets"))
-    ways = {
+    actions = {
         "--test": _("send a test message from this process"),
         "--send": _("send what waits from this process, without the pause after a failure"),
         "--skip-one": _("drop the first message that waits for each target that you name"),
@@ -35,7 +35,7 @@ def _arguments(parser: ArgumentParser) -> None:
         "--unmute": _("send from this database, although it was copied or moved"),
     }
     group = parser.add_mutually_exclusive_group()
-    for option, text in ways.items():
+    for option, text in actions.items():
         group.add_argument(option, action="store_true", help=text)
     json_option(parser)
 
@@ -44,9 +44,10 @@ def _notify(terminal: Terminal, options: Namespace) -> Exit:
     from ...notify.muting import is_muted, unmute
 
     node = get_node()
-    targets, skips = _chosen(node, options.targets), options.skip or options.skip_one
+    targets = _select_targets(node, options.targets)
+    skips = options.skip or options.skip_one
     if options.test:
-        return _test(terminal, node, targets)
+        return _send_test_message(terminal, node, targets)
     dropped: list[str] = []
     if options.unmute:
         unmute(node)
@@ -55,18 +56,23 @@ def _notify(terminal: Terminal, options: Namespace) -> Exit:
     elif skips or (options.send and not is_muted(node)):
         catch_up()
         for target in targets:
-            dropped += _move_on(node, target, options)
-    states = [_state(node, target) for target in targets]
-    found = [finding.sentence for finding in check_notifications(node)]
-    lines = [_("%(name)s: %(waiting)d waiting") % state + _problem(state) for state in states]
-    data = {"targets": states, "findings": found} | ({"dropped": dropped} if dropped else {})
-    terminal.answer(
-        data, [*(_("Dropped: %s") % description for description in dropped), *lines, *found]
-    )
-    return Exit.FOUND if found or any(state["problem"] for state in states) else Exit.DONE
+            dropped += _send_or_skip(node, target, options)
+    states = [_target_state(node, target) for target in targets]
+    sentences = [finding.sentence for finding in check_notifications(node)]
+    lines = [
+        _("%(name)s: %(waiting)d waiting") % state + _failure_suffix(state) for state in states
+    ]
+    data: dict[str, object] = {"targets": states, "findings": sentences}
+    if dropped:
+        data["dropped"] = dropped
+    dropped_lines = [_("Dropped: %s") % subject for subject in dropped]
+    terminal.answer(data, [*dropped_lines, *lines, *sentences])
+    if sentences or any(state["problem"] for state in states):
+        return Exit.FOUND
+    return Exit.DONE
 
 
-def _chosen(node: Node, names: list[str]) -> list[Target]:
+def _select_targets(node: Node, names: list[str]) -> list[Target]:
     known = {target.name: target for target in node.config.notify}
     if not known and not wrong_targets():
         raise CommandError(
@@ -78,29 +84,36 @@ def _chosen(node: Node, names: list[str]) -> list[Target]:
     return [known[name] for name in names or known]
 
 
-def _test(terminal: Terminal, node: Node, targets: list[Target]) -> Exit:
+def _send_test_message(terminal: Terminal, node: Node, targets: list[Target]) -> Exit:
     from ...notify.channels import deliver
     from ...notify.messages import Message
     from ...notify.muting import is_muted
 
-    found = [findings.NOTIFY_WRONG("notifications", problem=problem) for problem in wrong_targets()]
+    site_findings = [
+        findings.NOTIFY_WRONG("notifications", problem=problem) for problem in wrong_targets()
+    ]
     if is_muted(node):  # staging must not post to production's chat, even as a test
-        found.append(findings.NOTIFY_MUTED("notifications"))
+        site_findings.append(findings.NOTIFY_MUTED("notifications"))
         problems = [_("muted")] * len(targets)
     else:
         message = Message("test", 0, Note(time.time(), login_name(), "cli", node.node_id))
         outcomes = (deliver(target, message) for target in targets)
         problems = [outcome.problem or outcome.refused for outcome in outcomes]
-    results = [
-        {"name": target.name, "problem": it} for target, it in zip(targets, problems, strict=True)
-    ]
-    lines = [result["name"] + (_problem(result) or ": " + _("delivered")) for result in results]
-    sentences = [finding.sentence for finding in found]
+    results = []
+    lines = []
+    for target, problem in zip(targets, problems, strict=True):
+        result = {"name": target.name, "problem": problem}
+        results.append(result)
+        if problem:
+            lines.append(target.name + _failure_suffix(result))
+        else:
+            lines.append(target.name + ": " + _("delivered"))
+    sentences = [finding.sentence for finding in site_findings]
     terminal.answer({"targets": results, "findings": sentences}, [*lines, *sentences])
-    return Exit.REFUSED if found or any(problems) else Exit.DONE
+    return Exit.REFUSED if site_findings or any(problems) else Exit.DONE
 
 
-def _move_on(node: Node, target: Target, options: Namespace) -> list[str]:
+def _send_or_skip(node: Node, target: Target, options: Namespace) -> list[str]:
     """Send or skip. Return the subject of the message that `--skip-one` has dropped, if any."""
     from ...notify.messages import waiting_messages
     from ...notify.positions import Position, begin, positions, store
@@ -112,13 +125,15 @@ def _move_on(node: Node, target: Target, options: Namespace) -> list[str]:
         send_waiting(node, target, at_once=True)
     elif position and options.skip:
         store(target, Position(node.storage.version(), stored_at=position.stored_at))
-    elif position and (first := next(waiting_messages(target, position.index), None)):
-        store(target, Position(first.index, stored_at=position.stored_at))
-        return [first.subject]
+    elif position:
+        first = next(waiting_messages(target, position.index), None)
+        if first:
+            store(target, Position(first.index, stored_at=position.stored_at))
+            return [first.subject]
     return []
 
 
-def _state(node: Node, target: Target) -> dict[str, Any]:
+def _target_state(node: Node, target: Target) -> dict[str, Any]:
     from ...notify.messages import next_entries
     from ...notify.positions import positions
 
@@ -131,8 +146,11 @@ def _state(node: Node, target: Target) -> dict[str, Any]:
     }
 
 
-def _problem(state: dict[str, Any]) -> str:
-    return ": " + _("failed (%s)") % state["problem"] if state["problem"] else ""
+def _failure_suffix(state: dict[str, Any]) -> str:
+    problem: str = state["problem"]
+    if not problem:
+        return ""
+    return ": " + _("failed (%s)") % problem
 
 
 ACTIONS = (

@@ -49,10 +49,10 @@ def operate(terminal: Terminal, options: Namespace, operation: Operation) -> Exi
         return terminal.answer({"done": False, "text": plan.text, "index": 0}, [plan.text])
     confirm(plan.text, yes=options.yes)
     terminal.notify(_("Waiting for the cluster ..."))
-    done = cluster.perform(operation, force=force, timeout_seconds=options.timeout)
-    ending = _("Done (index %d).") % done.index if done.index else _("Done.")
+    result = cluster.perform(operation, force=force, timeout_seconds=options.timeout)
+    ending = _("Done (index %d).") % result.index if result.index else _("Done.")
     return terminal.answer(
-        {"done": True, "text": done.text, "index": done.index}, [done.text, ending]
+        {"done": True, "text": result.text, "index": result.index}, [result.text, ending]
     )
 
 
@@ -65,12 +65,12 @@ def confirm(text: str, *, yes: bool) -> None:
         raise CommandError(_("Nothing was done."), returncode=Exit.USAGE)
 
 
-def confirm_by_typing(text: str, words: str, given: str | None) -> None:
+def confirm_by_typing(text: str, words: str, typed: str | None) -> None:
     """Ask a person to type the words; a script gives them with --confirm."""
-    if given is None:
+    if typed is None:
         question = _('Type "%s" to do it:') % words
-        given = _prompt(text, question, option=f'--confirm "{words}"')
-    if given != words:
+        typed = _prompt(text, question, option=f'--confirm "{words}"')
+    if typed != words:
         problem = _('Nothing was done: "%s" was not typed.') % words
         raise CommandError(problem, returncode=Exit.USAGE)
 

@@ -17,17 +17,19 @@ from ...writing.trial import Present
 from .command import Subcommand
 from .diffs import difference_data, difference_lines
 from .terminal import Exit, Terminal, json_option, local_time, one_line
-from .write_options import author_of, note_options
+from .write_options import author_from_options, note_options
 
 
 def _requests(terminal: Terminal, _options: Namespace) -> Exit:
-    found = requests.open_requests()
-    outdated, present = requests.outdated_reasons(found), Present()
-    rows = [
-        (request, outdated[request.number], requests.effects_of_request(request, present=present))
-        for request in found
-    ]
-    data, lines = [_data(*row) for row in rows], [line for row in rows for line in _lines(*row)]
+    open_requests = requests.open_requests()
+    outdated = requests.outdated_reasons(open_requests)
+    present = Present()
+    data = []
+    lines = []
+    for request in open_requests:
+        effects = requests.effects_of_request(request, present=present)
+        data.append(_data(request, outdated[request.number], effects))
+        lines += _lines(request, outdated[request.number], effects)
     return terminal.answer(data, lines or [_("No request is waiting.")])
 
 
@@ -40,27 +42,30 @@ def _data(request: ChangeRequest, outdated: str, effects: Effects) -> dict[str, 
     else:
         times = {"apply_at": command.apply_at, "expires_at": command.expires_at}
         cancels = None
+    times["deadline"] = request.deadline
+    local_times = {name: local_time(at) if at else at for name, at in times.items()}
+    consequences = []
+    if not outdated:
+        consequences = [consequence.as_data() for consequence in effects.consequences]
     return {
         "number": request.number,
         "user": request.note.user,
         "comment": request.note.comment,
         "changes": difference_data(effects.differences),
-        "consequences": []
-        if outdated
-        else [consequence.as_data() for consequence in effects.consequences],
-        **{
-            name: at and local_time(at)
-            for name, at in {**times, "deadline": request.deadline}.items()
-        },
+        "consequences": consequences,
+        **local_times,
         "cancels": cancels,
         "outdated": outdated or None,
     }
 
 
 def _lines(request: ChangeRequest, outdated: str, effects: Effects) -> list[str]:
-    note, (differences, consequences) = request.note, effects
-    notes = [f"{_('Out of date:')} {outdated}"] if outdated else [c.text for c in consequences]
-    details = [*difference_lines(differences), *notes]
+    details = difference_lines(effects.differences)
+    if outdated:
+        details.append(f"{_('Out of date:')} {outdated}")
+    else:
+        details += [consequence.text for consequence in effects.consequences]
+    note = request.note
     title = f"{request.number}  {local_time(note.changed_at)}  {note.user}  # {note.comment}"
     return [one_line(title), *(f"    {one_line(detail)}" for detail in details)]
 
@@ -71,7 +76,7 @@ def _close_arguments(parser: ArgumentParser) -> None:
 
 
 def _close(status: RequestStatus, terminal: Terminal, options: Namespace) -> Exit:
-    author = author_of(options)
+    author = author_from_options(options)
     outcome = write(
         lambda: requests.plan_answer(options.number, status, author), author, may_wait=False
     )
@@ -86,16 +91,22 @@ ACTIONS = (
     Subcommand(
         "requests", noop("show the changes that wait for an approval"), json_option, _requests
     ),
-    *(
-        Subcommand(name, text, _close_arguments, partial(_close, status))
-        for name, status, text in (
-            (
-                "approve",
-                RequestStatus.APPROVED,
-                noop("approve somebody else's request, and so make its change"),
-            ),
-            ("decline", RequestStatus.DECLINED, noop("decline somebody else's request")),
-            ("withdraw", RequestStatus.WITHDRAWN, noop("withdraw your own request")),
-        )
+    Subcommand(
+        "approve",
+        noop("approve somebody else's request, and so make its change"),
+        _close_arguments,
+        partial(_close, RequestStatus.APPROVED),
+    ),
+    Subcommand(
+        "decline",
+        noop("decline somebody else's request"),
+        _close_arguments,
+        partial(_close, RequestStatus.DECLINED),
+    ),
+    Subcommand(
+        "withdraw",
+        noop("withdraw your own request"),
+        _close_arguments,
+        partial(_close, RequestStatus.WITHDRAWN),
     ),
 )

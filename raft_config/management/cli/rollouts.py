@@ -62,18 +62,21 @@ def _arguments(parser: ArgumentParser) -> None:
 
 
 def _rollout(terminal: Terminal, options: Namespace) -> Exit:
-    name, starts = options.name, options.value is not None
-    has_plan = options.step or options.no_guard or options.min_requests is not None
-    if (has_plan and not starts) or (options.do and (starts or not name)):
+    name = options.name
+    starts = options.value is not None
+    has_start_options = options.step or options.no_guard or options.min_requests is not None
+    lacks_value = has_start_options and not starts
+    has_misplaced_action = options.do and (starts or not name)
+    if lacks_value or has_misplaced_action:
         raise CommandError(
             _("Write NAME VALUE --step ... to start a roll-out, or NAME and what to do with it.")
         )
     if name is None:
         with one_version():
-            found = under_way()
-        lines = [line for progress in found for line in _lines(progress)]
+            running = under_way()
+        lines = [line for progress in running for line in _lines(progress)]
         return terminal.answer(
-            [progress.as_data() for progress in found], lines or [_("No roll-out is under way")]
+            [progress.as_data() for progress in running], lines or [_("No roll-out is under way")]
         )
     require_setting(name)
     outcome = Outcome(0)
@@ -86,12 +89,15 @@ def _rollout(terminal: Terminal, options: Namespace) -> Exit:
         last = status(name)
     if last is None:
         raise CommandError(_("%s has had no roll-out lately.") % name)
-    data = last.as_data() | (outcome.as_data() if outcome.index else {})
+    data = last.as_data()
+    if outcome.index:
+        data = data | outcome.as_data()
     return terminal.answer(data, [*_lines(last), *consequence_lines(outcome)])
 
 
 def _plan(options: Namespace) -> ChangePlan:
-    name, expected = options.name, options.expected_index
+    name = options.name
+    expected = options.expected_index
     if options.do:
         return changes.plan_action(name, options.do, expected_index=expected)
     setting = require_setting(name)
@@ -105,37 +111,38 @@ def _plan(options: Namespace) -> ChangePlan:
     )
 
 
-def _lines(found: RolloutStatus) -> Iterator[str]:
-    if found.is_over:  # the setting may not have the value of the roll-out
-        facts = {"name": found.name, "value": found.value}
+def _lines(progress: RolloutStatus) -> Iterator[str]:
+    if progress.is_over:  # the setting may not have the value of the roll-out
+        facts = {"name": progress.name, "value": progress.value}
         title = _("The roll-out of %(name)s to %(value)s") % facts
         # a setting that was reset has no index
-        index = found.changes[-1].index if found.changes else found.index
-        yield one_line(f"{title}: {found} (index {index})")
+        index = progress.changes[-1].index if progress.changes else progress.index
+        yield one_line(f"{title}: {progress} (index {index})")
     else:
-        yield one_line(f"{found.name} = {found.value}: {found} (index {found.index})")
-    for number, step in enumerate(found.rollout.steps):
-        mark = ">" if number == found.rollout.step else " "
-        is_deferred = number in found.rollout.deferred_steps
+        yield one_line(f"{progress.name} = {progress.value}: {progress} (index {progress.index})")
+    for number, step in enumerate(progress.rollout.steps):
+        mark = ">" if number == progress.rollout.step else " "
+        is_deferred = number in progress.rollout.deferred_steps
         note = f" ({_('too few requests to judge')})" if is_deferred else ""
         yield one_line(f"  {mark} {step.condition}, {step.duration}{note}")
-    yield from (f"  {one_line(note)}" for note in _notes(found) if note)
-    if found.is_over:
-        yield present_line(found.name, latest())
+    yield from (f"  {one_line(note)}" for note in _notes(progress) if note)
+    if progress.is_over:
+        yield present_line(progress.name, latest())
 
 
-def _notes(found: RolloutStatus) -> Iterator[str]:
-    if found.is_over:
-        yield from (change.note.comment for change in found.changes[-1:])
+def _notes(progress: RolloutStatus) -> Iterator[str]:
+    if progress.is_over:
+        if progress.changes:
+            yield progress.changes[-1].note.comment
         return
-    if waiting_for := found.waiting_for:
-        yield from (waiting_for, found.advice)
-    elif found.due_at:
-        yield _("The step lasts until %s.") % local_time(found.due_at)
-    if not waiting_for and found.tally.rollout:
-        yield found.verdict.reason
-    if found.tally.rollout and found.counts not in found.verdict.reason:
-        yield found.counts
+    if waiting_for := progress.waiting_for:
+        yield from (waiting_for, progress.advice)
+    elif progress.due_at:
+        yield _("The step lasts until %s.") % local_time(progress.due_at)
+    if not waiting_for and progress.tally.rollout:
+        yield progress.verdict.reason
+    if progress.tally.rollout and progress.counts not in progress.verdict.reason:
+        yield progress.counts
 
 
 ACTIONS = (

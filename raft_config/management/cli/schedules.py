@@ -33,22 +33,28 @@ from .write_options import (
 
 
 def _schedule(terminal: Terminal, _options: Namespace) -> Exit:
-    found = history.scheduled()
-    lines = [line for change in found for line in _scheduled_lines(change)]
+    changes = history.scheduled()
+    lines = [line for change in changes for line in _scheduled_lines(change)]
     lines += map(_timeline_line, _timelines())
-    data = [_scheduled_data(change) for change in found]
+    data = [_scheduled_data(change) for change in changes]
     return terminal.answer(data, lines or [_("Nothing is scheduled")])
 
 
 def _scheduled_data(change: Scheduled) -> dict[str, Any]:
-    texts = change.values.items()
+    values = {}
+    reset = []
+    for name, text in change.values.items():
+        if text is None:
+            reset.append(name)
+        else:
+            values[name] = text_data(name, text)
     return {
         "id": change.schedule_id,
         "apply_at": utc_time(change.apply_at),
-        "expires_at": change.expires_at and utc_time(change.expires_at),
+        "expires_at": utc_time(change.expires_at) if change.expires_at else None,
         "reverts": isinstance(read_scheduled(change), TemporaryEnd),
-        "values": {name: text_data(name, text) for name, text in texts if text is not None},
-        "reset": [name for name, text in texts if text is None],
+        "values": values,
+        "reset": reset,
         "user": change.note.user,
         "comment": change.note.comment,
     }
@@ -79,14 +85,19 @@ def _timeline_arguments(parser: ArgumentParser) -> None:
 def _timeline(terminal: Terminal, options: Namespace) -> Exit:
     for name in options.names:
         require_setting(name)
-    found = _timelines(options.names)
-    data = {timeline.name: timeline_data(timeline) for timeline in found}
-    return terminal.answer(data, [*map(_timeline_line, found)] or [_("Nothing is scheduled")])
+    timelines = _timelines(options.names)
+    data = {timeline.name: timeline_data(timeline) for timeline in timelines}
+    lines = [_timeline_line(timeline) for timeline in timelines]
+    return terminal.answer(data, lines or [_("Nothing is scheduled")])
 
 
 def _timelines(names: Sequence[str] = ()) -> list[Timeline]:
-    states, now = current_states(names or None).values(), get_node().clock()
-    return [timeline_of(state, now) for state in states if names or state.planned or state.end]
+    """The timelines of `names`; by default, of all settings for which something is scheduled."""
+    states = list(current_states(names or None).values())
+    now = get_node().clock()
+    if not names:
+        states = [state for state in states if state.planned or state.end]
+    return [timeline_of(state, now) for state in states]
 
 
 def _timeline_line(timeline: Timeline) -> str:
@@ -106,19 +117,27 @@ def _edit_arguments(parser: ArgumentParser) -> None:
     parser.add_argument(
         "assignments", nargs="*", metavar="NAME=VALUE", help=_("the values that are to differ")
     )
-    for name, time_help, without, without_help in (
-        ("apply-at", _("another start"), "--now", _("make the change now")),
-        ("expires-at", _("another end"), "--no-end", _("make it permanent")),
-    ):
-        choice, key = parser.add_mutually_exclusive_group(), f"new_{name.replace('-', '_')}"
-        choice.add_argument(f"--{name}", dest=key, type=instant, metavar="WHEN", help=time_help)
-        choice.add_argument(without, action="store_true", help=without_help)
+    start = parser.add_mutually_exclusive_group()
+    start.add_argument(
+        "--apply-at", dest="new_apply_at", type=instant, metavar="WHEN", help=_("another start")
+    )
+    start.add_argument("--now", action="store_true", help=_("make the change now"))
+    end = parser.add_mutually_exclusive_group()
+    end.add_argument(
+        "--expires-at", dest="new_expires_at", type=instant, metavar="WHEN", help=_("another end")
+    )
+    end.add_argument("--no-end", action="store_true", help=_("make it permanent"))
 
 
 def _edit(terminal: Terminal, options: Namespace) -> Exit:
     values = assigned_values(options.assignments) if options.assignments else {}
-    start = None if options.now else options.new_apply_at or ...
-    end = None if options.no_end else options.new_expires_at or ...
+    # For `plan_edit`, None removes a time and ... leaves it unchanged.
+    start = options.new_apply_at or ...
+    if options.now:
+        start = None
+    end = options.new_expires_at or ...
+    if options.no_end:
+        end = None
     if not values and start is ... and end is ...:
         raise CommandError(_("Give a new value or a new time."))
     make_plan = partial(plan_edit, options.id, values, apply_at=start, expires_at=end)

@@ -48,10 +48,9 @@ def _unused(terminal: Terminal, options: Namespace) -> Exit:
     removable = [name for name, setting in declared().items() if not setting.permanent]
     unnamed = [name for name in removable if name not in named]
     with one_version() as loaded:
-        ages = dict(_settled(loaded))
-    settled = {
-        name: ages[name] for name in removable if name in ages and ages[name] >= options.days
-    }
+        ages = dict(_flag_ages(loaded))
+    old_flags = {name for name, days in ages.items() if days >= options.days}
+    settled = {name: ages[name] for name in removable if name in old_flags}
 
     lines = [_("%s: no code or template names it") % name for name in unnamed]
     for name, days in settled.items():
@@ -61,7 +60,7 @@ def _unused(terminal: Terminal, options: Namespace) -> Exit:
     has_unused = bool(lines)
     if not has_unused:
         lines.append(_("Nothing is unused"))
-    lines += [f"{found['place']}: {found['problem']}" for found in wrong]
+    lines += [f"{mistake['place']}: {mistake['problem']}" for mistake in wrong]
 
     notes = _notes(files, has_unused=has_unused)
     data = {"unnamed": unnamed, "settled": settled, "undeclared": wrong, "notes": notes}
@@ -85,22 +84,26 @@ def _notes(files: ProjectFiles, *, has_unused: bool) -> list[str]:
     return notes
 
 
-def _settled(loaded: Loaded) -> Iterator[tuple[str, int]]:
+def _flag_ages(loaded: Loaded) -> Iterator[tuple[str, int]]:
     """Yield (name, age in days) for flags with one value for all and no scheduled change."""
-    planned = {name for schedule in history.scheduled() for name in schedule.values}
-    last = history.latest()
+    scheduled = {name for schedule in history.scheduled() for name in schedule.values}
+    last_changes = history.latest()
     oldest = Change.objects.using(get_config().database).aggregate(at=Min("changed_at"))["at"]
     for name, setting in declared().items():
-        conditional, value = loaded.conditional.get(name), loaded.values[name]
-        differs = conditional and any(
-            case_value != value for _text, case_value in conditional.cases
-        )
-        if not isinstance(value, bool) or differs or name in planned or setting.is_from_environment:
+        value = loaded.values[name]
+        if not isinstance(value, bool) or name in scheduled or setting.is_from_environment:
             continue
-        # A stored value whose change was trimmed from the history predates the oldest entry.
-        at = last[name].note.changed_at if name in last else loaded.index_of(name) and oldest
-        if at:
-            yield name, int(time.time() - at) // DAY_SECONDS
+        conditional = loaded.conditional.get(name)
+        if conditional and any(case_value != value for _text, case_value in conditional.cases):
+            continue
+        changed_at = None
+        if name in last_changes:
+            changed_at = last_changes[name].note.changed_at
+        elif loaded.index_of(name):
+            # A stored value whose change was trimmed from the history predates the oldest entry.
+            changed_at = oldest
+        if changed_at:
+            yield name, int(time.time() - changed_at) // DAY_SECONDS
 
 
 ACTIONS = (

@@ -60,39 +60,34 @@ def _list(terminal: Terminal, options: Namespace) -> Exit:
         names = groups()[options.group]
     with one_version() as loaded:
         if options.changed:
-            names = [
-                name
-                for name in names
-                if config.source(name) != "default" or name in loaded.unreadable
-            ]
-        found = [_setting_data(name, loaded) for name in names]
-        words = {"cluster": "stored"} if is_single_site() else {}
+            changed = {name for name in names if config.source(name) != "default"}
+            names = [name for name in names if name in changed or name in loaded.unreadable]
+        data = [_setting_data(name, loaded) for name in names]
+        source_labels = {"cluster": "stored"} if is_single_site() else {}
         lines = []
         for name in names:
             source = loaded.problem_of(name) or config.source(name)
-            lines.append(f"{present_line(name, loaded)}  ({words.get(source, source)})")
-    return terminal.answer(found, lines)
+            lines.append(f"{present_line(name, loaded)}  ({source_labels.get(source, source)})")
+    return terminal.answer(data, lines)
 
 
 def _setting_data(name: str, loaded: Loaded) -> dict[str, Any]:
     setting = declared()[name]
+    data = {"name": name, "value": json_value(setting, config[name])}
     conditional = loaded.conditional.get(name)
-    return {
-        "name": name,
-        "value": json_value(setting, config[name]),
-        **({} if conditional is None else {"when": json_value(setting, conditional)["when"]}),
-        **(
-            {"switched_off": True, "held": json_value(setting, loaded.off[name])}
-            if name in loaded.off
-            else {}
-        ),
-        "default": json_value(setting, setting.default),
-        "type": setting.kind_name,
-        "group": setting.group,
-        "source": config.source(name),
-        **({"problem": loaded.problem_of(name)} if name in loaded.unreadable else {}),
-        "index": loaded.index_of(name),
-    }
+    if conditional is not None:
+        data["when"] = json_value(setting, conditional)["when"]
+    if name in loaded.off:
+        data["switched_off"] = True
+        data["held"] = json_value(setting, loaded.off[name])
+    data["default"] = json_value(setting, setting.default)
+    data["type"] = setting.kind_name
+    data["group"] = setting.group
+    data["source"] = config.source(name)
+    if name in loaded.unreadable:
+        data["problem"] = loaded.problem_of(name)
+    data["index"] = loaded.index_of(name)
+    return data
 
 
 def _get_arguments(parser: ArgumentParser) -> None:
@@ -135,19 +130,25 @@ def _explain(terminal: Terminal, options: Namespace) -> Exit:
     setting = require_setting(options.name)
     visitor = described_visitor(options.user, options.known)
     with one_version():
-        found = explain(options.name, visitor)
+        explanation = explain(options.name, visitor)
     data = {
         "name": options.name,
-        "value": json_value(setting, found.value),
-        "source": found.source,
-        "condition": found.condition or None,
-        "verdicts": [asdict(verdict) for verdict in found.verdicts],
+        "value": json_value(setting, explanation.value),
+        "source": explanation.source,
+        "condition": explanation.condition or None,
+        "verdicts": [asdict(verdict) for verdict in explanation.verdicts],
     }
-    reasons = [one_line(f"  {verdict.condition}: {verdict.reason}") for verdict in found.verdicts]
-    reasons += [one_line("  " + _("Assumed: %s") % assumption) for assumption in found.assumed]
-    line = f"{options.name} = {value_line(setting, found.value)}  ({one_line(found.reason)})"
-    if not found.is_certain:
-        line = f"{options.name}: {one_line(found.reason)}"
+    reasons = [
+        one_line(f"  {verdict.condition}: {verdict.reason}") for verdict in explanation.verdicts
+    ]
+    reasons += [
+        one_line("  " + _("Assumed: %s") % assumption) for assumption in explanation.assumed
+    ]
+    reason = one_line(explanation.reason)
+    if explanation.is_certain:
+        line = f"{options.name} = {value_line(setting, explanation.value)}  ({reason})"
+    else:
+        line = f"{options.name}: {reason}"
     return terminal.answer(data, [line, *reasons] if options.verbosity > 1 else [line])
 
 
@@ -188,16 +189,16 @@ def _set_arguments(parser: ArgumentParser) -> None:
 
 def assigned_values(words: Sequence[str]) -> dict[str, Any]:
     """The values in NAME VALUE, or in NAME=VALUE pairs."""
-    texts = _assignments(words)
+    texts = _split_assignments(words)
     settings = {name: require_setting(name) for name in texts}
     if sum(text in (None, "-") for text in texts.values()) > 1:
         raise CommandError(_("Only one value can be read from standard input."))
-    given = {name: given_text(settings[name], name, texts[name]) for name in texts}
-    return _parsed(settings, given)
+    raw_values = {name: given_text(settings[name], name, texts[name]) for name in texts}
+    return _parse_values(settings, raw_values)
 
 
 def _set(terminal: Terminal, options: Namespace) -> Exit:
-    settings = {name: require_setting(name) for name in _assignments(options.assignments)}
+    settings = {name: require_setting(name) for name in _split_assignments(options.assignments)}
     expected = expected_indexes(options.expected_index, list(settings))
     values = assigned_values(options.assignments)
     if options.when or options.for_everybody:
@@ -214,29 +215,34 @@ def _set(terminal: Terminal, options: Namespace) -> Exit:
         return write_plan(terminal, options, lambda: plan)
     outcome = write(options, lambda: plan)
     stored = {name: state_in(name, new) for name, _old, new in outcome.differences}
-    data, lines = {}, []
-    for name in [*filter(stored.__contains__, values), *sorted(stored.keys() - values)]:
+    names = [name for name in values if name in stored]
+    names += sorted(stored.keys() - values)
+    data = {}
+    lines = []
+    for name in names:
         # omit the conditions, which stay unchanged
         is_plain = outcome.apply_at and not options.when
         value = stored[name].value if is_plain else stored[name].given
         data[name] = json_value(require_setting(name), value)
         lines.append(f"{name} = {value_line(require_setting(name), value)}")
-    lines += [_ending(outcome), *consequence_lines(outcome)]
+    lines += [_set_summary(outcome), *consequence_lines(outcome)]
     return terminal.answer({**outcome.as_data(), "values": data}, lines)
 
 
-def _ending(outcome: Outcome) -> str:
-    start, end = (at and local_time(at) for at in (outcome.apply_at, outcome.expires_at))
-    index = outcome.index
-    facts = {"when": start or end, "end": end, "index": index}
+def _set_summary(outcome: Outcome) -> str:
+    start = local_time(outcome.apply_at) if outcome.apply_at else None
+    end = local_time(outcome.expires_at) if outcome.expires_at else None
+    facts = {"when": start or end, "end": end, "index": outcome.index}
     if start and end:
         return _("Scheduled for %(when)s, until %(end)s (index %(index)d)") % facts
     if start:
         return _("Scheduled for %(when)s (index %(index)d)") % facts
-    return _("Set until %(when)s (index %(index)d)") % facts if end else _("Set (index %d)") % index
+    if end:
+        return _("Set until %(when)s (index %(index)d)") % facts
+    return _("Set (index %d)") % outcome.index
 
 
-def _assignments(words: Sequence[str]) -> dict[str, str | None]:
+def _split_assignments(words: Sequence[str]) -> dict[str, str | None]:
     """The string for each name; None where the value was left out."""
     if "=" not in words[0]:
         if len(words) > len(("NAME", "VALUE")):
@@ -244,33 +250,33 @@ def _assignments(words: Sequence[str]) -> dict[str, str | None]:
                 _("Write NAME VALUE for one setting, or NAME=VALUE for each of several.")
             )
         return {words[0]: words[1] if len(words) > 1 else None}
-    found: dict[str, str | None] = {}
+    texts: dict[str, str | None] = {}
     for word in words:
         name, equals, text = word.partition("=")
         if not name or not equals:
             raise CommandError(_("%r is not of the form NAME=VALUE.") % word)
-        if name in found:
+        if name in texts:
             raise CommandError(_("%s is given twice.") % name)
-        found[name] = text
-    return found
+        texts[name] = text
+    return texts
 
 
 def given_text(setting: Setting, name: str, text: str | None) -> str:
     """The value as a string: from the command line, from standard input, or typed at a prompt."""
     if text is None:
-        return _with_file_content(setting, _typed_text(setting, name))
+        return _with_file_content(setting, _prompt_for_value(setting, name))
     if setting.kind.stored == "file" and not text.startswith("data:"):
-        return _data_url_of(text)
+        return _read_as_data_url(text)
     if text == "-":
-        arrived = decode_text(read_standard_input())
-        if not arrived:
+        piped = decode_text(read_standard_input())
+        if not piped:
             # The program before the pipe failed, or `docker exec` lacks -i.
             problem = _(
                 "Nothing arrived on standard input, so %s was not changed. To set an empty value, "
                 "send an empty line."
             )
             raise CommandError(problem % name)
-        return arrived.removesuffix("\n")
+        return piped.removesuffix("\n")
     if setting.secret:
         problem = _(
             "%(name)s is a secret, and other users of this machine can see a command line. Leave "
@@ -284,14 +290,14 @@ def _with_file_content(setting: Setting, text: str) -> str:
     """Return a data URL if a file setting is given a path; otherwise return `text`."""
     # Path.is_file() raises an error for a string that is too long for a path, such as a data URL.
     is_path = setting.kind.stored == "file" and os.path.isfile(text)  # noqa: PTH113
-    return _data_url_of(text) if is_path else text
+    return _read_as_data_url(text) if is_path else text
 
 
-def _data_url_of(path: str) -> str:
+def _read_as_data_url(path: str) -> str:
     return as_data_url("", "" if path == "-" else Path(path).name, read_input(path))
 
 
-def _typed_text(setting: Setting, name: str) -> str:
+def _prompt_for_value(setting: Setting, name: str) -> str:
     if not sys.stdin.isatty():
         problem = _("Give a value, or - to read it from standard input: set %s -.")
         raise CommandError(problem % name)
@@ -301,7 +307,7 @@ def _typed_text(setting: Setting, name: str) -> str:
         raise CommandError(_("Nothing was typed, so nothing was changed.")) from error
 
 
-def _parsed(settings: Mapping[str, Setting], texts: Mapping[str, str]) -> dict[str, Any]:
+def _parse_values(settings: Mapping[str, Setting], texts: Mapping[str, str]) -> dict[str, Any]:
     """Parse the values. Raises one ValidationError for all invalid ones."""
     values: dict[str, Any] = {}
     errors: dict[str, ValidationError] = {}
@@ -349,8 +355,10 @@ def _switch(terminal: Terminal, options: Namespace, *, off: bool) -> Exit:
     was_off = any(state_in(name, old).is_off for _name, old, _new in outcome.differences)
     if off:
         ending = _("Switched off (index %d)")
+    elif was_off:
+        ending = _("Resumed (index %d)")
     else:
-        ending = _("Resumed (index %d)") if was_off else _("It was not switched off (index %d)")
+        ending = _("It was not switched off (index %d)")
     lines = [present_line(name, latest()), ending % outcome.index, *consequence_lines(outcome)]
     return terminal.answer({**outcome.as_data(), "name": name, "switched_off": off}, lines)
 

@@ -71,29 +71,29 @@ def _arguments(parser: ArgumentParser) -> None:
 
 
 def _copy(terminal: Terminal, options: Namespace) -> Exit:
-    found = _stored()
-    relations = [_relation(text) for text in options.relation]
-    undeclared = [name for name in found if name not in declared()]
+    rows_by_name = _read_rows()
+    relations = [_parse_relation(text) for text in options.relation]
+    undeclared = [name for name in rows_by_name if name not in declared()]
     must_declare = bool(undeclared) and not options.partial
     review = _review_code() if options.dry_run or must_declare else CodeReview()
-    without_row = _flags_without_row(review.flags, found)
+    without_row = _flags_without_row(review.flags, rows_by_name)
     if must_declare:
-        lines = [_declaration_of_row(name, found[name][0]) for name in undeclared]
+        lines = [_declaration_of_row(name, rows_by_name[name][0]) for name in undeclared]
         snippet = _snippet([*lines, *map(_declaration_of_use, without_row.values())])
         names = [*undeclared, *without_row]
         return declare_first(terminal, names, snippet, is_dry=options.dry_run, notes=review.notes)
     values: dict[str, Any] = {}
     notes: list[str] = []
-    for name, stored in found.items():
-        several = noop("waffle has more than one of this name: %(names)s")
-        toggles = ", ".join(f"{type(toggle).__name__} {toggle}" for toggle in stored)
-        if len(stored) > 1:
+    for name, rows in rows_by_name.items():
+        if len(rows) > 1:
+            several = noop("waffle has more than one of this name: %(names)s")
+            toggles = ", ".join(f"{type(toggle).__name__} {toggle}" for toggle in rows)
             values[name] = SchemaError(several, names=toggles)
         else:
-            values[name] = _value_of(stored[0], relations)
+            values[name] = _convert_row(rows[0], relations)
         if not isinstance(values[name], SchemaError):
-            notes += [f"{name}: {note}" for note in _notes(name, stored[0], relations)]
-    notes += _general_notes(values, {type(stored[0]) for stored in found.values()})
+            notes += [f"{name}: {note}" for note in _notes(name, rows[0], relations)]
+    notes += _general_notes(values, {type(rows[0]) for rows in rows_by_name.values()})
     notes += review.notes
     if without_row:
         title = _(
@@ -112,11 +112,11 @@ def _review_code() -> CodeReview:
 
 def _flags_without_row(uses: Sequence[FlagUse], stored: Container[str]) -> dict[str, FlagUse]:
     """The first use of each undeclared flag that waffle has no row for, by its setting's name."""
-    found: dict[str, FlagUse] = {}
+    first_uses: dict[str, FlagUse] = {}
     for use in uses:
         if use.name not in stored and use.name not in declared():
-            found.setdefault(use.name, use)
-    return found
+            first_uses.setdefault(use.name, use)
+    return first_uses
 
 
 def _declaration_of_row(name: str, stored: models.Model) -> str:
@@ -125,8 +125,13 @@ def _declaration_of_row(name: str, stored: models.Model) -> str:
 
 def _declaration_of_use(use: FlagUse) -> str:
     """Return the flag's declaration, with the default that waffle uses without a row."""
-    kind = next((kind for kind in ("switch", "sample") if kind in use.reader), "flag")
-    default = bool(_waffle_setting(f"{kind.upper()}_DEFAULT"))
+    if "switch" in use.reader:
+        key = "SWITCH_DEFAULT"
+    elif "sample" in use.reader:
+        key = "SAMPLE_DEFAULT"
+    else:
+        key = "FLAG_DEFAULT"
+    default = bool(_waffle_setting(key))
     return f'"{use.name}": ({default}, ""),  # {one_line(use.place)}'
 
 
@@ -135,7 +140,7 @@ def _snippet(declarations: Sequence[str]) -> list[str]:
     return declarations_to_paste({"SETTINGS": "\n".join(["{", *lines, "    }"])})
 
 
-def _relation(text: str) -> Relation:
+def _parse_relation(text: str) -> Relation:
     import waffle  # noqa: PLC0415 - an app that few projects have
 
     lookup, sign, attribute = (part.strip() for part in text.partition("="))
@@ -148,20 +153,20 @@ def _relation(text: str) -> Relation:
     return Relation(lookup, attribute.lower())
 
 
-def _stored() -> dict[str, list[models.Model]]:
+def _read_rows() -> dict[str, list[models.Model]]:
     """Return waffle's flags, switches and samples, grouped by setting name."""
     if not apps.is_installed("waffle"):
         raise CommandError(
             _("django-waffle is not in INSTALLED_APPS. Its flags can only be read while it is.")
         )
-    found: dict[str, list[models.Model]] = {}
+    rows_by_name: dict[str, list[models.Model]] = {}
     try:
         for kind in _models():
             for toggle in kind._default_manager.order_by("name"):  # noqa: SLF001 - Django's own API
-                found.setdefault(setting_name(toggle.name), []).append(toggle)
+                rows_by_name.setdefault(setting_name(toggle.name), []).append(toggle)
     except DatabaseError as error:
         raise CommandError(_("The tables of waffle cannot be read: %s") % error) from error
-    return found
+    return rows_by_name
 
 
 def _models() -> tuple[Any, ...]:
@@ -180,17 +185,19 @@ def _waffle_setting(key: str) -> Any:
     return get_setting(key)
 
 
-def _value_of(stored: Any, relations: Sequence[Relation]) -> Any:
-    if hasattr(stored, "active"):
+def _convert_row(stored: Any, relations: Sequence[Relation]) -> Any:
+    """The setting's value for a switch, sample or flag; a SchemaError if it cannot be copied."""
+    if hasattr(stored, "active"):  # a switch
         return stored.active
-    if not hasattr(stored, "everyone"):
-        is_share = 0 < stored.percent < ALL
-        return Conditional(False, {_share(stored): True}) if is_share else bool(stored.percent)  # noqa: FBT003
+    if not hasattr(stored, "everyone"):  # a sample
+        if 0 < stored.percent < ALL:
+            return Conditional(False, {_share(stored): True})  # noqa: FBT003 - the value
+        return bool(stored.percent)
     if stored.everyone is not None:
         return stored.everyone
     for field in _own_fields(stored, relations):
         # Ignore reverse foreign keys: those rows may be anything, such as the flag's history.
-        if (field.many_to_many or field.many_to_one) and _listed(stored, field.name):
+        if (field.many_to_many or field.many_to_one) and _related_strings(stored, field.name):
             problem = noop(
                 "its field %(field)s is not empty. Add --relation %(field)s=ATTRIBUTE to copy it, "
                 "or --relation %(field)s= to leave it out"
@@ -199,10 +206,9 @@ def _value_of(stored: Any, relations: Sequence[Relation]) -> Any:
     when = dict.fromkeys(_conditions(stored, relations), True)
     if stored.percent:
         if _has_usual_cookie():  # keep the random result that waffle stored in each browser
-            when |= {
-                str(Clause(WAFFLE_COOKIE, "is", (f"{stored.name}={is_on}",))): is_on
-                for is_on in (True, False)
-            }
+            for is_on in (True, False):
+                clause = Clause(WAFFLE_COOKIE, "is", (f"{stored.name}={is_on}",))
+                when[str(clause)] = is_on
         when[_share(stored)] = True
     return Conditional(False, when) if when else False  # noqa: FBT003 - the value
 
@@ -222,9 +228,9 @@ def _languages(flag: Any) -> tuple[list[str], list[str]]:
     """
     named = [language.strip() for language in flag.languages.split(",") if language.strip()]
     possible = site_languages() if has_locale_middleware() else {}
-    return [language for language in named if language in possible], [
-        language for language in named if language not in possible
-    ]
+    matching = [language for language in named if language in possible]
+    others = [language for language in named if language not in possible]
+    return matching, others
 
 
 def _conditions(flag: Any, relations: Sequence[Relation]) -> Iterator[str]:
@@ -232,42 +238,49 @@ def _conditions(flag: Any, relations: Sequence[Relation]) -> Iterator[str]:
     languages, _others = _languages(flag)
     if languages:
         # Here "de" includes "de-ch", but not in waffle.
-        variants = [
-            language
-            for language in site_languages()
-            if language not in languages and language.partition("-")[0] in languages
-        ]
-        without = [Clause("language", "is not", tuple(variants))] if variants else []
-        yield str(Condition((_one_of("language", languages), *without)))
+        variants = []
+        for language in site_languages():
+            base_language = language.partition("-")[0]
+            if base_language in languages and language not in languages:
+                variants.append(language)
+        clauses = [_one_of_clause("language", languages)]
+        if variants:
+            clauses.append(Clause("language", "is not", tuple(variants)))
+        yield str(Condition(tuple(clauses)))
     if flag.authenticated:
         yield "authenticated"
-    if flag.staff and not flag.authenticated:
-        yield "staff"
-    if flag.superusers and not flag.authenticated:
-        yield "superuser"
+    else:
+        if flag.staff:
+            yield "staff"
+        if flag.superusers:
+            yield "superuser"
     for relation in (*_usual_relations(flag, relations), *relations):
-        if relation.attribute and (listed := _listed(flag, relation.lookup)):
-            yield str(_one_of(relation.attribute, listed))
+        if not relation.attribute:
+            continue
+        operands = _related_strings(flag, relation.lookup)
+        if operands:
+            yield str(_one_of_clause(relation.attribute, operands))
 
 
-def _usual_relations(flag: Any, given: Sequence[Relation]) -> list[Relation]:
+def _usual_relations(flag: Any, relations: Sequence[Relation]) -> list[Relation]:
     """Return the default relations for users and groups, unless --relation overrides them."""
     usual = [
         Relation(f"users__{get_user_model().USERNAME_FIELD}", "user"),
         Relation("groups__name", "group"),
     ]
-    fields = {relation.field for relation in given}
-    return [found for found in usual if hasattr(flag, found.field) and found.field not in fields]
+    overridden = {relation.field for relation in relations}
+    existing = [relation for relation in usual if hasattr(flag, relation.field)]
+    return [relation for relation in existing if relation.field not in overridden]
 
 
-def _values(flag: Any, lookup: str) -> list[Any]:
+def _related_values(flag: Any, lookup: str) -> list[Any]:
     rows = type(flag)._default_manager.filter(pk=flag.pk)  # noqa: SLF001 - Django's own API
     field = lookup.partition("__")[0]
     return list(rows.filter(**{f"{field}__isnull": False}).values_list(lookup, flat=True))
 
 
-def _listed(flag: Any, lookup: str) -> list[str]:
-    texts = (text_of(value, is_exact=True) for value in _values(flag, lookup))
+def _related_strings(flag: Any, lookup: str) -> list[str]:
+    texts = (text_of(value, is_exact=True) for value in _related_values(flag, lookup))
     return list(dict.fromkeys(filter(None, texts)))
 
 
@@ -277,12 +290,14 @@ def _own_fields(stored: Any, relations: Sequence[Relation]) -> list[Any]:
     return [field for field in stored._meta.get_fields() if field.name not in known]  # noqa: SLF001
 
 
-def _one_of(attribute: str, operands: list[str]) -> Clause:
-    return Clause(attribute, "is one of", tuple(sorted(operands, key=_in_order)))
+def _one_of_clause(attribute: str, operands: list[str]) -> Clause:
+    return Clause(attribute, "is one of", tuple(sorted(operands, key=_natural_order)))
 
 
-def _in_order(text: str) -> tuple[int, str]:
-    return len(text) if text.isdecimal() else 0, text
+def _natural_order(text: str) -> tuple[int, str]:
+    """Sort words alphabetically, then numbers by their value."""
+    digits = len(text) if text.isdecimal() else 0
+    return digits, text
 
 
 def _general_notes(values: Mapping[str, Any], kinds: set[type]) -> Iterator[str]:
@@ -308,15 +323,16 @@ def _notes(name: str, stored: Any, relations: Sequence[Relation]) -> Iterator[st
         yield _("in waffle its name is %s") % stored.name
     if hasattr(stored, "everyone") and stored.everyone is None:
         for lookup, attribute in (*_usual_relations(stored, relations), *relations):
-            if attribute and any(value in (None, "") for value in _values(stored, lookup)):
+            if attribute and any(value in (None, "") for value in _related_values(stored, lookup)):
                 yield _("rows whose %s is empty are not copied, and lose the flag") % lookup
         if stored.testing:
             yield _("the testing mode is not copied; for one visitor, add a condition on the user")
-        if never := _languages(stored)[1]:
+        _matching, unmatched = _languages(stored)
+        if unmatched:
             text = _(
                 "these languages are not copied, because LocaleMiddleware never chooses them: %s"
             )
-            yield text % ", ".join(never)
+            yield text % ", ".join(unmatched)
         if stored.percent and _has_usual_cookie():
             yield _(
                 "a visitor keeps waffle's answer until its cookie expires; then the share decides"
@@ -328,7 +344,8 @@ def _notes(name: str, stored: Any, relations: Sequence[Relation]) -> Iterator[st
             "waffle decides again at each call; here a visitor keeps the answer, and without a "
             "request or a named user, as in a task, it is off"
         )
-    if own := sorted(field.name for field in _own_fields(stored, relations)):
+    own = sorted(field.name for field in _own_fields(stored, relations))
+    if own:
         yield _("these fields are the project's own, and are not copied: %s") % ", ".join(own)
 
 

@@ -87,12 +87,12 @@ def login_name() -> str:
 
 def seconds(text: str) -> float:
     try:
-        found = timedelta(seconds=float(text)).total_seconds()
+        number = timedelta(seconds=float(text)).total_seconds()
     except (ValueError, OverflowError):
-        found = 0.0
-    if found <= 0:
+        number = 0.0
+    if number <= 0:
         raise ArgumentTypeError(_("%r is not a number of seconds above 0") % text)
-    return found
+    return number
 
 
 def instant(text: str) -> datetime:
@@ -100,15 +100,15 @@ def instant(text: str) -> datetime:
     try:
         if match := re.fullmatch(r"\+(\d+)([smhd])", text):
             return datetime.now(timezone.utc) + timedelta(**{_UNITS[match[2]]: int(match[1])})
-        found = parse_datetime(text)
+        moment = parse_datetime(text)
     except (ValueError, OverflowError):
-        found = None
-    if found is None:
+        moment = None
+    if moment is None:
         raise ArgumentTypeError(_("%r is neither like 2030-01-31T08:00 nor like +30m") % text)
-    return make_aware(found) if is_naive(found) else found
+    return make_aware(moment) if is_naive(moment) else moment
 
 
-def end_of(text: str) -> datetime:
+def inclusive_end(text: str) -> datetime:
     """An aware datetime; a date means the end of that day, so that its changes are included."""
     try:
         day = parse_date(text) if re.fullmatch(r"\d{4}-\d\d-\d\d", text) else None
@@ -117,10 +117,10 @@ def end_of(text: str) -> datetime:
         return instant(text)
 
 
-def expected_indexes(given: Sequence[str], names: Sequence[str]) -> dict[str, int]:
+def expected_indexes(arguments: Sequence[str], names: Sequence[str]) -> dict[str, int]:
     """The index for each name in `--expected-index [NAME=]INDEX`, for a change of `names`."""
-    found: dict[str, int] = {}
-    for text in given:
+    indexes: dict[str, int] = {}
+    for text in arguments:
         name, _equals, index = text.rpartition("=")
         if not name and len(names) > 1:
             raise CommandError(
@@ -132,11 +132,11 @@ def expected_indexes(given: Sequence[str], names: Sequence[str]) -> dict[str, in
                 "--expected-index %s is neither INDEX nor NAME=INDEX of a setting in this change."
             )
             raise CommandError(problem % text)
-        found[name] = int(index)
-    return found
+        indexes[name] = int(index)
+    return indexes
 
 
-def author_of(options: Namespace, origin: str = Origin.CLI) -> Author:
+def author_from_options(options: Namespace, origin: str = Origin.CLI) -> Author:
     return Author(options.user, options.comment, origin, options.request_id, options.timeout)
 
 
@@ -150,7 +150,7 @@ def write(options: Namespace, make_plan: PlanMaker, origin: str = Origin.CLI) ->
     planned = cache(lambda: _with_times(options, make_plan()))
     if not options.dry_run:
         outcome = outcomes.write(
-            lambda: None if planned().is_empty else planned(), author_of(options, origin)
+            lambda: None if planned().is_empty else planned(), author_from_options(options, origin)
         )
         if outcome.waiting:
             raise outcome.waiting
@@ -173,11 +173,14 @@ def consequence_lines(outcome: Outcome) -> list[str]:
     The timeline shows which value returns. If the change was made, the caller has already printed
     its times.
     """
-    already_printed = (
-        ConsequenceKind.RETURNS,
-        *((ConsequenceKind.PERIOD, ConsequenceKind.CANCELS) if outcome.index else ()),
-    )
-    return [one_line(one.text) for one in outcome.consequences if one.kind not in already_printed]
+    already_printed = {ConsequenceKind.RETURNS}
+    if outcome.index:
+        already_printed |= {ConsequenceKind.PERIOD, ConsequenceKind.CANCELS}
+    return [
+        one_line(consequence.text)
+        for consequence in outcome.consequences
+        if consequence.kind not in already_printed
+    ]
 
 
 def write_plan(
@@ -203,13 +206,20 @@ def write_plan(
 
     with nullcontext() if options.dry_run else terminal.progress(_("Saving ...")):
         outcome = write(options, planned, origin)
-    plan = skipped or (ChangePlan({}) if outcome.is_retry else planned())
+    plan: ChangePlan | Cancellation
+    if skipped:
+        plan = skipped
+    elif outcome.is_retry:
+        plan = ChangePlan({})
+    else:
+        plan = planned()
     if cancelled := outcome.cancelled:
         return answer_cancellation(terminal, outcome, cancelled.schedule_id)
     if isinstance(plan, Cancellation):
         return answer_cancellation(terminal, outcome, plan.schedule_id)
     if outcome.index:
-        changes, ending = outcome.differences, with_index(done, outcome.index)
+        changes = outcome.differences
+        ending = with_index(done, outcome.index)
     else:
         changes = _with_times(options, plan).effects().differences
         ending = _("Nothing was changed: this is a dry run") if changes else _("Nothing to do")

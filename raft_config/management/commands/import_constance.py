@@ -50,14 +50,14 @@ class Command(TerminalCommand):
         copy_options(parser)
 
     def run(self, terminal: Terminal, options: Namespace) -> Exit:
-        constance = _constance()
+        constance = _import_constance()
         uploads = _uploads(constance)
         undeclared = [name for name in constance.CONFIG if name not in declared()]
         notes = review_code("constance").notes if options.dry_run else []
         if undeclared and not options.partial:
             snippet = _snippet(constance, uploads)
             return declare_first(terminal, undeclared, snippet, is_dry=options.dry_run, notes=notes)
-        stored = _stored(constance) | not_declared(undeclared)
+        stored = _read_values(constance) | not_declared(undeclared)
         for name, line in uploads.items():
             if name in undeclared:
                 continue
@@ -74,16 +74,14 @@ class Command(TerminalCommand):
 def _uploads(constance: ModuleType) -> dict[str, str]:
     """The settings whose form field takes an upload, each with its declaration as a file."""
     fields = constance.ADDITIONAL_FIELDS
-    kinds = {
-        name: file_kind(given[2], fields)
-        for name, given in constance.CONFIG.items()
-        if given[2:] and isinstance(given, list | tuple)
-    }
-    return {
-        name: f'Setting(None, CONSTANCE_CONFIG["{name}"][1], type="{kind}")'
-        for name, kind in kinds.items()
-        if kind
-    }
+    uploads = {}
+    for name, declaration in constance.CONFIG.items():
+        field = declaration[2:]  # after the default and the help text
+        if not field or not isinstance(declaration, list | tuple):
+            continue
+        if kind := file_kind(field[0], fields):
+            uploads[name] = f'Setting(None, CONSTANCE_CONFIG["{name}"][1], type="{kind}")'
+    return uploads
 
 
 def _snippet(constance: ModuleType, uploads: Mapping[str, str]) -> list[str]:
@@ -122,7 +120,7 @@ def _replace_path(stored: dict[str, Any], name: str, default: object) -> list[st
     return []
 
 
-def _constance() -> ModuleType:
+def _import_constance() -> ModuleType:
     try:
         return import_module("constance.settings")
     except ImportError as error:
@@ -131,7 +129,7 @@ def _constance() -> ModuleType:
         ) from error
 
 
-def _stored(constance: ModuleType) -> dict[str, Any]:
+def _read_values(constance: ModuleType) -> dict[str, Any]:
     """Return the stored values by name, with a SchemaError for each unreadable one.
 
     They are read one by one, because constance's bulk read returns nothing if its table is missing.
@@ -143,12 +141,12 @@ def _stored(constance: ModuleType) -> dict[str, Any]:
         raise CommandError(
             _("The backend %(backend)s cannot be used: %(error)s") % facts
         ) from error
-    found: dict[str, Any] = {}
+    values: dict[str, Any] = {}
     for name in constance.CONFIG:
         try:
-            found[name] = backend.get(name)
+            values[name] = backend.get(name)
         except (ValueError, TypeError, KeyError) as error:  # noqa: PERF203 -- all errors are reported
-            found[name] = SchemaError(noop("constance cannot read it (%(error)r)"), error=error)
+            values[name] = SchemaError(noop("constance cannot read it (%(error)r)"), error=error)
         except Exception as error:
             # From a database, from Redis, or from a backend of the project.
             problem = _(
@@ -157,4 +155,4 @@ def _stored(constance: ModuleType) -> dict[str, Any]:
             )
             raise CommandError(problem % {"name": name, "error": error}) from error
     # Constance returns None for a name that is not stored.
-    return {name: value for name, value in found.items() if value is not None}
+    return {name: value for name, value in values.items() if value is not None}

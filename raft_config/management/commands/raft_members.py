@@ -76,15 +76,21 @@ def show(terminal: Terminal) -> Exit:
 
 
 def _member(member: Member, answer: PeerAnswer) -> dict[str, Any]:
-    facts, reported = answer.facts, ("role", "last_log_index", "last_applied", "release", "drained")
+    facts = answer.facts
+    data = {"node_id": member.node_id, "address": member.address, "voter": member.voter}
+    if facts is None:
+        unknown = ("role", "last_log_index", "last_applied", "release", "drained", "may_lead")
+        return {**data, "answers": False, "problem": str(answer.error), **dict.fromkeys(unknown)}
     return {
-        "node_id": member.node_id,
-        "address": member.address,
-        "voter": member.voter,
-        "answers": facts is not None,
-        "problem": "" if facts else str(answer.error),
-        **{key: facts and getattr(facts, key) for key in reported},
-        "may_lead": facts and facts.may_lead and not facts.drained,
+        **data,
+        "answers": True,
+        "problem": "",
+        "role": facts.role,
+        "last_log_index": facts.last_log_index,
+        "last_applied": facts.last_applied,
+        "release": facts.release,
+        "drained": facts.drained,
+        "may_lead": facts.may_lead and not facts.drained,
     }
 
 

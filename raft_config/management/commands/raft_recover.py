@@ -40,10 +40,10 @@ class Command(TerminalCommand):
 
     def add_arguments(self, parser: ArgumentParser) -> None:
         super().add_arguments(parser)
-        way = parser.add_mutually_exclusive_group()
-        way.add_argument("--join", metavar="URL", help=_("the URL of a member"))
-        way.add_argument("--detach", action="store_true", help=_("this database is a copy"))
-        way.add_argument(
+        group = parser.add_mutually_exclusive_group()
+        group.add_argument("--join", metavar="URL", help=_("the URL of a member"))
+        group.add_argument("--detach", action="store_true", help=_("this database is a copy"))
+        group.add_argument(
             "--moved", action="store_true", help=_("this database is not a copy: it was moved here")
         )
         parser.add_argument("--plan", action="store_true", help=_("show the plan, change nothing"))
@@ -58,14 +58,14 @@ class Command(TerminalCommand):
         if options.moved:
             return self._moved(node, terminal, options)
         with terminal.progress(_("Asking all members ...")):
-            found = plan_recovery(node)
+            recovery = plan_recovery(node)
         if options.plan:
-            terminal.answer(as_data(found), as_lines(found))
-            return Exit.REFUSED if found.refusal else Exit.DONE
-        if found.refusal:
-            raise CommandError(_("Refused: %s") % found.refusal)
-        text = "\n".join([*as_lines(found), _(WARNING)])
-        confirm_by_typing(text, found.words, options.confirm)
+            terminal.answer(as_data(recovery), as_lines(recovery))
+            return Exit.REFUSED if recovery.refusal else Exit.DONE
+        if recovery.refusal:
+            raise CommandError(_("Refused: %s") % recovery.refusal)
+        text = "\n".join([*as_lines(recovery), _(WARNING)])
+        confirm_by_typing(text, recovery.words, options.confirm)
         with terminal.progress(_("Applying the log ...")) as progress:
             state = recover(node, user=login_name(), on_progress=progress.part)
         data = {"generation": state.configuration.generation, "index": state.last_applied}
@@ -78,14 +78,14 @@ class Command(TerminalCommand):
 
     def _join(self, node: Node, terminal: Terminal, options: Namespace) -> Exit:
         url = options.join.rstrip("/")
-        found = plan_joining(node, url)
+        facts = plan_joining(node, url)
         text = _(
             "Node %(node)s forgets its log, through index %(index)d, and joins the cluster of "
             "%(members)s."
         ) % {
             "node": node.node_id,
             "index": node.state.last_log_index,
-            "members": ", ".join(found.members),
+            "members": ", ".join(facts.members),
         }
         lines = [text, _(KEEP_VISITORS_AWAY)]
         if options.plan:
@@ -136,20 +136,22 @@ KEEP_VISITORS_AWAY = noop(
 )
 
 
-def as_data(found: Recovery) -> dict[str, Any]:
+def as_data(recovery: Recovery) -> dict[str, Any]:
     """Return the recovery report as data for --json."""
     return {
-        "survivors": {node_id: facts.last_log_index for node_id, facts in found.survivors.items()},
-        "silent": dict(found.silent),
-        "loss": found.loss,
-        "words": found.words,
-        "refusal": found.refusal,
+        "survivors": {
+            node_id: facts.last_log_index for node_id, facts in recovery.survivors.items()
+        },
+        "silent": dict(recovery.silent),
+        "loss": recovery.loss,
+        "words": recovery.words,
+        "refusal": recovery.refusal,
     }
 
 
-def as_lines(found: Recovery) -> list[str]:
+def as_lines(recovery: Recovery) -> list[str]:
     """Return the recovery report as text: the survivors, their logs, and what may be lost."""
-    ordered = sorted(found.survivors.items(), key=lambda item: item[1].log, reverse=True)
+    ordered = sorted(recovery.survivors.items(), key=lambda item: item[1].log, reverse=True)
     lines = [
         _("%(node)s: log through index %(last)d of term %(term)d, committed %(committed)d")
         % {
@@ -161,8 +163,8 @@ def as_lines(found: Recovery) -> list[str]:
         for node_id, facts in ordered
     ]
     silent = _("%(node)s: not available (%(problem)s)")
-    lines += [silent % {"node": name, "problem": why} for name, why in found.silent.items()]
-    lines.append(found.loss)
-    if found.refusal:
-        lines.append(_("Refused: %s") % found.refusal)
+    lines += [silent % {"node": name, "problem": why} for name, why in recovery.silent.items()]
+    lines.append(recovery.loss)
+    if recovery.refusal:
+        lines.append(_("Refused: %s") % recovery.refusal)
     return lines

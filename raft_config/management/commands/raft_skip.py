@@ -39,15 +39,22 @@ class Command(TerminalCommand):
             facts = {"index": command.index, "machine": command.machine, "command": command.text}
             confirm(text % facts, yes=options.yes)
             terminal.notify(_("Waiting for the cluster ..."))
-            user, seconds = login_name(), options.timeout
-            skip(node, command, user=user, comment=options.comment, timeout_seconds=seconds)
-        found = [record for record in skipped(node) if options.index in (None, record["index"])]
-        for record in found:
+            skip(
+                node,
+                command,
+                user=login_name(),
+                comment=options.comment,
+                timeout_seconds=options.timeout,
+            )
+        records = [record for record in skipped(node) if options.index in (None, record["index"])]
+        for record in records:
             at = datetime_at(record["skipped_at"], timezone.utc)
             record["skipped_at"] = at.isoformat(timespec="seconds")
         line = _(
             "Entry %(index)d (%(machine)s %(command)s) was skipped by %(user)s at %(skipped_at)s. "
             "%(comment)s"
         )
-        lines = [(line % record).strip() for record in found] or [_("No command was skipped.")]
-        return terminal.answer({"skipped": found}, lines)
+        lines = [(line % record).strip() for record in records]
+        if not lines:
+            lines = [_("No command was skipped.")]
+        return terminal.answer({"skipped": records}, lines)

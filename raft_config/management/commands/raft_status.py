@@ -38,8 +38,8 @@ class Command(TerminalCommand):
 
     def run(self, terminal: Terminal, options: Namespace) -> Exit:
         while True:
-            found = overview.read()
-            terminal.answer(as_data(found), as_lines(found))
+            cluster = overview.read()
+            terminal.answer(as_data(cluster), as_lines(cluster))
             if not options.watch:
                 break
             terminal.out.flush()  # otherwise a pipe would buffer the output for minutes
@@ -47,40 +47,42 @@ class Command(TerminalCommand):
                 time.sleep(WATCH_SECONDS)
             except KeyboardInterrupt:
                 break
-        return EXIT_CODES[found.health]
+        return EXIT_CODES[cluster.health]
 
 
-def as_data(found: ClusterOverview) -> dict[str, Any]:
+def as_data(cluster: ClusterOverview) -> dict[str, Any]:
     """Return the status as data for --json."""
     return {
-        **asdict(found.here),
-        "leader_id": found.leader_id,
-        "health": found.health.value,
-        "quorum": found.headline,
-        "warnings": list(found.warnings),
-        "findings": [finding.as_data() for finding in (found.summary, *found.findings)],
-        "members": [_member(member, found.leader_id) for member in found.nodes],
+        **asdict(cluster.here),
+        "leader_id": cluster.leader_id,
+        "health": cluster.health.value,
+        "quorum": cluster.headline,
+        "warnings": list(cluster.warnings),
+        "findings": [finding.as_data() for finding in (cluster.summary, *cluster.findings)],
+        "members": [_member(member, cluster.leader_id) for member in cluster.nodes],
     }
 
 
-def _member(seen: MemberOverview, leader_id: str | None) -> dict[str, Any]:
+def _member(node: MemberOverview, leader_id: str | None) -> dict[str, Any]:
     return {
-        **asdict(seen.member),
-        "is_leader": seen.node_id == leader_id,
-        "is_up": seen.is_up,
-        "answers": seen.facts is not None,
-        "problem": seen.problem,
-        "last_log_index": seen.facts.last_log_index if seen.facts else None,
-        "last_applied": seen.facts.last_applied if seen.facts else None,
+        **asdict(node.member),
+        "is_leader": node.node_id == leader_id,
+        "is_up": node.is_up,
+        "answers": node.facts is not None,
+        "problem": node.problem,
+        "last_log_index": node.facts.last_log_index if node.facts else None,
+        "last_applied": node.facts.last_applied if node.facts else None,
     }
 
 
-def as_lines(found: ClusterOverview) -> list[str]:
+def as_lines(cluster: ClusterOverview) -> list[str]:
     """Return the status as text: a summary, a table of members, and the warnings."""
-    here, warnings = found.here, [f"! {warning}" for warning in found.warnings]
-    if is_single_site() and not found.may_be_a_copy:
-        is_well = found.health is Health.HEALTHY
-        return [found.headline, *([_("All is well.")] if is_well and not warnings else warnings)]
+    here = cluster.here
+    warnings = [f"! {warning}" for warning in cluster.warnings]
+    if is_single_site() and not cluster.may_be_a_copy:
+        if cluster.health is Health.HEALTHY and not warnings:
+            return [cluster.headline, _("All is well.")]
+        return [cluster.headline, *warnings]
     role = _("Node %(node)s is %(role)s in term %(term)d.") % {
         "node": here.node_id,
         "role": here.role.removeprefix("pre_"),  # "candidate", as the cluster page says
@@ -95,17 +97,18 @@ def as_lines(found: ClusterOverview) -> list[str]:
         "snapshot": here.snapshot_index,
     }
     heading = _("member"), _("role"), _("stored"), _("behind"), _("state"), _("address")
-    lines = [f"{role} {found.headline}", log, ROW.format(*heading)]
-    lines += [_row(member, found.leader_id) for member in found.nodes]
+    lines = [f"{role} {cluster.headline}", log, ROW.format(*heading)]
+    lines += [_row(member, cluster.leader_id) for member in cluster.nodes]
     return lines + warnings
 
 
-def _row(seen: MemberOverview, leader_id: str | None) -> str:
-    member = seen.member
+def _row(node: MemberOverview, leader_id: str | None) -> str:
+    member = node.member
     kind = _("voter") if member.is_voter else _("learner")
-    role = _("leader") if seen.node_id == leader_id else kind
-    known = seen.facts.last_log_index if seen.facts else member.match_index
-    name = ("*" if member.is_self else " ") + seen.node_id
-    stored, behind = ("" if number is None else str(number) for number in (known, seen.lag_entries))
-    state = _("up") if seen.is_up else _("down")
+    role = _("leader") if node.node_id == leader_id else kind
+    last_index = node.facts.last_log_index if node.facts else member.match_index
+    name = ("*" if member.is_self else " ") + node.node_id
+    stored = "" if last_index is None else str(last_index)
+    behind = "" if node.lag_entries is None else str(node.lag_entries)
+    state = _("up") if node.is_up else _("down")
     return ROW.format(name, role, stored, behind, state, member.address)

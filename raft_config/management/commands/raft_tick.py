@@ -32,7 +32,7 @@ class Command(TranslatedCommand):
     def handle(self, *_: Any, seconds: float | None = None, **__: Any) -> None:
         require_own_tables()
         stop = threading.Event()
-        before = signal.signal(signal.SIGTERM, lambda *_: stop.set())
+        previous_handler = signal.signal(signal.SIGTERM, lambda *_: stop.set())
         interval = get_config().tick_interval_seconds
         node = get_node()
         end = None if seconds is None else node.monotonic() + seconds
@@ -53,4 +53,4 @@ class Command(TranslatedCommand):
             if stop.is_set():
                 prepare_to_stop(node)
             node.close()
-            signal.signal(signal.SIGTERM, before)
+            signal.signal(signal.SIGTERM, previous_handler)

@@ -26,5 +26,5 @@ class Command(TerminalCommand):
 
     def run(self, terminal: Terminal, options: Namespace) -> Exit:
         with terminal.progress(_("Replaying the log ...")) as progress:
-            found = verify(get_node(), query_peers=not options.local, on_progress=progress.part)
-        return report(terminal, found)
+            findings = verify(get_node(), query_peers=not options.local, on_progress=progress.part)
+        return report(terminal, findings)
