@@ -84,7 +84,8 @@ def deliver(target: Target, message: Message, reached: Sequence[str] = ()) -> De
 
     Only the type of an error is reported, because its message may contain the URL.
     """
-    running, alias = _running.setdefault(target.name, set()), get_config().database
+    running = _running.setdefault(target.name, set())
+    alias = get_config().database
     if len(running) >= MAX_RUNNING:
         return DeliveryResult("earlier attempts have not ended", reached=reached)
 
@@ -103,16 +104,16 @@ def deliver(target: Target, message: Message, reached: Sequence[str] = ()) -> De
     except Exception as error:
         if target.kind == "CALL" and not isinstance(error, TimeoutError):
             logger.exception("The callable of %s has failed", target.name)
-        cause = error.reason if isinstance(error, URLError) else error
-        return DeliveryResult(
-            type(cause if isinstance(cause, Exception) else error).__name__, reached=reached
-        )
+        cause = error
+        if isinstance(error, URLError) and isinstance(error.reason, Exception):
+            cause = error.reason
+        return DeliveryResult(type(cause).__name__, reached=reached)
 
 
 # -- over HTTP
 
 
-def _webhook(target: Target, message: Message, _reached: Sequence[str]) -> DeliveryResult:
+def _send_webhook(target: Target, message: Message, _reached: Sequence[str]) -> DeliveryResult:
     body = message.as_json(MAX_BODY_BYTES)
     status, outcome = _post(target, body, _signature(target, message, body))
     if status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE and len(body) > SMALL_BODY_BYTES:
@@ -130,10 +131,10 @@ def _signature(target: Target, message: Message, body: str) -> dict[str, str]:
     return headers | {"webhook-signature": " ".join(f"v1,{signature}" for signature in signatures)}
 
 
-def _slack(target: Target, message: Message, _reached: Sequence[str]) -> DeliveryResult:
+def _send_to_slack(target: Target, message: Message, _reached: Sequence[str]) -> DeliveryResult:
     def post(text: str) -> tuple[int, DeliveryResult]:
         plain = {"mrkdwn": False, "unfurl_links": False, "unfurl_media": False}
-        return _post(target, json.dumps({"text": _for_chat(text), **plain}), {})
+        return _post(target, json.dumps({"text": _escape_for_chat(text), **plain}), {})
 
     status, outcome = post(message.text_within(_fits_in_chat))
     if status in (HTTPStatus.BAD_REQUEST, HTTPStatus.REQUEST_ENTITY_TOO_LARGE):
@@ -144,7 +145,7 @@ def _slack(target: Target, message: Message, _reached: Sequence[str]) -> Deliver
     return outcome
 
 
-def _for_chat(text: str) -> str:
+def _escape_for_chat(text: str) -> str:
     """Disable mentions: Slack's begin with "<", and compatible chats accept a plain "@channel"."""
     text = html.escape(text, quote=False)
     return re.sub(r"(?i)@(?=(all|channel|everyone|here)\b)", "@\N{ZERO WIDTH SPACE}", text)
@@ -152,7 +153,7 @@ def _for_chat(text: str) -> str:
 
 def _fits_in_chat(text: str) -> bool:
     """Whether the text fits, counting as JavaScript does, where an emoji is two characters."""
-    return len(_for_chat(text).encode("utf-16-le")) <= 2 * MAX_CHAT_CHARACTERS
+    return len(_escape_for_chat(text).encode("utf-16-le")) <= 2 * MAX_CHAT_CHARACTERS
 
 
 def _post(target: Target, body: str, own_headers: Mapping[str, str]) -> tuple[int, DeliveryResult]:
@@ -161,19 +162,18 @@ def _post(target: Target, body: str, own_headers: Mapping[str, str]) -> tuple[in
     headers["Content-Type"] = "application/json"
     request = urllib.request.Request(target.address, body.encode(), headers)  # noqa: S310 - http(s)
     try:
-        with urllib.request.build_opener(_NoRedirects).open(
-            request, timeout=ANSWER_SECONDS
-        ) as sent:
-            return sent.status, DELIVERED
+        opener = urllib.request.build_opener(_NoRedirects)
+        with opener.open(request, timeout=ANSWER_SECONDS) as response:
+            return response.status, DELIVERED
     except HTTPError as error:
         error.close()
-        seconds = _seconds_in(error.headers.get("Retry-After", ""))
+        seconds = _parse_retry_after(error.headers.get("Retry-After", ""))
         return error.code, DeliveryResult(
-            f"HTTP {error.code}", seconds, error.code == HTTPStatus.GONE
+            f"HTTP {error.code}", retry_after_seconds=seconds, is_gone=error.code == HTTPStatus.GONE
         )
 
 
-def _seconds_in(retry_after: str) -> float:
+def _parse_retry_after(retry_after: str) -> float:
     """Parse Retry-After, which is seconds or a date (RFC 9110 §10.2.3); 0 for anything else."""
     seconds = 0.0
     if re.fullmatch(r"[0-9]+(\.[0-9]+)?", retry_after.strip()):
@@ -194,7 +194,7 @@ class _NoRedirects(urllib.request.HTTPRedirectHandler):
 # -- by mail
 
 
-def _mail(target: Target, message: Message, reached: Sequence[str]) -> DeliveryResult:
+def _send_mail(target: Target, message: Message, reached: Sequence[str]) -> DeliveryResult:
     """Send a mail. A deferred address is tried again; a refused one does not block the others."""
     waiting = {
         _envelope(recipient): recipient
@@ -234,14 +234,16 @@ def _envelope(address: str) -> str:
 
 def _call(target: Target, message: Message, _reached: Sequence[str]) -> DeliveryResult:
     call = load_callable(target.address, name_of("NOTIFY"))
-    (async_to_sync(call) if iscoroutinefunction(call) else call)(message.as_data())
+    if iscoroutinefunction(call):
+        call = async_to_sync(call)
+    call(message.as_data())
     return DELIVERED
 
 
 CHANNELS: Final[Mapping[str, Callable[[Target, Message, Sequence[str]], DeliveryResult]]] = {
-    "WEBHOOK": _webhook,
-    "SLACK": _slack,
-    "MAIL": _mail,
+    "WEBHOOK": _send_webhook,
+    "SLACK": _send_to_slack,
+    "MAIL": _send_mail,
     "CALL": _call,
 }
 """The delivery function for each kind of target in `conf.targets.KINDS`."""

@@ -52,8 +52,12 @@ from .wording import changed_value, coming_value
 PAGE: Final = 20
 """How many entries are in memory at once."""
 
-MAX_LINES, MAX_WIDTH, MIN_WIDTH = 30, 300, 10
-"""Limits of a message's text: the number of settings, and the characters per name or value."""
+MAX_LINES: Final = 30
+"""How many settings the text of a message lists."""
+
+MAX_WIDTH: Final = 300
+MIN_WIDTH: Final = 10
+"""The limits for the characters per name or value."""
 
 TITLES: Final = {
     "setting.changed": noop("Changed: %s"),
@@ -103,8 +107,8 @@ class Message:
     @property
     def id(self) -> str:
         """The same on every node. It includes the time, because a restore reuses indexes."""
-        what = f"{self.type} {self.index} {self.note.changed_at!r}"
-        return f"msg_{sha256(what.encode()).hexdigest()[:32]}"
+        identity = f"{self.type} {self.index} {self.note.changed_at!r}"
+        return f"msg_{sha256(identity.encode()).hexdigest()[:32]}"
 
     @property
     def subject(self) -> str:
@@ -117,9 +121,13 @@ class Message:
 
     def text_within(self, fits: Callable[[str], bool]) -> str:
         """Shorten the text until `fits` accepts it. The user and the time are always kept."""
-        count, width = MAX_LINES, MAX_WIDTH
-        while not fits(text := self._text(count, width)) and width > MIN_WIDTH:
-            count, width = max(1, count * 2 // 3), width * 2 // 3
+        count = MAX_LINES
+        width = MAX_WIDTH
+        text = self._text(count, width)
+        while not fits(text) and width > MIN_WIDTH:
+            count = max(1, count * 2 // 3)
+            width = width * 2 // 3
+            text = self._text(count, width)
         return text
 
     @_for_anybody
@@ -137,32 +145,46 @@ class Message:
                 continue
             lines.append(f"{shorten(label_of(name), width)}: {value}")
         # Skip the consequences of the whole change: the title and the facts below cover them.
-        lines += [
-            shorten(consequence.text, 4 * width)
-            for consequence in self.consequences
-            if consequence.name and (consequence.bar or not consequence.timeline)
-        ][:count]
-        lines += [_("Replaces an earlier plan.")] if self.is_edit else []
-        note, request = self.note, self._request_data() or {}
-        comment = comment_in_words(note, AUDIT_NAME if self.type == "cluster.restored" else "")
-        begins, ends = _("Begins: %s"), _("Ends: %s")
-        if self.type.endswith("cancelled"):
-            begins, ends = _("Was to begin: %s"), _("Was to end: %s")
-        facts = {
-            _("More settings: %s"): max(0, len(self.changes) - count),
-            begins: self.apply_at and _local(self.apply_at),
-            ends: self.expires_at and _local(self.expires_at),
-            _("Request: %s"): request and "{number}, {author}: {reason}".format_map(request),
-            _("Keeps for good: %s"): request.get("keeps") and ", ".join(self.changes),
-            _("Cancels scheduled change %s"): not request.get("keeps") and request.get("cancels"),
-            _("To resume: %s"): labels_of(request.get("resumes", ())),
-            _("Who: %s"): note.user,
-            _("Why: %s"): note.comment != request.get("reason") and comment,
-            _("From: %s"): ", ".join(filter(None, (note.origin, note.node))),
-            _("When: %s"): _local(note.changed_at),
-        }
-        lines += [label % shorten(str(it), 4 * width) for label, it in facts.items() if it]
-        return "\n".join(filter(None, [*lines, request.get("url")]))
+        consequence_lines = []
+        for consequence in self.consequences:
+            is_shown = consequence.bar or not consequence.timeline
+            if consequence.name and is_shown:
+                consequence_lines.append(shorten(consequence.text, 4 * width))
+        lines += consequence_lines[:count]
+        if self.is_edit:
+            lines.append(_("Replaces an earlier plan."))
+        request = self._request_data() or {}
+        for label, fact in self._facts(request, count):
+            if fact:
+                lines.append(label % shorten(str(fact), 4 * width))
+        if request.get("url"):
+            lines.append(request["url"])
+        return "\n".join(line for line in lines if line)
+
+    def _facts(self, request: Mapping[str, Any], count: int) -> Iterator[tuple[str, object]]:
+        """The label and the value of each line below the settings. An empty value gets no line."""
+        yield _("More settings: %s"), max(0, len(self.changes) - count)
+        is_cancelled = self.type.endswith("cancelled")
+        if self.apply_at:
+            label = _("Was to begin: %s") if is_cancelled else _("Begins: %s")
+            yield label, _local_time(self.apply_at)
+        if self.expires_at:
+            label = _("Was to end: %s") if is_cancelled else _("Ends: %s")
+            yield label, _local_time(self.expires_at)
+        if request:
+            yield _("Request: %s"), "{number}, {author}: {reason}".format_map(request)
+            if request.get("keeps"):
+                yield _("Keeps for good: %s"), ", ".join(self.changes)
+            else:
+                yield _("Cancels scheduled change %s"), request["cancels"]
+            yield _("To resume: %s"), labels_of(request["resumes"])
+        note = self.note
+        yield _("Who: %s"), note.user
+        if note.comment != request.get("reason"):  # the request's line has its reason already
+            name = AUDIT_NAME if self.type == "cluster.restored" else ""
+            yield _("Why: %s"), comment_in_words(note, name)
+        yield _("From: %s"), ", ".join(filter(None, (note.origin, note.node)))
+        yield _("When: %s"), _local_time(note.changed_at)
 
     def as_json(self, max_bytes: int) -> str:
         """The body of a webhook. If it is too large, the largest values are left out."""
@@ -187,23 +209,34 @@ class Message:
     @_for_anybody
     def as_data(self) -> dict[str, Any]:
         """The whole message for programs: the argument of a callable."""
-        changes = [
-            {"name": name, "group": _group(name), "is_reset": None in texts[-1:]}
-            | {
-                key: _json(name, text)
-                for key, text in zip(("new", "old"), texts[::-1], strict=False)
-            }
-            for name, texts in self.changes.items()
-        ]
+        changes = []
+        for name, texts in self.changes.items():
+            change: dict[str, Any] = {"name": name, "group": _group(name), "is_reset": False}
+            if texts:
+                change["is_reset"] = texts[-1] is None
+                change["new"] = _json_value(name, texts[-1])
+            if len(texts) > 1:
+                change["old"] = _json_value(name, texts[0])
+            changes.append(change)
         note = self.note
-        data = {"cluster": get_config().cluster_id, "index": self.index, "changes": changes}
-        data |= {"user": note.user, "comment": note.comment, "origin": note.origin}
-        data |= {"apply_at": _iso(self.apply_at), "expires_at": _iso(self.expires_at)}
-        data |= {"node": note.node, "request": self._request_data(), "text": self.text}
+        data = {
+            "cluster": get_config().cluster_id,
+            "index": self.index,
+            "changes": changes,
+            "user": note.user,
+            "comment": note.comment,
+            "origin": note.origin,
+            "apply_at": _iso(self.apply_at),
+            "expires_at": _iso(self.expires_at),
+            "node": note.node,
+            "request": self._request_data(),
+            "text": self.text,
+        }
         return {"id": self.id, "type": self.type, "timestamp": _iso(note.changed_at), "data": data}
 
     def _request_data(self) -> dict[str, Any] | None:
-        if (request := self.request) is None:
+        request = self.request
+        if request is None:
             return None
         resumes = [name for name in self.changes if request.switch.get(name) is False]
         data = {"number": request.number, "author": request.note.user, "resumes": resumes}
@@ -216,7 +249,7 @@ class Message:
         data["consequences"] = [
             consequence.as_data() for consequence in self.consequences[:MAX_LINES]
         ]
-        url = _url_of_request(request.number)
+        url = _request_url(request.number)
         return data | {"reason": request.note.comment, "cancels": cancels, "url": url}
 
 
@@ -224,31 +257,31 @@ def next_entries(after: int, limit: int = PAGE) -> list[int]:
     """The indexes of the next entries in the history, up to one that this node has applied."""
     # Use one query. An entry that is applied between two queries could hide an earlier one.
     plans = PlanRecord.objects.using(get_config().database).filter(index__gt=after)
-    changes, planned = (
-        rows.order_by().values_list("index", flat=True) for rows in (_rows(after), plans)
-    )
+    changes = _reported_rows(after).order_by().values_list("index", flat=True)
+    planned = plans.order_by().values_list("index", flat=True)
     return list(changes.union(planned).order_by("index")[:limit])
 
 
 def messages(target: Target, after: int, last: int) -> Iterator[Message]:
     """The messages for this target, in order, for the entries after `after` and up to `last`."""
     entries: dict[int, list[Record]] = {}
-    for record in records_of(_rows(after).filter(index__lte=last)):
+    for record in records_of(_reported_rows(after).filter(index__lte=last)):
         entries.setdefault(record.index, []).append(record)
     plans = {plan.index: plan for plan in history.plans(after_index=after, before_index=last + 1)}
     # Check this last: entries that are applied meanwhile may trim the history.
-    if after < (oldest := history.oldest_index()) and _is_history_full():
+    oldest = history.oldest_index()
+    if after < oldest and _is_history_full():
         first = Change.objects.using(get_config().database).earliest("index")
         yield Message("messages.lost", oldest, Note(first.changed_at))
         # Scheduled changes stay in the history longer, but the position must not go back.
         after = oldest
     for index in sorted(index for index in {*entries, *plans} if index > after):
-        message = _message(entries.get(index, []), plans.get(index))
-        wanted = {
-            name: texts
-            for name, texts in message.changes.items()
-            if target.groups is None or _group(name) in target.groups
-        }
+        message = _build_message(entries.get(index, []), plans.get(index))
+        wanted = dict(message.changes)
+        if target.groups is not None:
+            wanted = {
+                name: texts for name, texts in wanted.items() if _group(name) in target.groups
+            }
         if wanted or not message.changes:
             coming = [name for name, texts in wanted.items() if len(texts) == 1]
             message = replace(message, changes=wanted, present=_texts_at(index, coming))
@@ -259,17 +292,17 @@ def messages(target: Target, after: int, last: int) -> Iterator[Message]:
 def _with_consequences(message: Message) -> Message:
     if message.request is None or message.request.status != RequestStatus.OPEN:
         return message
-    found = requests.consequences_of(message.request.number, wording=Wording(_local, label_of))
+    consequences = requests.consequences_of(
+        message.request.number, wording=Wording(_local_time, label_of)
+    )
     names = {"", *message.changes}
     # A doubtful condition can reveal which users exist, so only the request's page shows it.
     shown = [
         consequence
-        for consequence in found
-        if consequence.kind is not ConsequenceKind.DOUBTFUL_CONDITION
+        for consequence in consequences
+        if consequence.name in names and consequence.kind is not ConsequenceKind.DOUBTFUL_CONDITION
     ]
-    return replace(
-        message, consequences=[consequence for consequence in shown if consequence.name in names]
-    )
+    return replace(message, consequences=shown)
 
 
 def waiting_messages(target: Target, after: int) -> Iterator[Message]:
@@ -279,7 +312,7 @@ def waiting_messages(target: Target, after: int) -> Iterator[Message]:
         after = page[-1]
 
 
-def _message(records: Sequence[Record], plan: Plan | None) -> Message:
+def _build_message(records: Sequence[Record], plan: Plan | None) -> Message:
     event: Record | Plan = records[0] if records else cast("Plan", plan)
     if records and records[0].name == AUDIT_NAME:
         return Message("cluster.restored", event.index, event.note)
@@ -297,29 +330,62 @@ def _message(records: Sequence[Record], plan: Plan | None) -> Message:
         old, new = changes.get(name, (None, None))
         changes[name] = (old or record.old, new or record.new)
     if request:
-        command, texts = request.command, history.under_present_names(request.texts)
-        # A request made by release 0.2.0 lacks the values that it keeps.
-        if plan and plan.is_cancelled:
-            texts = dict(plan.values)
-        asked = dict.fromkeys(request.switch, ()) | {name: [texts[name]] for name in sorted(texts)}
-        begins = ends = None
-        if isinstance(command, Command):
-            begins, ends = command.apply_at, command.expires_at
-        kind, note = f"request.{request.status}", request.answer or request.note
-        return Message(kind, event.index, note, changes or asked, begins, ends, request)
+        return _request_message(request, event.index, changes, plan)
     if plan is None or changes:
-        ends = plan.expires_at if plan else scheduled_end_times(records).get(event.index)
-        return Message(_type_of(changes, event.note), event.index, event.note, changes, None, ends)
-    kind = "schedule.created"
-    if plan.is_cancelled:
-        kind = "schedule.cancelled" if plan.apply_at else "schedule.end_cancelled"
-    values = {name: [text] for name, text in sorted(plan.values.items())}
-    message = Message(kind, plan.index, plan.note, values, plan.apply_at, plan.expires_at)
-    return replace(message, is_edit=bool(plan.replaced) and not plan.is_cancelled)
+        expires_at = plan.expires_at if plan else scheduled_end_times(records).get(event.index)
+        kind = _change_type(changes, event.note)
+        return Message(kind, event.index, event.note, changes, expires_at=expires_at)
+    return _schedule_message(plan)
 
 
-def _type_of(changes: Mapping[str, Texts], note: Note) -> str:
-    switches = {tuple(state_in(name, it).is_off for it in texts) for name, texts in changes.items()}
+def _request_message(
+    request: ChangeRequest, index: int, changes: Mapping[str, Texts], plan: Plan | None
+) -> Message:
+    """The message lists what the entry has changed, or else what was requested."""
+    command = request.command
+    texts = history.under_present_names(request.texts)
+    # A request made by release 0.2.0 lacks the values that it keeps.
+    if plan and plan.is_cancelled:
+        texts = dict(plan.values)
+    requested: dict[str, Texts] = dict.fromkeys(request.switch, ())
+    for name in sorted(texts):
+        requested[name] = [texts[name]]
+    apply_at = expires_at = None
+    if isinstance(command, Command):
+        apply_at, expires_at = command.apply_at, command.expires_at
+    return Message(
+        type=f"request.{request.status}",
+        index=index,
+        note=request.answer or request.note,
+        changes=changes or requested,
+        apply_at=apply_at,
+        expires_at=expires_at,
+        request=request,
+    )
+
+
+def _schedule_message(plan: Plan) -> Message:
+    if not plan.is_cancelled:
+        kind = "schedule.created"
+    elif plan.apply_at:
+        kind = "schedule.cancelled"
+    else:
+        kind = "schedule.end_cancelled"
+    return Message(
+        type=kind,
+        index=plan.index,
+        note=plan.note,
+        changes={name: [text] for name, text in sorted(plan.values.items())},
+        apply_at=plan.apply_at,
+        expires_at=plan.expires_at,
+        is_edit=bool(plan.replaced) and not plan.is_cancelled,
+    )
+
+
+def _change_type(changes: Mapping[str, Texts], note: Note) -> str:
+    switches = set()  # for each setting: (it was off, it is off)
+    for name, texts in changes.items():
+        switches.add(tuple(state_in(name, text).is_off for text in texts))
     if switches == {(False, True)}:
         return "setting.switched_off"
     if switches == {(True, False)}:
@@ -331,12 +397,11 @@ def _type_of(changes: Mapping[str, Texts], note: Note) -> str:
     return by_origin.get(note.origin, "setting.changed")
 
 
-def _rows(after: int) -> QuerySet[Change]:
+def _reported_rows(after: int) -> QuerySet[Change]:
     # A restore sets its record and then removes it. `old_text=None` selects only the first row.
     is_reported = ~Q(name__startswith=INTERNAL) | Q(name__in=(AUDIT_NAME, REQUEST), old_text=None)
-    is_reported |= Q(
-        name=ROLLOUTS, origin=Origin.GUARD
-    )  # a step that waits; a take-back does not set it
+    # The guard sets this record for a step that waits, but not for a take-back.
+    is_reported |= Q(name=ROLLOUTS, origin=Origin.GUARD)
     rows = Change.objects.using(get_config().database).filter(is_reported, index__gt=after)
     return rows.exclude(origin=Origin.MAINTENANCE)
 
@@ -349,11 +414,15 @@ def _texts_at(index: int, names: Sequence[str]) -> dict[str, str | None]:
     return {}
 
 
-def _url_of_request(number: int) -> str | None:
+def _request_url(number: int) -> str | None:
     """The request's page in the admin; None without an admin, or if the site's URL is unknown."""
     base = get_config().site_url or guessed_url()
-    path = base and admin_path("storedvalue_request", number=number)
-    return f"{base}/{path.removeprefix(get_script_prefix())}" if path else None
+    if not base:
+        return None
+    path = admin_path("storedvalue_request", number=number)
+    if not path:
+        return None
+    return f"{base}/{path.removeprefix(get_script_prefix())}"
 
 
 def _is_history_full() -> bool:
@@ -366,16 +435,18 @@ def _group(name: str) -> str | None:
     return setting.group_id if setting else None
 
 
-def _json(name: str, text: str | None) -> Any:
+def _json_value(name: str, text: str | None) -> Any:
     if text is not None:
         return written_text(name, text, lambda setting, value: setting.to_json(value))
     setting = setting_of(name)
-    return setting and (MASK if setting.is_secret else setting.to_json(setting.default))
+    if setting is None:
+        return None
+    return MASK if setting.is_secret else setting.to_json(setting.default)
 
 
 def _iso(at: float | None) -> str | None:
     return None if at is None else datetime_at(at, timezone.utc).isoformat()
 
 
-def _local(at: float) -> str:
+def _local_time(at: float) -> str:
     return f"{localtime(datetime_at(at, timezone.utc)):%Y-%m-%d %H:%M:%S %Z}"

@@ -48,17 +48,22 @@ class Site(NamedTuple):
 def is_muted(node: Node) -> bool:
     """Whether this site must not send. It only reads the local database, and raises its errors."""
     stored = node.storage.values([MUTED, SITES])
-    known, here, keys = _sites_in(stored), _this_site(node), site.key_digests()
+    known = _sites_in(stored)
+    here = _this_site(node)
+    keys = site.key_digests()
     is_known = any(
         known_site.key in keys and known_site.settings == here.settings for known_site in known
     )
-    if MUTED in stored and not (stored[MUTED].text == MUTED_UNLESS_MOVED and is_known):
-        return True
+    if MUTED in stored:
+        was_moved = stored[MUTED].text == MUTED_UNLESS_MOVED and is_known
+        if not was_moved:
+            return True
     state = node.storage.load()
     if state is None or not state.is_alone:
         return node.copies.is_copy()
-    if of_this_place := [known_site for known_site in known if known_site.place == here.place]:
-        return all(_is_unrelated(known_site, here, keys) for known_site in of_this_place)
+    same_place = [known_site for known_site in known if known_site.place == here.place]
+    if same_place:
+        return all(_is_unrelated(known_site, here, keys) for known_site in same_place)
     return not is_known and node.copies.is_copy()
 
 
@@ -70,21 +75,24 @@ def is_site_new(node: Node) -> bool:
 
 def remember_site(node: Node, timeout_seconds: float | None = None) -> None:
     """Note that this site sends, so that it is recognised after a move. Raises as `send`."""
-    stored, here = node.storage.values([MUTED, SITES]), _this_site(node)
-    known, is_alone = _sites_in(stored), node.state.is_alone
+    stored = node.storage.values([MUTED, SITES])
+    here = _this_site(node)
+    known = _sites_in(stored)
+    is_alone = node.state.is_alone
     if here not in known:
-        # A single node has only one place. Forget the former ones, because a copy may reuse their
-        # inode.
-        sites = [
-            known_site._replace(place=here.place) if is_alone else known_site
-            for known_site in known
-        ]
-        kept = [*(known_site for known_site in sites if known_site != here), here][-KEPT_SITES:]
+        if is_alone:
+            # A single node has only one place. Forget the former ones, because a copy may reuse
+            # their inode.
+            known = [known_site._replace(place=here.place) for known_site in known]
+        others = [known_site for known_site in known if known_site != here]
+        kept = [*others, here][-KEPT_SITES:]
         text = json.dumps([known_site._asdict() for known_site in kept])
         index = stored[SITES].index if SITES in stored else 0
         send(Bookmark(uuid.uuid4().hex, SITES, text, index), timeout_seconds)
-    if is_alone and (home := home_of(node.config.database)) not in (here.place, MOVED):
-        set_home(node.config.database, MOVED if home else here.place)  # "": not recorded yet
+    if is_alone:
+        home = home_of(node.config.database)
+        if home not in (here.place, MOVED):
+            set_home(node.config.database, MOVED if home else here.place)  # "": not recorded yet
     if MUTED in stored:
         send(Bookmark(uuid.uuid4().hex, MUTED, None, stored[MUTED].index), timeout_seconds)
 
@@ -113,5 +121,6 @@ def _sites_in(stored: Mapping[str, Value]) -> list[Site]:
 
 
 def _is_unrelated(known: Site, here: Site, keys: Sequence[str]) -> bool:
-    has_other_domains = known.domains and here.domains and not {*known.domains} & {*here.domains}
-    return bool(has_other_domains) and known.key not in keys
+    if not known.domains or not here.domains:
+        return False
+    return set(known.domains).isdisjoint(here.domains) and known.key not in keys

@@ -43,20 +43,21 @@ class Position:
 
 def positions(node: Node) -> dict[str, Position]:
     """The position of each target, by name. A new target has none."""
-    known = {field.name for field in fields(Position)}  # a later release may store more
+    field_names = {field.name for field in fields(Position)}  # a later release may store more
     values = node.storage.values(BOOKMARKS + target.name for target in node.config.notify)
-    found = {}
+    by_target = {}
     for target in node.config.notify:
-        if (value := values.get(BOOKMARKS + target.name)) is None:
+        value = values.get(BOOKMARKS + target.name)
+        if value is None:
             continue
         stored = json.loads(value.text)
-        position = Position(**{key: stored[key] for key in known & stored.keys()})
+        position = Position(**{key: stored[key] for key in field_names & stored.keys()})
         if stored.get("address", target.digest) != target.digest:
             # The target's address has changed, so the failures of the former one no longer apply.
             busy_until = 0.0 if position.problem else position.busy_until
             position = Position(position.index, busy_until, reached=position.reached)
-        found[target.name] = replace(position, stored_at=value.index)
-    return found
+        by_target[target.name] = replace(position, stored_at=value.index)
+    return by_target
 
 
 def store(target: Target, position: Position, timeout_seconds: float | None = None) -> Position:
@@ -77,12 +78,14 @@ def begin(node: Node, timeout_seconds: float | None = None) -> None:
     target's position, and never be sent. If this function fails, the change is still made.
     """
     known = positions(node)
-    new = [target for target in node.config.notify if target.name not in known]
-    if not (new or is_site_new(node)) or not node.all_speak(REWRITE_VERSION) or is_muted(node):
+    new_targets = [target for target in node.config.notify if target.name not in known]
+    if not new_targets and not is_site_new(node):
+        return
+    if not node.all_speak(REWRITE_VERSION) or is_muted(node):
         return
     with suppress(RaftConfigError):
         with suppress(ConflictError):  # another process was faster
             remember_site(node, timeout_seconds)
-        for target in new:
+        for target in new_targets:
             with suppress(ConflictError):
                 store(target, Position(node.storage.version()), timeout_seconds)

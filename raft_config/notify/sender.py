@@ -47,20 +47,25 @@ def send_waiting(node: Node, target: Target, *, at_once: bool = False) -> None:
     `at_once` skips the pause after a failure, and tries even a receiver that is gone. Raises as
     `send`.
     """
-    position, has_sent = positions(node).get(target.name), False
-    if position is None or (_wait_seconds(position) and not (at_once and position.problem)):
+    position = positions(node).get(target.name)
+    if position is None:
         return
+    skips_pause = at_once and position.problem
+    if _wait_seconds(position) and not skips_pause:
+        return
+    has_sent = False
     with suppress(ConflictError):
-        done = position.index
-        while page := next_entries(done):
-            for message in messages(target, done, page[-1]):
-                position = _attempt(target, replace(position, index=done), message)
+        done_index = position.index
+        while page := next_entries(done_index):
+            for message in messages(target, done_index, page[-1]):
+                position = _attempt(target, replace(position, index=done_index), message)
                 if position.problem:
                     return
-                done, has_sent = message.index, True
-            done = max(done, page[-1])
-        if has_sent or done != position.index:
-            idle = Position(done, refused=position.refused, sent_at=position.sent_at)
+                done_index = message.index
+                has_sent = True
+            done_index = max(done_index, page[-1])
+        if has_sent or done_index != position.index:
+            idle = Position(done_index, refused=position.refused, sent_at=position.sent_at)
             store(target, replace(idle, stored_at=position.stored_at))
 
 
@@ -139,17 +144,21 @@ class Sender:
         """
         node = get_node()
         with self._lock:
-            now, token = time.monotonic(), refresher_of(node.config).file.token()
+            now = time.monotonic()
+            token = refresher_of(node.config).file.token()
             if token != self._token:
-                self._token, self._poll_at = token, min(self._poll_at, now + delay_seconds)
+                self._token = token
+                self._poll_at = min(self._poll_at, now + delay_seconds)
             if now >= self._poll_at:
                 self._poll_at = now + POLL_AGAIN_SECONDS  # the retry time, in case this poll fails
                 with own_connection(node.config.database):
-                    self._poll_at = now + self._start_threads(node) + delay_seconds
+                    wait_seconds = self._start_threads(node)
+                    self._poll_at = now + wait_seconds + delay_seconds
 
     def _start_threads(self, node: Node) -> float:
         """Start a thread for each target that needs one; return the seconds until the next poll."""
-        known, waits = positions(node), [math.inf]
+        known = positions(node)
+        waits = [math.inf]
         # After an upgrade or a new SECRET_KEY, register the site now: the database may be moved
         # before the next change does it.
         must_begin = known and not self._has_begun and is_site_new(node) and not is_muted(node)

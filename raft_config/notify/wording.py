@@ -22,7 +22,9 @@ def coming_value(name: str, present: str | None, new: str | None, width: int) ->
     if len(shown) > width and shown != _displayed(name, present):
         return changed_value(name, present, new, width)
     line = shorten(shown, width)
-    return _("%(value)s (default)") % {"value": line} if new is None and setting_of(name) else line
+    if new is None and setting_of(name):
+        return _("%(value)s (default)") % {"value": line}
+    return line
 
 
 def _displayed(name: str, text: str | None) -> str:
