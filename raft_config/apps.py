@@ -68,21 +68,19 @@ def _include_middleware() -> None:
 
     It goes first, but after UpdateCacheMiddleware, which must see the Vary header that ours sets.
     """
-    path, storing = (
-        "raft_config.middleware.settings_for_visitor",
-        "django.middleware.cache.UpdateCacheMiddleware",
-    )
+    path = "raft_config.middleware.settings_for_visitor"
+    cache_path = "django.middleware.cache.UpdateCacheMiddleware"
     listed = list(settings.MIDDLEWARE)
     if path not in listed:
-        place = listed.index(storing) + 1 if storing in listed else 0
-        settings.MIDDLEWARE = [*listed[:place], path, *listed[place:]]
+        position = listed.index(cache_path) + 1 if cache_path in listed else 0
+        settings.MIDDLEWARE = [*listed[:position], path, *listed[position:]]
 
 
 def _include_node_urls() -> None:
     """With SERVE_URL, put `node_urls` first, so the node's requests bypass all other middleware."""
     path = "raft_config.middleware.node_urls"
-    given = getattr(settings, "RAFT_CONFIG", None)  # `conf` is loaded only when it is needed
-    if isinstance(given, dict) and given.get("SERVE_URL") and path not in settings.MIDDLEWARE:
+    options = getattr(settings, "RAFT_CONFIG", None)  # `conf` is loaded only when it is needed
+    if isinstance(options, dict) and options.get("SERVE_URL") and path not in settings.MIDDLEWARE:
         settings.MIDDLEWARE = [path, *settings.MIDDLEWARE]
 
 

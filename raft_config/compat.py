@@ -61,9 +61,9 @@ FORBIDDEN_IN_TEST: Final = (AssertionError, RuntimeError)
 @cache
 def settings_at_start() -> SimpleNamespace:
     """RAFT_CONFIG and the database names at startup, before a test runner changes them."""
-    given = getattr(settings, "RAFT_CONFIG", None)
+    options = getattr(settings, "RAFT_CONFIG", None)
     return SimpleNamespace(
-        raft_config=dict(given) if isinstance(given, Mapping) else {},
+        raft_config=dict(options) if isinstance(options, Mapping) else {},
         databases={alias: database.get("NAME") for alias, database in settings.DATABASES.items()},
     )
 
@@ -145,11 +145,12 @@ def driver_of(connection: Any) -> str:
 def locking_at_begin(connection: Any, mode: str = "IMMEDIATE") -> Iterator[None]:
     """Make SQLite's transactions in the block lock at BEGIN, regardless of OPTIONS."""
     connection.ensure_connection()  # this sets the mode
-    before, connection.transaction_mode = connection.transaction_mode, mode
+    previous_mode = connection.transaction_mode
+    connection.transaction_mode = mode
     try:
         yield
     finally:
-        connection.transaction_mode = before
+        connection.transaction_mode = previous_mode
 
 
 def connect_like_pool(connection: Any, pool: Mapping[str, Any]) -> None:
@@ -168,7 +169,8 @@ def connect_like_pool(connection: Any, pool: Mapping[str, Any]) -> None:
 def close_pools() -> None:
     """Close psycopg's pools of connections."""
     for connection in connections.all(initialized_only=True):
-        getattr(connection, "close_pool", lambda: None)()
+        if hasattr(connection, "close_pool"):
+            connection.close_pool()
 
 
 def is_mariadb(connection: Any) -> bool:
@@ -203,14 +205,16 @@ def project_context_values() -> list[object]:
 
     Asgiref replaces its variables whenever work moves between a thread and the event loop.
     """
-    found: list[object] = []
+    values: list[object] = []
     for variable, value in copy_context().items():
         if variable.name == "asgiref.local":
             data = getattr(value, "data", value)  # earlier releases have a plain dict
-            found += [item for item in data.values() if not isinstance(item, CurrentThreadExecutor)]
+            values += [
+                item for item in data.values() if not isinstance(item, CurrentThreadExecutor)
+            ]
         elif not variable.name.startswith(("raft_config", "deadlock_context")):
-            found.append(value)
-    return found
+            values.append(value)
+    return values
 
 
 def is_awaited_by_cache(request: HttpRequest) -> bool:
@@ -269,11 +273,15 @@ def send_noting_refusals(
     if getattr(backend, "timeout", 0) is None:
         backend.timeout = timeout_seconds
     with backend:
-        if sendmail := getattr(getattr(backend, "connection", None), "sendmail", None):
-            backend.connection.sendmail = lambda *args, **options: refusals.update(
-                sendmail(*args, **options) or {}
-            )
-        return backend.send_messages([mail]) != 0, refusals
+        smtp_connection = getattr(backend, "connection", None)
+        if sendmail := getattr(smtp_connection, "sendmail", None):
+
+            def sendmail_noting_refusals(*args: Any, **options: Any) -> None:
+                refusals.update(sendmail(*args, **options) or {})
+
+            backend.connection.sendmail = sendmail_noting_refusals
+        sent_count = backend.send_messages([mail])
+        return sent_count != 0, refusals
 
 
 def give_up_form(request: Any) -> None:

@@ -228,18 +228,18 @@ class CopiedDatabaseError(UnavailableError):
     """The database is a copy of a member's, or may be one, so it does not act as that member."""
 
     def __init__(self, *, is_certain: bool) -> None:
-        super().__init__(
-            noop(
+        if is_certain:
+            sentence = noop(
                 "This database is a copy, so it takes no part in the cluster of the original. To "
                 "make it a site of its own, run `manage.py raft_recover --detach`."
             )
-            if is_certain
-            else noop(
+        else:
+            sentence = noop(
                 "This database may be a copy: it is new in this place or to this release, and the "
                 "URL of its node does not lead to it. If it is the node's own, start the node's "
                 "web server with this release. Otherwise run `manage.py raft_doctor`."
             )
-        )
+        super().__init__(sentence)
 
 
 class ConflictError(ProposalError):

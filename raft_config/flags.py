@@ -110,22 +110,22 @@ def flag_required(flag: str, redirect_to: Any = None) -> Callable[[ViewFunction]
     def decorate(view: ViewFunction) -> ViewFunction:
         if isinstance(view, type):
             raise TypeError(f"{view.__name__} is a class: let it inherit from FlagRequiredMixin.")
-        owner = _instance_of(view)
+        owner = _bound_instance(view)
 
-        def check_of(args: Sequence[Any], kwargs: Mapping[str, Any]) -> _Check:
+        def make_check(args: Sequence[Any], kwargs: Mapping[str, Any]) -> _Check:
             if isinstance(args[0], View):  # a decorated method, called with `self`
                 return _Check(flag, redirect_to, view, args[0], args[1], args[2:], kwargs)
             return _Check(flag, redirect_to, view, owner, args[0], args[1:], kwargs)
 
         def respond(*args: Any, **kwargs: Any) -> Any:
-            check = check_of(args, kwargs)
+            check = make_check(args, kwargs)
             if redirect := check.run():
                 return redirect
             page = PrivatePage(check.request)
             return page.protect(view(*args, **kwargs))
 
         async def respond_async(*args: Any, **kwargs: Any) -> Any:
-            check = check_of(args, kwargs)
+            check = make_check(args, kwargs)
             if redirect := await sync_to_async(check.run)():  # finding the user is a query
                 return redirect
             page = PrivatePage(check.request)
@@ -232,9 +232,9 @@ class _Check:
         return HttpResponseRedirect(url, headers={"Cache-Control": "private"})
 
 
-def _instance_of(view: Callable[..., Any]) -> object:
+def _bound_instance(view: Callable[..., Any]) -> object:
     """The view instance that this method is bound to, even within `method_decorator`; or None."""
     method = inspect.unwrap(
-        view, stop=lambda found: isinstance(found, partial) or inspect.ismethod(found)
+        view, stop=lambda wrapped: isinstance(wrapped, partial) or inspect.ismethod(wrapped)
     )
     return getattr(getattr(method, "func", method), "__self__", None)

@@ -71,13 +71,15 @@ def check_state() -> Readiness:
 
 def examine() -> tuple[Freshness, Readiness]:
     """Like `check`, and also return the `Freshness` that the result is based on."""
-    found = _freshness()
+    state = _freshness()
     try:
         # Inspect the database before the remaining queries: only the inspection has a lock timeout.
-        has_fault = Reason.DATABASE in found.reasons or _has_write_fault()
+        has_fault = Reason.DATABASE in state.reasons or _has_write_fault()
     except (DatabaseFailure, RaftConfigError):
         has_fault = True
-    return found, _readiness(found.with_reasons(Reason.DATABASE) if has_fault else found)
+    if has_fault:
+        return state, _readiness(state.with_reasons(Reason.DATABASE))
+    return state, _readiness(state)
 
 
 def _has_write_fault() -> bool:
@@ -92,15 +94,15 @@ def _freshness() -> Freshness:
         return Freshness((Reason.DATABASE,), has_values=False)
 
 
-def _readiness(found: Freshness) -> Readiness:
-    problems = tuple(reason.value for reason in found.reasons if reason in PROBLEMS)
-    if Reason.DATABASE in found.reasons:
+def _readiness(state: Freshness) -> Readiness:
+    problems = tuple(reason.value for reason in state.reasons if reason in PROBLEMS)
+    if Reason.DATABASE in state.reasons:
         return Readiness(problems)
     try:
         node = get_node()
         due = node.time_limits.run("health", partial(node.storage.due_times, 1), QUERY_SECONDS)
     except DatabaseFailure:
-        return _readiness(found.with_reasons(Reason.DATABASE))
+        return _readiness(state.with_reasons(Reason.DATABASE))
     is_overdue = any(apply_at < node.clock() - OVERDUE_SECONDS for apply_at, _ in due)
     return Readiness(problems, ("overdue change",) if is_overdue else ())
 
@@ -117,11 +119,11 @@ def live(_request: HttpRequest) -> HttpResponse:
 @never_cache
 def ready(request: HttpRequest) -> HttpResponse:
     """Answer 200, or 503 with the problems."""
-    found = check()
-    warnings = {"warnings": found.warnings} if found.warnings else {}
-    if found.is_ready:
+    readiness = check()
+    warnings = {"warnings": readiness.warnings} if readiness.warnings else {}
+    if readiness.is_ready:
         return JsonResponse({"status": "ready", **warnings})
-    content = {"status": "not ready", "problems": found.problems, **warnings}
+    content = {"status": "not ready", "problems": readiness.problems, **warnings}
     return log_quietly(request, JsonResponse(content, status=HTTPStatus.SERVICE_UNAVAILABLE))
 
 
@@ -130,19 +132,20 @@ def ready(request: HttpRequest) -> HttpResponse:
 @never_cache
 def values(request: HttpRequest) -> HttpResponse:
     """Answer 200, or 503 if visitors would get the defaults or another node has newer values."""
-    found = _freshness()
+    state = _freshness()
     problems: list[str] = []
-    if not found.may_serve_visitors:
-        decisive = EVIDENCE if found.has_values else {Reason.DATABASE}
-        problems = [reason.value for reason in found.reasons if reason in decisive]
-    more: dict[str, object] = {}
-    if warnings := [reason.value for reason in found.reasons if reason.value not in problems]:
-        more["warnings"] = warnings
-    if found.since is not None:
-        more["since"] = datetime_at(found.since, timezone.utc).isoformat("T", "seconds")
-    if found.may_serve_visitors:
-        return JsonResponse({"status": "has values", **more})
-    content = {"status": "no values", "problems": problems, **more}
+    if not state.may_serve_visitors:
+        decisive = EVIDENCE if state.has_values else {Reason.DATABASE}
+        problems = [reason.value for reason in state.reasons if reason in decisive]
+    warnings = [reason.value for reason in state.reasons if reason.value not in problems]
+    details: dict[str, object] = {}
+    if warnings:
+        details["warnings"] = warnings
+    if state.since is not None:
+        details["since"] = datetime_at(state.since, timezone.utc).isoformat("T", "seconds")
+    if state.may_serve_visitors:
+        return JsonResponse({"status": "has values", **details})
+    content = {"status": "no values", "problems": problems, **details}
     return log_quietly(request, JsonResponse(content, status=HTTPStatus.SERVICE_UNAVAILABLE))
 
 

@@ -21,6 +21,6 @@ class RaftConfigReady(HealthCheck):  # type: ignore[misc]
 
     async def run(self) -> None:
         # Run it in the request's thread, because Django closes that thread's connection.
-        found = await sync_to_async(check)()
-        if not found.is_ready:
-            raise ServiceUnavailable(", ".join(found.problems))
+        readiness = await sync_to_async(check)()
+        if not readiness.is_ready:
+            raise ServiceUnavailable(", ".join(readiness.problems))

@@ -31,6 +31,7 @@ class EmailBackend(smtp.EmailBackend):
         if not options.get("host"):
             names = [name for name in _OPTIONS if name == "EMAIL_HOST" or name in config]
             for name, value in config.get_many(*names).items():
-                if options.get(_OPTIONS[name]) is None:
-                    options[_OPTIONS[name]] = value
+                option = _OPTIONS[name]
+                if options.get(option) is None:
+                    options[option] = value
         super().__init__(**options)

@@ -92,12 +92,15 @@ class Collector:
         yield role
         for name, (text, attribute) in GAUGES.items():
             yield GaugeMetricFamily(name, text, value=float(getattr(here, attribute)))
-        for name, text, value in _derived(here):
+        for name, text, value in _derived_gauges(here):
             yield GaugeMetricFamily(name, text, value=value)
         for name, (text, attribute) in MEMBER_GAUGES.items():
             family = GaugeMetricFamily(name, text, labels=["peer"])
             for member in here.members:
-                if not member.is_self and (value := getattr(member, attribute)) is not None:
+                if member.is_self:
+                    continue
+                value = getattr(member, attribute)
+                if value is not None:
                     family.add_metric([member.node_id], float(value))
             yield family
         is_muted, failing = notification_gauges(get_node())
@@ -110,7 +113,7 @@ class Collector:
         yield family
 
 
-def _derived(here: ClusterStatus) -> Iterator[tuple[str, str, float]]:
+def _derived_gauges(here: ClusterStatus) -> Iterator[tuple[str, str, float]]:
     text = "1 on a site without other nodes or an etcd: it needs no leader and no driver."
     yield "raft_config_single_site", text, status.is_single_site()
     yield "raft_config_halted", "1 while this node applies no more entries.", bool(here.halted_by)
@@ -142,7 +145,7 @@ class _Health:
     def collect(self) -> Iterator[Any]:
         from prometheus_client.core import GaugeMetricFamily  # noqa: PLC0415 - may be missing
 
-        found, readiness = health.examine()
+        freshness, readiness = health.examine()
         text = "1 for each problem that health/ready reports."
         family = GaugeMetricFamily("raft_config_problem", text, labels=["problem"])
         for problem in health.PROBLEMS:
@@ -151,15 +154,15 @@ class _Health:
         text = "1 for what is known about the values: current, unknown or behind."
         family = GaugeMetricFamily("raft_config_values", text, labels=["verdict"])
         for verdict in Verdict:
-            family.add_metric([verdict.value], float(verdict is found.verdict))
+            family.add_metric([verdict.value], float(verdict is freshness.verdict))
         yield family
         text = "For how long the values have not been known to be current."
-        seconds = 0.0 if found.since is None else max(0.0, get_node().clock() - found.since)
+        seconds = 0.0 if freshness.since is None else max(0.0, get_node().clock() - freshness.since)
         yield GaugeMetricFamily("raft_config_values_doubt_seconds", text, value=seconds)
         text = "Time since this process last confirmed its values with the database."
         yield GaugeMetricFamily("raft_config_values_age_seconds", text, value=latest().age_seconds)
         text = "1 while this node hears a leader, or needs none, and can store what it is sent."
-        has_leader = {Reason.NO_LEADER, Reason.DATABASE}.isdisjoint(found.reasons)
+        has_leader = {Reason.NO_LEADER, Reason.DATABASE}.isdisjoint(freshness.reasons)
         yield GaugeMetricFamily("raft_config_has_leader", text, value=float(has_leader))
 
 
@@ -185,17 +188,17 @@ def registry() -> Any:
 
     It needs the package `prometheus-client`.
     """
-    return _registry_of(Collector())
+    return _build_registry(Collector())
 
 
-def _registry_of(*of_database: Collector) -> Any:
+def _build_registry(*database_collectors: Collector) -> Any:
     from prometheus_client import CollectorRegistry  # noqa: PLC0415 - may be missing
 
-    found = CollectorRegistry()
-    collectors: list[Any] = [*of_database, _Health(), _ProcessMetrics()]
+    new_registry = CollectorRegistry()
+    collectors: list[Any] = [*database_collectors, _Health(), _ProcessMetrics()]
     for collector in collectors:
-        found.register(collector)
-    return found
+        new_registry.register(collector)
+    return new_registry
 
 
 @login_not_required  # Prometheus cannot log in; docs/monitoring.md says how to restrict access.
@@ -212,5 +215,5 @@ def view(_request: HttpRequest) -> HttpResponse:
     if latest().refresher.problem is None:
         with suppress(DatabaseFailure):
             return HttpResponse(generate_latest(registry()), content_type=CONTENT_TYPE_LATEST)
-    content = generate_latest(_registry_of())
+    content = generate_latest(_build_registry())
     return HttpResponse(content, content_type=CONTENT_TYPE_LATEST)

@@ -74,9 +74,11 @@ def _per_request(
         async def respond_async(request: HttpRequest) -> Any:
             if before is not None:
                 await sync_to_async(before)(request)
-            token = variable.set(value := value_for(request))
+            value = value_for(request)
+            token = variable.set(value)
             try:
-                after(value, request, response := await get_response(request))
+                response = await get_response(request)
+                after(value, request, response)
             except BaseException as error:
                 on_error(value, request, error)
                 raise
@@ -88,9 +90,11 @@ def _per_request(
         def respond(request: HttpRequest) -> Any:
             if before is not None:
                 before(request)
-            token = variable.set(value := value_for(request))
+            value = value_for(request)
+            token = variable.set(value)
             try:
-                after(value, request, response := get_response(request))
+                response = get_response(request)
+                after(value, request, response)
             except BaseException as error:
                 on_error(value, request, error)
                 raise
@@ -204,16 +208,18 @@ def node_urls(get_response: Callable[[HttpRequest], Any]) -> Callable[[HttpReque
     config = get_config()
     if not (config.serve_url and config.url):
         raise MiddlewareNotUsed
-    base, urlconf = urlsplit(config.url).path, "raft_config.urls"
-    views: dict[str, Callable[[HttpRequest], Any]] = {
-        base + path: resolve(path, urlconf).func
-        for path in (f"/{route.pattern}" for route in import_module(urlconf).urlpatterns)
-        if path.startswith(("/rpc/", "/health/"))
-    }
+    base_path = urlsplit(config.url).path
+    urlconf = "raft_config.urls"
+    views: dict[str, Callable[[HttpRequest], Any]] = {}
+    for route in import_module(urlconf).urlpatterns:
+        path = f"/{route.pattern}"
+        if path.startswith(("/rpc/", "/health/")):
+            views[base_path + path] = resolve(path, urlconf).func
 
     async def respond_async(request: HttpRequest) -> Any:
-        view = views.get(request.path)
-        return await (sync_to_async(view) if view else get_response)(request)
+        if view := views.get(request.path):
+            return await sync_to_async(view)(request)
+        return await get_response(request)
 
     def respond(request: HttpRequest) -> Any:
         return views.get(request.path, get_response)(request)

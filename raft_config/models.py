@@ -305,7 +305,7 @@ class ScheduledChange(Noted):
 
 
 class PlanRecord(Noted):
-    """A change that was planned or cancelled, in the history: `state_machine.Plan`."""
+    """A change that was scheduled or cancelled, in the history: `state_machine.Plan`."""
 
     index = models.PositiveBigIntegerField(primary_key=True)
     schedule_id = models.PositiveBigIntegerField()

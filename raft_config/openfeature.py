@@ -60,16 +60,19 @@ def _resolver(convert: Callable[[Setting, Any], Any]) -> Callable[..., FlagResol
         around = current_visitor.get()
         visitor = FlagVisitor(context.targeting_key or "", context.attributes, around)
         visitor.within = served_visitor()  # the guard of a roll-out counts this request
-        found = evaluate(config, flag_key, visitor)
-        if found.error_code:
-            raise OpenFeatureError(ErrorCode(found.error_code), found.error)
+        evaluation = evaluate(config, flag_key, visitor)
+        if evaluation.error_code:
+            raise OpenFeatureError(ErrorCode(evaluation.error_code), evaluation.error)
         try:
-            value = convert(setting, plain_value(found.value))
+            value = convert(setting, plain_value(evaluation.value))
         except (TypeError, ValueError) as error:
             raise TypeMismatchError(f"{flag_key} is of type {setting.kind_name}.") from error
         metadata: Any = {"index": current().index_of(flag_key), "source": config.source(flag_key)}
         return FlagResolutionDetails(
-            value, reason=Reason(found.reason), variant=found.variant, flag_metadata=metadata
+            value,
+            reason=Reason(evaluation.reason),
+            variant=evaluation.variant,
+            flag_metadata=metadata,
         )
 
     return resolve

@@ -146,11 +146,12 @@ def _allowed(user: Any, actions: tuple[str, ...]) -> dict[str, Setting]:
 
 
 def _has_any(user: Any, group: str, actions: Iterable[str]) -> bool:
-    return any(
-        user.has_perm(f"{APP}.{action}_storedvalue")
-        or (group and user.has_perm(f"{APP}.{group_codename(action, group)}"))
-        for action in actions
-    )
+    for action in actions:
+        if user.has_perm(f"{APP}.{action}_storedvalue"):
+            return True
+        if group and user.has_perm(f"{APP}.{group_codename(action, group)}"):
+            return True
+    return False
 
 
 def create_group_permissions(
@@ -170,12 +171,14 @@ def create_group_permissions(
     owner, _created = content_type.objects.using(using).get_or_create(
         app_label=APP, model="storedvalue"
     )
-    names = {
-        group_codename(action, group): f"Can {action} settings of group {group}"
-        for setting in schema.declared().values()
-        for action in (_VIEWING if setting.approval else (VIEW, CHANGE))
-        if (group := setting.group_id)
-    }
+    names = {}
+    for setting in schema.declared().values():
+        group = setting.group_id
+        if not group:
+            continue
+        actions = _VIEWING if setting.approval else (VIEW, CHANGE)
+        for action in actions:
+            names[group_codename(action, group)] = f"Can {action} settings of group {group}"
     if any(setting.approval for setting in schema.declared().values()):
         names[f"{APPROVE}_storedvalue"] = "Can approve changes of all settings"
         names[SKIP_APPROVAL] = "Can change settings without approval, in an emergency"

@@ -58,9 +58,9 @@ def override_raft_config() -> Iterator[Callable[..., Override]]:
     with ExitStack() as overrides:
 
         def override(**values: Any) -> Override:
-            made = Override(values)
-            overrides.callback(made.end)
-            return made
+            new_override = Override(values)
+            overrides.callback(new_override.end)
+            return new_override
 
         yield override
 
@@ -71,15 +71,15 @@ def _raft_config_of_one_node() -> Iterator[None]:
     from django.conf import settings  # noqa: PLC0415, TID251 - to put another RAFT_CONFIG there
 
     # pytest also loads the plugin for projects that use neither Django nor this app.
-    given = getattr(settings, "RAFT_CONFIG", None) if settings.configured else None
-    if not isinstance(given, Mapping):
+    options = getattr(settings, "RAFT_CONFIG", None) if settings.configured else None
+    if not isinstance(options, Mapping):
         yield
         return
     from django.test import override_settings  # noqa: PLC0415 - slow, and not always needed
 
     from .conf.isolation import for_tests  # noqa: PLC0415 - likewise
 
-    with override_settings(RAFT_CONFIG=for_tests(given)):
+    with override_settings(RAFT_CONFIG=for_tests(options)):
         yield
 
 

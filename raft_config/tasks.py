@@ -214,22 +214,29 @@ def _begun_on() -> str:
 
 
 def _delivery() -> dict[str, Any]:
-    return getattr(getattr(current_task, "request", None), "delivery_info", None) or {}
+    request = getattr(current_task, "request", None)
+    return getattr(request, "delivery_info", None) or {}
 
 
 def _common_queue(node_id: str) -> str:
     """The queue of the running task; "" for a broadcast, or this node's own such as "reports.a"."""
-    queue = "" if _is_broadcast() else _delivery().get("routing_key") or ""
-    return "" if re.search(rf"(?<![^\W_]){re.escape(node_id)}(?![^\W_])", queue) else queue
+    if _is_broadcast():
+        return ""
+    queue = _delivery().get("routing_key") or ""
+    has_node_id_as_word = re.search(rf"(?<![^\W_]){re.escape(node_id)}(?![^\W_])", queue)
+    return "" if has_node_id_as_word else queue
 
 
 def _is_broadcast() -> bool:
     """Whether every worker has received a copy of the running task."""
     name = _delivery().get("exchange")
-    exchanges = (queue.exchange for queue in current_task.app.amqp.queues.values()) if name else ()
-    return any(
-        exchange.name == name and exchange.type == "fanout" for exchange in filter(None, exchanges)
-    )
+    if not name:
+        return False
+    for queue in current_task.app.amqp.queues.values():
+        exchange: Any = queue.exchange  # it may be None
+        if exchange and exchange.name == name and exchange.type == "fanout":
+            return True
+    return False
 
 
 def _has_one_beat(app: Celery) -> bool:
@@ -240,7 +247,8 @@ def _has_one_beat(app: Celery) -> bool:
 
 def _name_sender(sender: str, headers: dict[str, Any], **_: Any) -> None:
     """Record in a `leader_only` task which node has sent it."""
-    if hasattr(getattr(current_app.tasks.get(sender), "run", None), _MARK):
+    task = current_app.tasks.get(sender)
+    if hasattr(getattr(task, "run", None), _MARK):
         headers[SENDER_HEADER] = get_config().node_id
 
 
@@ -288,9 +296,10 @@ def beat_schedule(*node_ids: str) -> dict[str, dict[str, Any]]:
     If there is only one beat for several nodes, give it the ids of all of them.
     """
     seconds = seconds_between_beats()
-    names = {f"raft_config.tick.{node_id}": node_id for node_id in node_ids} or {
-        "raft_config.tick": ""
-    }
+    if node_ids:
+        names = {f"raft_config.tick.{node_id}": node_id for node_id in node_ids}
+    else:
+        names = {"raft_config.tick": ""}
     return {
         name: {
             "task": "raft_config.tick",

@@ -46,10 +46,12 @@ class override_config:  # noqa: N801 - named like Django's override_settings
             if name not in declared():
                 hint = did_you_mean(name, tuple(declared()))
                 raise InvalidCommandError(f"There is no setting {name} to override. {hint}")
-        self._ends.append(functools.partial(state.remove_layer, state.add_layer(self.values)))
+        layer = state.add_layer(self.values)
+        self._ends.append(functools.partial(state.remove_layer, layer))
 
     def __exit__(self, *_: object) -> None:
-        self._ends.pop()()
+        remove_layer = self._ends.pop()
+        remove_layer()
 
     async def __aenter__(self) -> None:
         self.__enter__()
@@ -71,8 +73,8 @@ class override_config:  # noqa: N801 - named like Django's override_settings
 def _wrapper(function: Callable[..., Any], override: override_config) -> Callable[..., Any]:
     async def run_async_generator(*args: Any, **options: Any) -> AsyncIterator[Any]:
         with override:
-            async with aclosing(function(*args, **options)) as found:
-                async for value in found:
+            async with aclosing(function(*args, **options)) as generator:
+                async for value in generator:
                     yield value
 
     def run_generator(*args: Any, **options: Any) -> Generator[Any, Any, Any]:
@@ -104,16 +106,21 @@ def _decorate_class(decorated: type, override: override_config) -> None:
     before = vars(decorated).get(_OVERRIDES)
     # With two decorators on one class, the upper one is applied second, and is the outer override.
     setattr(decorated, _OVERRIDES, (override, *(before or ())))
-    if before is None:
-        is_unittest = issubclass(decorated, unittest.TestCase)
-        (_wrap_unittest_class if is_unittest else _wrap_pytest_class)(decorated)
+    if before is not None:  # its hooks are wrapped already
+        return
+    if issubclass(decorated, unittest.TestCase):
+        _wrap_unittest_class(decorated)
+    else:
+        _wrap_pytest_class(decorated)
 
 
 def _enter_all(decorated: type, cls: type) -> ExitStack:
     """Enter the overrides of `cls` and its bases, if `decorated` is the first that has any."""
     marked = [base for base in cls.__mro__ if _OVERRIDES in vars(base)]
+    if decorated is not marked[0]:
+        return ExitStack()
     with ExitStack() as stack:
-        for base in reversed(marked if decorated is marked[0] else []):
+        for base in reversed(marked):
             for override in vars(base)[_OVERRIDES]:
                 stack.enter_context(override)
         return stack.pop_all()

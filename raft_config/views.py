@@ -169,9 +169,11 @@ class RpcView(APIView):
         if isinstance(exc, MethodNotAllowed):
             self.headers["Allow"] = "POST"
             return self._reply(405, POST_ONLY)
-        if (refusal := errors.reply_for(exc)) is not None:
-            self._note_refusal(exc, refusal[0])
-            return log_quietly(self.request, self._reply(*refusal))
+        refusal = errors.reply_for(exc)
+        if refusal is not None:
+            status, body = refusal
+            self._note_refusal(exc, status)
+            return log_quietly(self.request, self._reply(status, body))
         if is_fault_of_database(exc):
             # A server that restarts or a lock that is held is not a bug, so there is no traceback.
             may_be_busy = isinstance(exc, OverdueError) and not exc.is_lasting
@@ -306,16 +308,16 @@ def handle_propose(node: Node, caller: Caller, body: bytes) -> bytes:
 
 def handle_fetch(node: Node, caller: Caller, body: bytes) -> bytes:
     """Handle a follower's reply, and return its next message: see `node.fetching`."""
-    sent = _request(calls.FetchRequest, body).reply
+    encoded_reply = _request(calls.FetchRequest, body).reply
     _require_member(node, caller)
-    replies = [wire.decode_envelope(sent)] if sent else []
+    replies = [wire.decode_envelope(encoded_reply)] if encoded_reply else []
     for reply in replies:
         if (reply.sender, reply.recipient) != (caller.node_id, node.node_id):
             raise InvalidMessageError("The envelope and the signature name different nodes.")
         if not isinstance(reply.message, messages.Response):
             raise InvalidMessageError("A request was sent as a response.")
-    found = require_raft(node).next_message_for(caller.node_id, replies)
-    return _json(calls.Fetched(wire.encode_envelope(found) if found else b""))
+    envelope = require_raft(node).next_message_for(caller.node_id, replies)
+    return _json(calls.Fetched(wire.encode_envelope(envelope) if envelope else b""))
 
 
 def handle_read_index(node: Node, caller: Caller, body: bytes) -> bytes:
@@ -337,7 +339,8 @@ def handle_join(node: Node, caller: Caller, body: bytes) -> bytes:
     except NotLeaderError as error:
         if error.leader_id is None or not asks_for_itself:
             raise
-        url, seconds = node.address_of(error.leader_id), node.config.write_timeout_seconds
+        url = node.address_of(error.leader_id)
+        seconds = node.config.write_timeout_seconds
         return _json(node.transport.call(error.leader_id, url, "join", newcomer, seconds))
     return _json(calls.Position(accepted.index if accepted else node.state.configuration.index))
 
@@ -367,7 +370,8 @@ def handle_probe(node: Node, caller: Caller, body: bytes) -> bytes:
     """Tell the caller whether this node reaches it, and at which URL."""
     _request(calls.Question, body)
     _require_listed(node, caller)
-    address, problem = node.address_of(caller.node_id), ""
+    address = node.address_of(caller.node_id)
+    problem = ""
     try:
         node.transport.call(caller.node_id, address, "ping", {}, node.config.rpc_timeout_seconds)
     except RaftConfigError as error:
